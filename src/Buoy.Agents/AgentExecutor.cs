@@ -58,7 +58,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
                 Failures.Note(resource, conflict);
             }
         };
-        _haproxy.Readiness.Reported = _ipAddress.ReadinessChanged = OnReadiness;
+        _ipAddress.ReadinessChanged = OnReadiness;
+        _haproxy.Readiness.Reported = _ipAddress.ReadinessChanged;
         _haproxy.ReloadAsked = (resource, isByOperator) => Reload(resource, isByOperator, static _ => { });
         _ipAddress.Begin();
         _check = new CheckAgent(loop, _options);
@@ -98,7 +99,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
                     _ => $"the previous configuration stays in effect: {r.ExitReason}",
                 }));
 
-                // Only the command waits. The operation is over, so a restart or a move of the balancer is not held up.
+                // Only the caller waits for the old clients. The operation has finished, so it does not delay a restart
+                // or a move of the balancer.
                 _haproxy.AfterClientsLeft(request.ResourceId, () => Report(result));
             });
         }
@@ -121,7 +123,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     }
 
     /// <summary>
-    /// Ends recurring operations and announcements, and aborts what runs. Addresses and balancers stay as they are.
+    /// Cancels recurring operations and address announcements, and aborts running operations. Addresses and balancers
+    /// stay as they are.
     /// </summary>
     public override void Dispose()
     {
@@ -132,7 +135,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     }
 
     /// <summary>
-    /// Holds a resource's queue until what a former daemon began with it has ended, at most to its timeout.
+    /// Blocks a resource's queue until an operation that a previous daemon started has finished, or is killed at its
+    /// timeout.
     /// </summary>
     private void Await(OrphanedOperation leftover)
     {

@@ -24,7 +24,11 @@ internal sealed class BalancerLinks : IDisposable
     /// <param name="socket">The current process's socket of the runtime API.</param>
     public BalancerLinks(EventLoop loop, BalancerContext shared, string resource, string socket)
     {
-        (_loop, _hub, _roster, _resource, _socket) = (loop, shared.Hub, shared.RosterOf(resource), resource, socket);
+        _loop = loop;
+        _hub = shared.Hub;
+        _roster = shared.RosterOf(resource);
+        _resource = resource;
+        _socket = socket;
         _shared = shared;
         _hub.Received += OnReceived;
         _hub.Changed += OnHubChanged;
@@ -32,22 +36,25 @@ internal sealed class BalancerLinks : IDisposable
         _shared.ProbesChanged += OnProbesChanged;
     }
 
-    /// <summary>The balancer was reloaded on another node.</summary>
+    /// <summary>Called when the balancer was reloaded on another node.</summary>
     public Action Reloaded { get; init; } = static () => { };
 
-    /// <summary><see cref="TakeOutdated"/> may be true.</summary>
+    /// <summary>Called when <see cref="TakeOutdated"/> may return true.</summary>
     public Action Outdated { get; init; } = static () => { };
 
-    /// <summary><see cref="IsCatchingUp"/> may have changed.</summary>
+    /// <summary>Called when <see cref="IsCatchingUp"/> may have changed.</summary>
     public Action Changed { get; init; } = static () => { };
 
-    /// <summary>Gets the results of the current process's checks.</summary>
+    /// <summary>Receives the results of the current process's health checks.</summary>
     public BalancerChecks? Checks { get; init; }
 
-    /// <summary>The current process lacks runtime state that is on its way.</summary>
+    /// <summary>Whether the current process is still waiting for runtime state that is being transferred.</summary>
     public bool IsCatchingUp => _current is { Frames.IsOpen: true } link && (_hub.IsCatchingUp || link.Unanswered > 0);
 
-    /// <summary>The current process still has what another node's reload has dropped. True only once.</summary>
+    /// <summary>
+    /// Returns true if the current process still has state that a reload on another node has dropped, and clears that
+    /// flag.
+    /// </summary>
     public bool TakeOutdated()
     {
         bool isOutdated = _current is { IsOutdated: true };
@@ -55,8 +62,10 @@ internal sealed class BalancerLinks : IDisposable
         return isOutdated;
     }
 
-    /// <summary>A socket for the next process, the caller's to close.</summary>
-    /// <param name="isReload">It starts without the runtime state, as HAProxy does after a reload.</param>
+    /// <summary>Returns a socket for the next process. The caller must close it.</summary>
+    /// <param name="isReload">
+    /// Whether the process starts without the runtime state, as HAProxy does after a reload.
+    /// </param>
     public int Open(bool isReload)
     {
         var (near, far) = DescriptorPassing.SocketPair();
@@ -75,8 +84,8 @@ internal sealed class BalancerLinks : IDisposable
         return far;
     }
 
-    /// <summary>Reaches a process that a previous daemon started, or a master's worker.</summary>
-    /// <param name="give">Passes a socket to it.</param>
+    /// <summary>Connects to a process that a previous daemon started, or to a master's worker.</summary>
+    /// <param name="give">Passes a socket to that process.</param>
     public void Adopt(Action<int> give)
     {
         var (near, far) = DescriptorPassing.SocketPair();
@@ -85,28 +94,34 @@ internal sealed class BalancerLinks : IDisposable
         Use(near);
     }
 
-    /// <summary>Up to 0.3.0, only the runtime API leads to a process that a previous daemon started.</summary>
+    /// <summary>
+    /// Connects through the runtime API, which is the only way to reach an adopted process of release 0.3.0 or earlier.
+    /// </summary>
     public void AdoptEarlierRelease()
     {
-        if (ControlSocket.ConnectUnix(_socket) is >= 0 and var fd)
+        int fd = ControlSocket.ConnectUnix(_socket);
+        if (fd >= 0)
         {
-            // Frames follow only when the process has answered: until then it reads lines.
+            // Frames are sent only after the process has responded, because until then it reads lines.
             _ = ControlSocket.Send(fd, "_replicate\n"u8);
             Use(fd);
         }
     }
 
-    /// <summary>The next process has become the current one, or has failed.</summary>
+    /// <summary>Called when the next process has become the current one, or has failed to start.</summary>
     public void EndLaunch(bool isCurrent)
     {
-        (isCurrent ? _current : _next)?.Frames.Dispose();
-        if (isCurrent)
+        if (!isCurrent)
         {
-            _current = _next;
+            _next?.Frames.Dispose();
+            _next = null;
+            return;
         }
 
+        _current?.Frames.Dispose();
+        _current = _next;
         _next = null;
-        if (isCurrent && _current is { } link)
+        if (_current is { } link)
         {
             _shared.Processes[_resource] = link.Process;
             _roster.Report(DigestScope.NoBalancer);
@@ -117,7 +132,10 @@ internal sealed class BalancerLinks : IDisposable
         }
     }
 
-    /// <summary>The active node's balancer reports health, totals and ticket keys to the others.</summary>
+    /// <summary>
+    /// Sets whether this node is active. The active node's balancer reports health, totals and ticket keys to the
+    /// others.
+    /// </summary>
     public void SetLeading(bool leads)
     {
         if (leads != _leads)
@@ -162,9 +180,13 @@ internal sealed class BalancerLinks : IDisposable
             Changed();
         };
         SendProbes(link);
-        var entries = _hub[_resource].Entries;
-        foreach (var entry in link.Reload is { } reload ? entries.Where(e => e.Stamp > reload.Stamp).Prepend(reload)
-            : entries)
+        IEnumerable<Frame> entries = _hub[_resource].Entries;
+        if (link.Reload is { } reload)
+        {
+            entries = entries.Where(e => e.Stamp > reload.Stamp).Prepend(reload);
+        }
+
+        foreach (var entry in entries)
         {
             link.Frames.Send(entry);
         }
@@ -188,7 +210,13 @@ internal sealed class BalancerLinks : IDisposable
 
     private void SendRoles(Link? link)
     {
-        if (link is { IsAwaited: false } && _roster.RolesOf(link == _current) is var roles && roles != link.Roles)
+        if (link is not { IsAwaited: false })
+        {
+            return;
+        }
+
+        var roles = _roster.RolesOf(link == _current);
+        if (roles != link.Roles)
         {
             link.Roles = roles;
             link.Frames.Send(BalancerRoster.FrameOf(roles));
@@ -325,17 +353,19 @@ internal sealed class BalancerLinks : IDisposable
         /// <summary>The entry that empties the journal once this process is the current one.</summary>
         public Frame? Reload { get; init; }
 
-        /// <summary>The process has not said Hello yet. One of an earlier release never does.</summary>
+        /// <summary>
+        /// Whether the process has yet to send its Hello frame. A process of an earlier release never sends it.
+        /// </summary>
         public bool IsAwaited { get; set; } = true;
 
         public int Unanswered { get; set; }
 
         public bool IsOutdated { get; set; }
 
-        /// <summary>As last sent.</summary>
+        /// <summary>The roles that were last sent to the process.</summary>
         public BalancerRoles? Roles { get; set; }
 
-        /// <summary>As last sent.</summary>
+        /// <summary>The probe flows that were last sent to the process.</summary>
         public ProbeFlows? Probes { get; set; }
     }
 }

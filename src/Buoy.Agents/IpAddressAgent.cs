@@ -4,22 +4,22 @@ using Buoy.Catalog;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Floating;
+using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
 
 namespace Buoy.Agents;
 
 /// <summary>
-/// The built-in ocf:heartbeat:IPaddr2: one address, by netlink, announced by packets of our own. Its meaning is the
-/// original's; where it differs:
-/// - monitor says 1, not 7, when the address is on another interface than <c>nic</c>, and stop takes it away
-///   from there too: an address of the cluster left somewhere answers for it;
+/// The built-in agent ocf:heartbeat:IPaddr2. It adds one address by netlink and sends the announcements itself. It
+/// behaves like the IPaddr2 script, with these differences:
+/// - monitor returns 1, not 7, when the address is on another interface than <c>nic</c>, and stop removes it
+///   from there too: a cluster address that is left anywhere still answers ARP;
 /// - <c>check_link_status</c> (of newer versions) is on unless turned off: an address on a dead link serves nobody;
 /// - in a cluster an address is guarded unless <c>guard</c> is off (IpAddressAgent.Floating.cs);
 /// - announcements always go on in the background (<c>arp_bg</c> changes nothing), closer together at first.
 /// </summary>
-internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOptions options, Action<string,
-    Outcome> report)
-    : IAgent, IDisposable
+internal sealed partial class IpAddressAgent(
+    EventLoop loop, AgentExecutorOptions options, Action<string, Outcome> report) : IAgent, IDisposable
 {
     private const string RouteFlush = "/proc/sys/net/ipv4/route/flush";
     private readonly Dictionary<string, Held> _held = [];
@@ -42,7 +42,9 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     /// <summary>Called when the kernel reported a change of an interface or an address.</summary>
     public Action NetworkChanged { get; set; } = static () => { };
 
-    /// <summary>This node could not announce a resource's address, for this reason; null: it could again.</summary>
+    /// <summary>
+    /// Called with the reason why this node could not announce a resource's address, or with null when it can again.
+    /// </summary>
     public Action<string, string?> ReadinessChanged { get; set; } = static (_, _) => { };
 
     public FirstClientWatch FirstClients => field ??= new FirstClientWatch(loop, _node, _held.ContainsKey);
@@ -55,7 +57,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             if (_stack is null)
             {
-                (_stack, _monitor) = (new NetworkStack(), new NetworkMonitor(loop));
+                // Both are created before either is stored, so that a failure leaves the next call to try again.
+                var stack = new NetworkStack();
+                var monitor = new NetworkMonitor(loop);
+                _stack = stack;
+                _monitor = monitor;
                 _links = new LinkHealth(loop, options, _stack, () => Changed(static _ => true));
                 _monitor.LinkChanged += _links.OnLinkChanged;
                 _monitor.LinkChanged += (link, _) => Notices.Links.Add(link);
@@ -67,13 +73,18 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
     }
 
-    /// <summary>The notices of this turn of the loop, which are looked at together.</summary>
+    /// <summary>The kernel's notifications from this iteration of the event loop, which are handled together.</summary>
     private NetworkChanges Notices
     {
         get
         {
-            _ = _notices is null ? loop.Schedule(0, OnNotices) : null;
-            return _notices ??= new();
+            if (_notices is null)
+            {
+                _ = loop.Schedule(0, OnNotices);
+                _notices = new();
+            }
+
+            return _notices;
         }
     }
 
@@ -89,7 +100,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         switch (request.Task)
         {
             case "start":
-                // A start waits for the segment and for the kernel: that it took too long says nothing of the next one.
+                // A start waits for the network and for the kernel, so a timeout does not mean that the next start will
+                // fail.
                 if (parameters is null)
                 {
                     return Now(end, failure);
@@ -99,7 +111,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                     outcome.Status == OperationStatus.Timeout ? outcome with { Transient = TransientFailure.Unknown }
                         : outcome));
             case "stop":
-                // With parameters that cannot be read nothing can have been started: as the original, stopped.
+                // With invalid parameters nothing can have been started, so the stop succeeds, as in the IPaddr2
+                // script.
                 return Now(end, parameters is null ? new Outcome(Ocf.Ok) : Down(request, parameters));
             case "monitor" or "status":
                 return Watch(request, parameters, failure, end);
@@ -144,7 +157,10 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         return null;
     }
 
-    /// <summary>Start: 1. interface and prefix, 2. link, 3. is it there, 4. is it free, 5. add, 6. announce.</summary>
+    /// <summary>
+    /// Starts the resource: finds the interface and prefix, checks the link, checks whether the address is already here
+    /// and whether it is free, then adds and announces it.
+    /// </summary>
     private PendingStart? Up(AgentRequest request, IpAddressParameters p, Action<Outcome> end)
     {
         foreach (string name in p.Unknown)
@@ -172,7 +188,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
         if (!link.IsUp)
         {
-            // The carrier of an interface just brought up comes later; the monitor looks at it.
+            // An interface that was just brought up gets its carrier later; the monitor operation checks it.
             Stack.SetUp(link.Index);
         }
         else if (p.CheckLink && !link.HasCarrier && !_links!.HasOtherUplink(p))
@@ -245,7 +261,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         catch (LinuxException e)
         {
             bool denied = e.Errno is 1 or 13;
-            end(new Outcome(denied ? Ocf.NoPermission : Ocf.Error, $"{p.Address}/{prefix} on {link.Name}: {e.Message}",
+            int rc = denied ? Ocf.NoPermission : Ocf.Error;
+            end(new Outcome(rc, $"{p.Address}/{prefix} on {link.Name}: {e.Message}",
                 Transient: denied ? null : Places.Until(p)));
             return null;
         }
@@ -258,7 +275,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return null;
         }
 
-        // IPv6 without nodad: an address that is still being checked cannot be bound or used.
+        // For IPv6 without nodad, wait for duplicate address detection. A tentative address cannot be bound or used.
         var waiting = new PendingStart(end);
         waiting.Poll = () =>
         {
@@ -293,7 +310,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         host?.Stop(AddressMove.StopOf(request));
         if (host?.Machine is { Drains: true } or { Role: AddressRole.Active })
         {
-            // It answers until its successor does, and keeps its connections.
+            // This node answers ARP for the address until its successor does, and keeps its connections.
             return new Outcome(Ocf.Ok);
         }
 
@@ -332,7 +349,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
         if (HostOf(id)?.Machine is { IsStarted: false } and ({ Drains: true } or { Role: not AddressRole.Passive }))
         {
-            // What is still done for it, or done already, is no matter of the cluster's.
+            // A drain or an early takeover does not concern the cluster, for which the resource is not running here.
             end(new Outcome(Ocf.NotRunning));
             return null;
         }
@@ -365,7 +382,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     {
         if (p is null)
         {
-            // As the original: without ip nothing can be said; with a wrong one it cannot be running.
+            // As in the IPaddr2 script, a missing ip is an error, while with other invalid parameters the resource is
+            // not running.
             if (request.Attributes.TryGetValue("ip", out string? ip) && ip.Trim().Length > 0)
             {
                 return failure with { Rc = Ocf.NotRunning };
@@ -394,7 +412,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             // The stop may need the ring, which the address's subnet route would cut.
             kernel.SetAddress(false);
-            return Places.Replaced(link = kernel.Link, p);
+            link = kernel.Link;
+            return Places.Replaced(link, p);
         }
 
         bool waits = PutBack(id, p);
@@ -403,9 +422,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         int? wanted = link?.Index;
         if (found.Count == 0)
         {
-            // One that another node serves for the moment is asked for, and its host reports if that fails.
-            return new Outcome(waits || HostOf(id) is { Machine.IsStarted: true }
-                and ({ Machine.Role: not AddressRole.Active } or { SharesInterface: true }) ? Ocf.Ok : Ocf.NotRunning);
+            // If another node serves the address for the moment, this node has requested it, and the address host
+            // reports if that fails.
+            bool isExpected = waits || HostOf(id) is { Machine.IsStarted: true }
+                and ({ Machine.Role: not AddressRole.Active } or { SharesInterface: true });
+            return new Outcome(isExpected ? Ocf.Ok : Ocf.NotRunning);
         }
 
         var address = p.Nic is null ? found[0] : found.FirstOrDefault(a => a.Interface == wanted);
@@ -436,12 +457,15 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         return new Outcome(Ocf.Ok);
     }
 
-    /// <summary>What the guard refused for a resource: see <see cref="InUse(IpAddressParameters)"/>.</summary>
+    /// <summary>
+    /// Returns the failure for a resource whose address the guard refused; see
+    /// <see cref="InUse(IpAddressParameters)"/>.
+    /// </summary>
     public TransientFailure? InUse(string resource) => _known.TryGetValue(resource, out var p) ? InUse(p) : null;
 
     /// <summary>
-    /// A failure that is over when nobody answers for the address any more, or a node of this view does: then the
-    /// cluster knows where it is.
+    /// Returns the transient failure for an address that is in use. It clears when no host answers for the address any
+    /// more, or when a node of the current membership does, because the cluster then knows where the address is.
     /// </summary>
     private TransientFailure InUse(IpAddressParameters p) => new(report =>
     {
@@ -451,8 +475,14 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return;
         }
 
-        _ = new AddressInquiry(loop, link, p.Address, (owner, asked) => report(asked
-            && (owner is not { } mac || (_node?.Members.TryGetValue(mac, out var m) == true && m.InView))))
+        void OnInquired(MacAddress? owner, bool asked)
+        {
+            bool isFreeOrOurs = asked
+                && (owner is not { } mac || (_node?.Members.TryGetValue(mac, out var m) == true && m.InView));
+            report(isFreeOrOurs);
+        }
+
+        _ = new AddressInquiry(loop, link, p.Address, OnInquired)
         {
             CannotServe = _node?.Hosts.Any(h => p.Address.Equals(h.Kernel?.Address) && h.CannotServe) == true,
         };
@@ -462,7 +492,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     {
         if (!_held.TryGetValue(resourceId, out var held))
         {
-            held = _held[resourceId] = new Held(p);
+            held = new Held(p);
+            _held[resourceId] = held;
         }
 
         held.Parameters = p;
@@ -478,9 +509,14 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             options.Splice?.Taken(held.Parameters.Address);
         }
 
-        held.Announcer = Announcer.Applies(link)
-            ? Announcement(resourceId, held.Parameters, link, count, host is null ? null : () => host.AnswersArp, null)
-            : null;
+        if (!Announcer.Applies(link))
+        {
+            held.Announcer = null;
+            return;
+        }
+
+        Func<bool>? mayAnnounce = host is null ? null : () => host.AnswersArp;
+        held.Announcer = Announcement(resourceId, held.Parameters, link, count, mayAnnounce, null);
     }
 
     private Announcer? Announcement(
@@ -491,7 +527,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             ushort protocol = Announcer.ProtocolFor(p.Address);
             if (!_senders.TryGetValue(protocol, out var sender))
             {
-                sender = _senders[protocol] = PacketSocket.OpenSender(protocol);
+                sender = PacketSocket.OpenSender(protocol);
+                _senders[protocol] = sender;
             }
 
             var announcer = new Announcer(
@@ -502,7 +539,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
         catch (LinuxException e)
         {
-            // The address serves; neighbours with an old entry find it when that expires.
+            // The address still works. Neighbours with a stale cache entry find it when that entry expires.
             options.Log(new AgentLogLine(resourceId, "start", true, $"{p.Address} is not announced: {e.Message}"));
             return null;
         }
@@ -510,7 +547,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
     private void OnNotices()
     {
-        (var changes, _notices) = (_notices!, null);
+        var changes = _notices!;
+        _notices = null;
         try
         {
             if (_disposed)
@@ -542,7 +580,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
     }
 
-    /// <summary>The kernel said something: look again at the resources it may concern.</summary>
+    /// <summary>Called after a change in the kernel. Inspects the resources that it may affect.</summary>
     private void Changed(Func<IpAddressParameters, bool> concerns)
     {
         foreach (var waiting in _waiting.ToArray())
@@ -574,8 +612,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                     held.Announcer?.Dispose();
                 }
 
-                report(id, outcome.Rc == Ocf.NotRunning && outcome.Reason.Length == 0
-                    ? outcome with { Reason = $"{held.Parameters.Address} was removed" } : outcome);
+                if (outcome.Rc == Ocf.NotRunning && outcome.Reason.Length == 0)
+                {
+                    outcome = outcome with { Reason = $"{held.Parameters.Address} was removed" };
+                }
+
+                report(id, outcome);
             }
             catch (LinuxException e)
             {

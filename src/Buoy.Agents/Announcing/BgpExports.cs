@@ -3,12 +3,15 @@ using System.Net;
 namespace Buoy.Agents.Announcing;
 
 /// <summary>
-/// Which routes the routing daemon does not pass on, although it has a session. Only the active node has a route to ask
-/// for. So a finding stays when the floating IP leaves, until the daemon restarts or its files change. Pure.
+/// Tracks which routes the routing daemon does not export although it has a session. Only the active node has a route
+/// to query, so a finding remains when the floating IP moves away, until the routing daemon restarts or its files
+/// change. This class does no I/O.
 /// </summary>
 internal sealed class BgpExports
 {
-    /// <summary>FRR takes up to 5 s to apply a policy. A route that was exported is asked for as seldom.</summary>
+    /// <summary>
+    /// FRR takes up to 5 s to apply a policy. This is also the interval at which exported routes are queried.
+    /// </summary>
     private const int GraceMs = 6000;
 
     private readonly Dictionary<IPAddress, Search> _searches = [];
@@ -19,9 +22,11 @@ internal sealed class BgpExports
 
     public bool IsMissing(IPAddress address) => _missing.Contains(address);
 
-    /// <summary>The route to ask for now, and in which session; null: none.</summary>
-    /// <param name="routes">Those that this node has written, each with the sessions that could carry it.</param>
-    /// <param name="stamp">Changes with the routing daemon's start and its files.</param>
+    /// <summary>Returns the route to query next and the session to query it in, or null if none is due.</summary>
+    /// <param name="routes">
+    /// The routes that this node has installed, each with the sessions that could carry it.
+    /// </param>
+    /// <param name="stamp">A value that changes when the routing daemon restarts or its files change.</param>
     public (IPAddress Address, string Session)? Next(Dictionary<IPAddress, string[]> routes, long stamp, long now)
     {
         if (stamp != _stamp)
@@ -33,7 +38,8 @@ internal sealed class BgpExports
         var open = routes.Where(static r => r.Value.Length > 0).Select(static r => r.Key).ToList();
         _searches.Keys.Except(open).ToList().ForEach(a => _searches.Remove(a));
         open.ForEach(a => _searches.TryAdd(a, new Search()));
-        var address = open.Find(a => _searches[a].Misses > 0 && !IsMissing(a)) ?? open
+        var address = open.Find(a => _searches[a].Misses > 0 && !IsMissing(a));
+        address ??= open
             .Where(a => _searches[a].AskedAt is null || IsMissing(a) || now - _askedAt >= GraceMs)
             .MinBy(a => _searches[a].AskedAt ?? long.MinValue);
         if (address is null)
@@ -42,7 +48,9 @@ internal sealed class BgpExports
         }
 
         var search = _searches[address];
-        (search.AskedAt, search.Sessions, _askedAt) = (now, routes[address].Length, now);
+        search.AskedAt = now;
+        search.Sessions = routes[address].Length;
+        _askedAt = now;
         return (address, routes[address][search.Session % search.Sessions]);
     }
 
@@ -54,9 +62,19 @@ internal sealed class BgpExports
             search.Since = now;
         }
 
-        (search.Misses, search.Session) = isExported ? (0, search.Session) : (search.Misses + 1, search.Session + 1);
-        _ = isExported ? _missing.Remove(address)
-            : search.Misses > search.Sessions && now - search.Since >= GraceMs && _missing.Add(address);
+        if (isExported)
+        {
+            search.Misses = 0;
+            _ = _missing.Remove(address);
+            return;
+        }
+
+        search.Misses++;
+        search.Session++;
+        if (search.Misses > search.Sessions && now - search.Since >= GraceMs)
+        {
+            _ = _missing.Add(address);
+        }
     }
 
     private sealed class Search

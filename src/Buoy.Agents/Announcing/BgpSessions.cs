@@ -9,14 +9,16 @@ namespace Buoy.Agents.Announcing;
 /// Asks BIRD or FRR, read-only, whether a BGP session is established and exports this node's routes. A route that
 /// nobody announces is the likeliest fault of <c>announce=route</c>, and must show before a failover needs it.
 /// </summary>
-/// <param name="routes">The floating IPs whose route this node has written.</param>
-/// <param name="changed">A problem has begun or ended.</param>
+/// <param name="routes">Returns the floating IPs whose route this node has installed.</param>
+/// <param name="changed">Called when a problem has appeared or cleared.</param>
 internal sealed partial class BgpSessions(
     EventLoop loop, AgentExecutorOptions options, Func<IEnumerable<IPAddress>> routes, Action changed) : IDisposable
 {
     private const int TimeoutMs = 5000;
 
-    /// <summary>vtysh costs ten times the CPU time of birdc.</summary>
+    /// <summary>
+    /// The supported routing daemons. FRR is polled less often, because vtysh costs ten times the CPU time of birdc.
+    /// </summary>
     private static readonly Speaker[] Speakers =
     [
         new("BIRD", "/usr/sbin/birdc", "/run/bird/bird.ctl", ["-r", "show", "protocols", "all"], 1000),
@@ -37,17 +39,22 @@ internal sealed partial class BgpSessions(
 
     private sealed record Speaker(string Name, string Program, string Socket, string[] Arguments, int EveryMs);
 
-    /// <summary>Null: a session is established, or something else announces the routes and cannot be asked.</summary>
+    /// <summary>
+    /// Returns null if a session is established, or if the routes are announced by something that cannot be queried.
+    /// </summary>
     public string? ProblemOf(AddressFamily family) => family == AddressFamily.InterNetwork ? _problem.V4 : _problem.V6;
 
     public string? ProblemOf(IPAddress address) => ProblemOf(address.AddressFamily)
         ?? (_exports.IsMissing(address) ? $"{_exporter} exports {address} to no neighbour: see its filters" : null);
 
-    /// <summary>FRR announces the routes: it runs, or it alone is installed. Fixed for a daemon's life.</summary>
+    /// <summary>
+    /// Whether FRR announces the routes, because it runs or is the only one installed. The value is fixed for the
+    /// daemon's lifetime.
+    /// </summary>
     public static bool HasFrr => UsesFrr.Value;
 
-    /// <summary>What the output of either program says; null: no fault.</summary>
-    /// <param name="version">4 or 6: only sessions that would carry such a route count.</param>
+    /// <summary>Returns the problem that the output of birdc or vtysh shows, or null if there is none.</summary>
+    /// <param name="version">The IP version, 4 or 6. Only sessions that would carry such a route count.</param>
     internal static string? Judge(string name, string output, int version)
     {
         var sessions = SessionsOf(output);
@@ -78,16 +85,19 @@ internal sealed partial class BgpSessions(
         [.. Sections().Split(output).SelectMany(static section => Session().Matches(section).Select(m =>
             (m.Groups["state"].Value.Contains("Established", StringComparison.Ordinal), section)))];
 
-    /// <summary>BIRD 1 names no family.</summary>
-    private static bool Carries(string section, int version) => Family().Matches(section) is var families
-        && (families.Count == 0
-            || families.Any(f => f.Groups["version"].Value == $"{version}" && !Closed().IsMatch(f.Value)));
+    /// <summary>Whether a session carries this IP version. BIRD 1 prints no family, which counts as a match.</summary>
+    private static bool Carries(string section, int version)
+    {
+        var families = Family().Matches(section);
+        return families.Count == 0
+            || families.Any(f => f.Groups["version"].Value == $"{version}" && !Closed().IsMatch(f.Value));
+    }
 
     private static int VersionOf(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork ? 4 : 6;
 
     private static bool Runs(Speaker speaker) => File.Exists(speaker.Program) && Path.Exists(speaker.Socket);
 
-    /// <summary>Begins to look, unless it does.</summary>
+    /// <summary>Starts polling, unless it is already running.</summary>
     public void Begin()
     {
         if (!_isPolling)
@@ -97,7 +107,7 @@ internal sealed partial class BgpSessions(
         }
     }
 
-    /// <summary>Ends the looks, until the next <see cref="Begin"/>.</summary>
+    /// <summary>Stops polling until the next <see cref="Begin"/>.</summary>
     public void Dispose()
     {
         _isPolling = false;
@@ -106,7 +116,9 @@ internal sealed partial class BgpSessions(
         _run?.Abort();
     }
 
-    /// <param name="problem">That of a speaker which was asked before.</param>
+    /// <param name="problem">
+    /// The problems of the routing daemons that were already queried in this round, or null for the first.
+    /// </param>
     private void Ask(int from, Problems? problem)
     {
         int index = Array.FindIndex(Speakers, from, Runs);
@@ -125,12 +137,18 @@ internal sealed partial class BgpSessions(
             string? v4 = silent ?? Judge(speaker.Name, output, 4);
             string? v6 = silent ?? Judge(speaker.Name, output, 6);
             var first = problem ?? new(v4, v6);
-            AskForRoute(speaker, output,
-                () => Ask(index + 1, new(v4 is null ? null : first.V4, v6 is null ? null : first.V6)));
+
+            // A problem remains only if every routing daemon has one for that IP version.
+            string? remainingV4 = v4 is null ? null : first.V4;
+            string? remainingV6 = v6 is null ? null : first.V6;
+            AskForRoute(speaker, output, () => Ask(index + 1, new(remainingV4, remainingV6)));
         });
     }
 
-    /// <summary>Filters often stand in included files.</summary>
+    /// <summary>
+    /// Returns the latest modification time of the configuration. It covers the whole directory, because filters are
+    /// often in included files.
+    /// </summary>
     internal static long LastChange(string directory)
     {
         try
@@ -147,7 +165,8 @@ internal sealed partial class BgpSessions(
 
     private void AskForRoute(Speaker speaker, string summary, Action done)
     {
-        // Where both programs run, or an interior protocol, something else may carry the route.
+        // If both routing daemons run, or an interior routing protocol is configured, something else may carry the
+        // route.
         bool isBird = speaker == Speakers[0];
         var sessions = Speakers.All(Runs) || Interior().IsMatch(summary) ? [] : SessionsOf(summary);
         var written = routes().ToDictionary(static a => a, a => sessions
@@ -164,8 +183,17 @@ internal sealed partial class BgpSessions(
         }
 
         string prefix = $"{address}/{8 * address.GetAddressBytes().Length}";
-        Run(speaker, isBird ? ["-r", $"show route {prefix} export '{session}'"]
-            : [.. speaker.Arguments[..^1], $"show bgp ipv{VersionOf(address)} unicast {prefix} json"], (text, isWell) =>
+        string[] arguments;
+        if (isBird)
+        {
+            arguments = ["-r", $"show route {prefix} export '{session}'"];
+        }
+        else
+        {
+            arguments = [.. speaker.Arguments[..^1], $"show bgp ipv{VersionOf(address)} unicast {prefix} json"];
+        }
+
+        Run(speaker, arguments, (text, isWell) =>
         {
             if (isWell || text.Contains("Network not", StringComparison.Ordinal))
             {
@@ -188,7 +216,7 @@ internal sealed partial class BgpSessions(
         }
     }
 
-    /// <param name="done">Gets the output, and whether the program has succeeded.</param>
+    /// <param name="done">Called with the output, and with whether the program succeeded.</param>
     private void Run(Speaker speaker, string[] arguments, Action<string, bool> done)
     {
         try
@@ -205,7 +233,7 @@ internal sealed partial class BgpSessions(
         }
         catch (LinuxException)
         {
-            // This machine's want of memory or processes says nothing about the session.
+            // A shortage of memory or processes on this machine implies nothing about the session.
             Report(_problem, speaker.EveryMs);
         }
     }
@@ -223,7 +251,9 @@ internal sealed partial class BgpSessions(
     [GeneratedRegex("""^\S+ +BGP +(?<state>.*)$|"state" *: *"(?<state>[^"]*)""", RegexOptions.Multiline)]
     private static partial Regex Session();
 
-    /// <summary>Before each protocol of BIRD, and each address family of FRR.</summary>
+    /// <summary>
+    /// Matches the position before each protocol in BIRD's output, and before each address family in FRR's.
+    /// </summary>
     [GeneratedRegex("""^(?=\w)|(?="(?:ipv[46]|l2Vpn)[A-Z]\w*" *: *\{)""", RegexOptions.Multiline)]
     private static partial Regex Sections();
 

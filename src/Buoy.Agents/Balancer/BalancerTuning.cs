@@ -2,9 +2,11 @@ using Buoy.Catalog;
 
 namespace Buoy.Agents.Balancer;
 
-/// <summary>The parameters of the built-in balancer that change without a restart. Pure.</summary>
-/// <param name="HangTimeoutMs">Null: it is not set.</param>
-/// <param name="Problem">Names a wrong value. Its default applies, because a typo must not stop a balancer.</param>
+/// <summary>The parameters of the built-in balancer that can change without a restart.</summary>
+/// <param name="HangTimeoutMs">The value of hang_timeout, or null if it is not set.</param>
+/// <param name="Problem">
+/// Describes an invalid value. Its default applies instead, because a typo must not stop a balancer.
+/// </param>
 public sealed record BalancerTuning(int? HangTimeoutMs = null, bool SharesState = true, string? Problem = null)
 {
     public const int DefaultHangTimeoutMs = 3000;
@@ -24,7 +26,8 @@ public sealed record BalancerTuning(int? HangTimeoutMs = null, bool SharesState 
     {
         bool shares = r.Flag(ShareState) || r.Failure is not null;
         string? text = r.Given(HangTimeout);
-        int? timeout = Interval.Parse(text ?? "", 1000) is >= MinMs and <= MaxMs and var ms ? (int)ms : null;
+        long? ms = Interval.Parse(text ?? "", 1000);
+        int? timeout = ms is >= MinMs and <= MaxMs ? (int)ms : null;
         if (text is not null && timeout is null)
         {
             r.Wrong(HangTimeout, text, "a time from 1s to 1h");

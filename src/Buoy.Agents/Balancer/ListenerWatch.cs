@@ -10,8 +10,11 @@ namespace Buoy.Agents.Balancer;
 /// Finds other processes that listen on a balancer's ports. With SO_REUSEPORT the kernel gives them a share of the
 /// clients, and no bind fails.
 /// </summary>
-/// <param name="own">The resource's processes, the current one first. Empty while there is none, or one starts.</param>
-/// <param name="copies">The daemon's copies of the listening sockets, if it has them.</param>
+/// <param name="own">
+/// Returns the resource's PIDs, the current process first. It is empty while there is no process, or while one is
+/// starting.
+/// </param>
+/// <param name="copies">Returns the daemon's copies of the listening sockets, if it has them.</param>
 internal sealed class ListenerWatch(
     EventLoop loop, Func<int[]> own, Func<IReadOnlyList<int>> copies, Action<string> log) : IDisposable
 {
@@ -20,10 +23,10 @@ internal sealed class ListenerWatch(
     private HashSet<uint> _judged = [];
     private bool _isSearching;
 
-    /// <summary>Null: the balancer has its ports to itself.</summary>
+    /// <summary>Describes the other processes on the balancer's ports, or is null if there are none.</summary>
     public string? Finding { get; private set; }
 
-    /// <summary>Looks now, and from then on periodically.</summary>
+    /// <summary>Checks now, and periodically from then on.</summary>
     public void Poll()
     {
         _timer?.Cancel();
@@ -47,7 +50,7 @@ internal sealed class ListenerWatch(
         }
         catch (LinuxException)
         {
-            // Out of descriptors, which the node reports by itself.
+            // The daemon is out of descriptors, which is reported elsewhere.
             return;
         }
 
@@ -63,7 +66,7 @@ internal sealed class ListenerWatch(
             return;
         }
 
-        // Off the loop: a process may have some hundred thousand descriptors.
+        // The search runs outside the event loop, because a process may have hundreds of thousands of descriptors.
         HashSet<uint> held = [.. Inodes(copies().Select(static fd => $"/proc/self/fd/{fd}"))];
         _isSearching = true;
         _ = Task.Run(() => Search(all, pids, held)).ContinueWith(search => loop.Post(() =>
@@ -93,7 +96,12 @@ internal sealed class ListenerWatch(
         var ports = ours.Where(all.ContainsKey).Select(i => all[i]).ToLookup(static at => at.EndPoint.Port);
         var rivals = all.Where(s => !ours.Contains(s.Key)
             && ports[s.Value.EndPoint.Port].Any(at => Covers(at, s.Value) || Covers(s.Value, at))).ToDictionary();
-        List<string> found = rivals.Count == 0 ? [] :
+        if (rivals.Count == 0)
+        {
+            return null;
+        }
+
+        List<string> found =
         [
             .. from pid in Numbers(Directory.GetDirectories("/proc").Select(Path.GetFileName))
                    .Except([Environment.ProcessId, .. pids.SelectMany(WithWorkers)])
@@ -105,11 +113,21 @@ internal sealed class ListenerWatch(
         return found.Count == 0 ? null : string.Join("; ", found.Take(MaxNamed));
     }
 
-    private static bool Covers(ListeningAt wide, ListeningAt other) => wide.EndPoint.Equals(other.EndPoint)
-        || (other.EndPoint.AddressFamily == AddressFamily.InterNetwork
-            ? wide.EndPoint.Address.Equals(IPAddress.Any)
-                || (wide.EndPoint.Address.Equals(IPAddress.IPv6Any) && !wide.OnlyIPv6)
-            : wide.EndPoint.Address.Equals(IPAddress.IPv6Any));
+    private static bool Covers(ListeningAt wide, ListeningAt other)
+    {
+        if (wide.EndPoint.Equals(other.EndPoint))
+        {
+            return true;
+        }
+
+        if (other.EndPoint.AddressFamily != AddressFamily.InterNetwork)
+        {
+            return wide.EndPoint.Address.Equals(IPAddress.IPv6Any);
+        }
+
+        bool isDualStack = wide.EndPoint.Address.Equals(IPAddress.IPv6Any) && !wide.OnlyIPv6;
+        return wide.EndPoint.Address.Equals(IPAddress.Any) || isDualStack;
+    }
 
     public static IEnumerable<int> WithWorkers(int pid) => Entries($"/proc/{pid}/task")
         .SelectMany(static task => Numbers(DetachedDrain.TextOf($"{task}/children").Split(' '))).Prepend(pid);

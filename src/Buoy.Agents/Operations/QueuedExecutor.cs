@@ -4,11 +4,11 @@ using Buoy.Network.Floating;
 namespace Buoy.Agents.Operations;
 
 /// <summary>
-/// An executor without its agents, and so without I/O: the simulator runs it too. What an operation goes through:
-/// 1. <see cref="Execute"/> queues it (2. after <c>CRM_meta_start_delay</c>, if given);
-/// 3. its resource's queue starts it when the one before has ended;
-/// 4. the agent ends it, at the latest when its timeout has run out;
-/// 5. its result is handed out; a recurring one is queued again an interval later.
+/// An executor without its agents, and so without I/O: the simulator runs it too. An operation has these steps:
+/// 1. <see cref="Execute"/> queues it, after <c>CRM_meta_start_delay</c> if that is given;
+/// 2. its resource's queue starts it when the previous one has finished;
+/// 3. the agent finishes it, at the latest when its timeout expires;
+/// 4. its result is reported, and a recurring one is queued again an interval later.
 /// </summary>
 public abstract class QueuedExecutor : IDisposable, IAddressOperations
 {
@@ -51,7 +51,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         var operation = new Operation(bounded, done);
         if (request.Agent.Class == "ocf" && request.Task is not "meta-data")
         {
-            // Read beside the first operation, so that its result need not wait.
+            // The meta-data is read in parallel with the first operation, so that its result need not wait.
             Define(request.Agent, null);
         }
 
@@ -60,8 +60,13 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
             Cancel(request.ResourceId, request.Task, request.IntervalMs);
         }
 
-        _operations.Add(operation, request.Attributes.TryGetValue("CRM_meta_start_delay", out string? text)
-            ? Interval.Parse(text, 1) ?? 0 : 0, _loop.Now);
+        long delayMs = 0;
+        if (request.Attributes.TryGetValue("CRM_meta_start_delay", out string? text))
+        {
+            delayMs = Interval.Parse(text, 1) ?? 0;
+        }
+
+        _operations.Add(operation, delayMs, _loop.Now);
         Wake();
     }
 
@@ -87,7 +92,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         }
     }
 
-    /// <summary>Ends recurring operations, and aborts what runs.</summary>
+    /// <summary>Cancels recurring operations and aborts running ones.</summary>
     public virtual void Dispose()
     {
         _disposed = true;
@@ -104,8 +109,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     private protected void OnReasonGone(string resource, bool known) => ReasonGone?.Invoke(resource, known);
 
     /// <summary>
-    /// Holds a resource's queue for an agent of the previous daemon, until the returned action is called. That daemon
-    /// ran one operation of a resource at a time, so a second one holds nothing.
+    /// Blocks a resource's queue for an agent of the previous daemon, until the returned action is called. That daemon
+    /// ran one operation of a resource at a time, so a second call for the same resource blocks nothing.
     /// </summary>
     private protected Action Occupy(string resource, string task)
     {
@@ -124,7 +129,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     }
 
     /// <summary>
-    /// Results never arrive while the caller is still in a call of ours: starting is the loop's next turn.
+    /// Starts queued operations on the event loop's next iteration, so that no result is delivered while the caller is
+    /// still inside a call to this executor.
     /// </summary>
     private void Wake()
     {
@@ -180,7 +186,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         if (operation is { Request.Task: "start", Settled: false }
             && outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done })
         {
-            // An address may have waited for this program: the start is over when it is here.
+            // A floating IP may have waited for this program. The start finishes only when that address has arrived.
             operation.Settled = true;
             if (WhenHere(() => End(operation, outcome)))
             {
@@ -199,8 +205,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     }
 
     /// <summary>
-    /// A resource has been started on this node. True: an address that waited for it is arriving, and
-    /// <paramref name="done"/> is called when it is here.
+    /// Called when a resource has started on this node. Returns true if an address that waited for it is arriving;
+    /// <paramref name="done"/> is then called once it has arrived.
     /// </summary>
     private bool WhenHere(Action done)
     {
@@ -224,7 +230,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         }
     }
 
-    /// <summary>Hands a result out; of a recurring operation only news.</summary>
+    /// <summary>Delivers a result to the caller. A recurring operation delivers only changes.</summary>
     private void Hand(Operation operation, Outcome outcome)
     {
         if (!operation.ShouldReport(outcome.Rc, outcome.Status))
@@ -259,7 +265,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     }
 
     /// <summary>
-    /// Keeps why a resource failed here, after the cluster has the failure: that the reason is gone must come later.
+    /// Records why a resource failed here. It is called after the failure was delivered, because the cluster must learn
+    /// of the failure before it learns that the cause is gone.
     /// </summary>
     private void Remember(AgentRequest request, Outcome outcome)
     {
@@ -274,12 +281,15 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         }
         else if (request.IntervalMs == 0 && (request.Task != "start" || outcome.Rc == Ocf.Ok))
         {
-            // A start that went well, or a probe: there was no failure, or it was cleaned up.
+            // After a successful start or a probe operation, there either was no failure or it was cleaned up.
             Failures.Forget(request.ResourceId);
         }
     }
 
-    /// <summary>Hands out what the agent's meta-data says, at once where it is known.</summary>
+    /// <summary>
+    /// Passes the agent's definition to the callback: at once if it is cached, otherwise after its meta-data has been
+    /// read.
+    /// </summary>
     private void Define(AgentName agent, Action<AgentDefinition>? use)
     {
         if (_definitions.TryGetValue(agent, out var known))
@@ -290,7 +300,8 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
 
         if (AgentCatalog.BuiltInMetaData(agent) is { } builtIn)
         {
-            _definitions[agent] = known = AgentDefinition.Read(builtIn);
+            known = AgentDefinition.Read(builtIn);
+            _definitions[agent] = known;
             use?.Invoke(known);
             return;
         }
@@ -318,7 +329,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
 
             if (r.Status != OperationStatus.NotInstalled)
             {
-                // An agent that is not there yet is asked again.
+                // The result for an agent that is not installed is not cached, so that it is requested again.
                 _definitions[agent] = definition;
             }
 
@@ -327,7 +338,10 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         });
     }
 
-    /// <summary>An agent learnt something by itself: every recurring monitor of the resource says it now.</summary>
+    /// <summary>
+    /// Called when an agent has detected a change by itself. Every recurring monitor of the resource reports it at
+    /// once.
+    /// </summary>
     internal void Report(string resourceId, Outcome outcome)
     {
         if (_disposed)

@@ -3,7 +3,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Acme;
 
-/// <summary>An acme section.</summary>
+/// <summary>Parses an acme section.</summary>
 internal sealed class AcmeParser(ParseContext context, string name)
 {
     private static readonly string[] Curves = ["P-256", "P-384", "P-521"];
@@ -23,7 +23,9 @@ internal sealed class AcmeParser(ParseContext context, string name)
 
     public AcmeConfig Build()
     {
-        if (_keyId is null != _macKey is null)
+        bool hasKeyId = _keyId is not null;
+        bool hasMacKey = _macKey is not null;
+        if (hasKeyId != hasMacKey)
         {
             context.Add(Severity.Alert,
                 $"config : [{Place}] : acme section '{name}' needs both 'eab-key-id' and 'eab-mac-key', or neither.");
@@ -79,11 +81,8 @@ internal sealed class AcmeParser(ParseContext context, string name)
             case "keytype":
                 context.Alert($"'keytype' expects 'RSA' or 'ECDSA' but got '{a}'.");
                 break;
-            case "bits" when context.Number(a) is >= 1024 and <= 16384 and var bits:
-                _section = _section with { Bits = bits };
-                break;
             case "bits":
-                context.Alert($"'bits' expects a number from 1024 to 16384 but got '{a}'.");
+                ParseBits(a);
                 break;
             case "curves" when Curves.Contains(a):
                 _section = _section with { Curve = a };
@@ -127,7 +126,22 @@ internal sealed class AcmeParser(ParseContext context, string name)
         }
     }
 
-    /// <summary>Some CAs hand it out in plain base64.</summary>
+    private void ParseBits(string text)
+    {
+        int bits = context.Number(text);
+        if (bits is >= 1024 and <= 16384)
+        {
+            _section = _section with { Bits = bits };
+        }
+        else
+        {
+            context.Alert($"'bits' expects a number from 1024 to 16384 but got '{text}'.");
+        }
+    }
+
+    /// <summary>
+    /// Reads the MAC key in base64url. Plain base64 is accepted too, because some CAs issue the key in that form.
+    /// </summary>
     private byte[]? MacKey()
     {
         string? text = Credential()?.Replace('+', '-').Replace('/', '_').TrimEnd('=');
@@ -140,7 +154,9 @@ internal sealed class AcmeParser(ParseContext context, string name)
         return text is null ? null : Base64Url.DecodeFromChars(text);
     }
 
-    /// <summary>The content of the file that the line names; null if it was emptied after use.</summary>
+    /// <summary>
+    /// Returns the content of the file that the line names, or null if the file was emptied after use or is unreadable.
+    /// </summary>
     private string? Credential()
     {
         try

@@ -7,20 +7,20 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Control;
 
 /// <content>
-/// Servers that come and go at run time (management manual 9.3 <c>add server</c>, <c>del server</c>). A server has a
-/// slot in the tables that shards read; there are <see cref="ServerTable.Spare"/> more of them than the configuration
-/// needs. The slot of a deleted server is given to another one only when every shard has looked at the lists without it
-/// and nothing is open to it any more, and after all that were never used: what still names it (a log line on its way)
-/// then names the right one.
+/// Adds and deletes servers at run time (management manual 9.3 <c>add server</c>, <c>del server</c>). Each server has
+/// a slot in the tables that shards read; there are <see cref="ServerTable.Spare"/> more slots than the configuration
+/// needs. A deleted server's slot is reused only when every shard has seen the lists without it, no connection to it
+/// is open, and all fresh slots are taken. So anything that still refers to the slot, such as a queued log line,
+/// refers to the right server.
 /// </content>
 public sealed partial class ControlPlane
 {
-    /// <summary>Wait before a deleted server's slot is looked at again, ms.</summary>
+    /// <summary>The delay before a deleted server's slot is checked again, in milliseconds.</summary>
     private const long ReleaseRetry = 1000;
 
     private readonly Queue<int> _freeSlots = [];
 
-    /// <summary>The slot a new server would get; -1 = all are in use.</summary>
+    /// <summary>The slot that a new server would get, or -1 if all are in use.</summary>
     internal int NextSlot
     {
         get
@@ -39,7 +39,7 @@ public sealed partial class ControlPlane
         }
     }
 
-    /// <summary>Takes in a server whose index is <see cref="NextSlot"/>.</summary>
+    /// <summary>Adds a server whose index is <see cref="NextSlot"/>.</summary>
     internal void AddServer(ServerConfig config)
     {
         long now = EventLoop.Now;
@@ -47,7 +47,8 @@ public sealed partial class ControlPlane
         var s = new ServerRuntime(config, backend, config.Address) { CheckEnabled = false };
         if (s.Agent is { } agent)
         {
-            agent.Enabled = s.Health.HasAgent = false;
+            s.Health.HasAgent = false;
+            agent.Enabled = false;
         }
 
         if (config.Index == _byIndex.Count)
@@ -64,8 +65,7 @@ public sealed partial class ControlPlane
             }
         }
 
-        s.Health.Begin(now, config.Enabled ? AdminFlags.None : config.Disabled
-            ? AdminFlags.ConfiguredMaintenance | AdminFlags.ForcedMaintenance : AdminFlags.ForcedMaintenance);
+        s.Health.Begin(now, InitialFlagsOf(config));
         if (config.Observe != ObserveMode.None)
         {
             State.Observer ??= new TrafficObserver(State.Servers.Count) { Reached = OnErrors };
@@ -95,7 +95,22 @@ public sealed partial class ControlPlane
         _checker.Add(s);
     }
 
-    /// <summary>Takes a server out that is in maintenance and that nothing names.</summary>
+    private static AdminFlags InitialFlagsOf(ServerConfig config)
+    {
+        if (config.Enabled)
+        {
+            return AdminFlags.None;
+        }
+
+        if (config.Disabled)
+        {
+            return AdminFlags.ConfiguredMaintenance | AdminFlags.ForcedMaintenance;
+        }
+
+        return AdminFlags.ForcedMaintenance;
+    }
+
+    /// <summary>Deletes a server. It must be in maintenance, and nothing may refer to it.</summary>
     internal void DeleteServer(ServerRuntime s)
     {
         _checker.Remove(s);
@@ -110,8 +125,8 @@ public sealed partial class ControlPlane
     }
 
     /// <summary>
-    /// Streams that a server has or that wait for it, all shards. Idle connections do not count: shards close those of
-    /// a server in maintenance as soon as they hear of it.
+    /// Returns how many streams use a server or are queued for it, over all shards. Idle connections do not count,
+    /// because shards close them as soon as they learn that the server is in maintenance.
     /// </summary>
     internal long Attached(int server)
     {

@@ -5,16 +5,16 @@ using Buoy.Balancer.Resolvers;
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// Gives servers the addresses of their names (configuration manual 5.3.1). Each SRV record takes the server of the
-/// backend that has been free longest. An address that came with the record is the server's; without one it resolves
-/// the record's host as any other name. Control thread only.
+/// Assigns resolved addresses to servers (configuration manual 5.3.1). Each SRV record is assigned to the backend's
+/// server that has been free longest. If an address came with the record, the server uses it; otherwise the record's
+/// host is resolved like any other name. Use it only on the control thread.
 /// </summary>
 internal sealed class ResolvedServers(
     BalancerConfig config, ResolverService resolvers, ServerOperations operations, Action<int, int, string> report)
 {
     private readonly Dictionary<Resolution, List<ServerRuntime>> _users = [];
 
-    /// <summary>By SRV name and backend.</summary>
+    /// <summary>The servers without an SRV record, by SRV name and backend.</summary>
     private readonly Dictionary<Resolution, Dictionary<ProxyRuntime, List<ServerRuntime>>> _free = [];
 
     public void Begin(List<ServerRuntime> servers, long now)
@@ -32,7 +32,7 @@ internal sealed class ResolvedServers(
         }
     }
 
-    /// <summary>A server takes its address from this name. False if it has no resolvers.</summary>
+    /// <summary>Makes a server take its address from this name. Returns false if it has no resolvers.</summary>
     public bool Join(ServerRuntime s, string name)
     {
         if (s.Config.Resolvers is not { } section
@@ -54,7 +54,7 @@ internal sealed class ResolvedServers(
         return true;
     }
 
-    /// <summary>A server is deleted.</summary>
+    /// <summary>Called when a server is deleted.</summary>
     public void Remove(ServerRuntime s)
     {
         Leave(s);
@@ -65,7 +65,7 @@ internal sealed class ResolvedServers(
         }
     }
 
-    /// <summary>A round has ended.</summary>
+    /// <summary>Applies the result of a finished round of a resolution.</summary>
     public void Apply(Resolution r, long now)
     {
         if (r.IsService)
@@ -99,7 +99,10 @@ internal sealed class ResolvedServers(
         }
     }
 
-    /// <summary>A server keeps the target that the state file names, whose state it has restored.</summary>
+    /// <summary>
+    /// Attaches a server to its SRV name's resolution. It keeps the target that the state file names, since it has
+    /// restored that target's state.
+    /// </summary>
     private void JoinService(ServerRuntime s, long now)
     {
         if (s.Config.Resolvers is not { } section || resolvers.Join(section, s.Service!, false) is not { } r)
@@ -113,15 +116,17 @@ internal sealed class ResolvedServers(
         if (config.SavedServers.TryGetValue((s.Backend.Config.Name, s.Config.Name), out var saved)
             && (saved.Fqdn is not null || saved.Address is not null))
         {
-            // The target of another SRV name is another service.
-            if (saved.Fqdn is not null && s.Service!.Equals(saved.Service, StringComparison.OrdinalIgnoreCase)
-                && r.Restore(saved.Fqdn, saved.Port, now) is var number
-                && !s.Backend.Servers.Exists(o => o.ServiceResolution == r && o.ServiceNumber == number))
+            // A saved target is kept only for the same SRV name, because another name is another service.
+            if (saved.Fqdn is not null && s.Service!.Equals(saved.Service, StringComparison.OrdinalIgnoreCase))
             {
-                s.ServiceNumber = number;
-                s.Fqdn = saved.Fqdn;
-                s.Health.SetAdmin(AdminFlags.NameSet, now);
-                return;
+                var number = r.Restore(saved.Fqdn, saved.Port, now);
+                if (!s.Backend.Servers.Exists(o => o.ServiceResolution == r && o.ServiceNumber == number))
+                {
+                    s.ServiceNumber = number;
+                    s.Fqdn = saved.Fqdn;
+                    s.Health.SetAdmin(AdminFlags.NameSet, now);
+                    return;
+                }
             }
 
             Release(s, now);
@@ -130,7 +135,7 @@ internal sealed class ResolvedServers(
         _free[r][s.Backend].Add(s);
     }
 
-    /// <summary>A round of a SRV name ended.</summary>
+    /// <summary>Assigns an SRV name's records to servers, after a round of its resolution.</summary>
     private void Assign(Resolution r, long now)
     {
         var services = r.Services.ToDictionary(s => s.Number, s => s.Service);
@@ -180,9 +185,14 @@ internal sealed class ResolvedServers(
             Leave(s);
             s.Fqdn = service.Host;
             bool ipv4 = s.Config.ResolvePrefer == "ipv4";
-            var address = s.Address is { } own && service.Addresses.Contains(own) ? own : service.Addresses
-                .OrderBy(a => (a.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork) == ipv4 ? 0
-                    : 1).First();
+            var address = s.Address;
+            if (address is null || !service.Addresses.Contains(address))
+            {
+                address = service.Addresses
+                    .OrderBy(a => (a.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork) == ipv4 ? 0 : 1)
+                    .First();
+            }
+
             operations.GainAddress(s, address, $"{of.Section.Name}/{resolvers.AnsweredBy(of)?.Name}", now);
         }
         else if (s.Resolution is null && Join(s, service.Host)
@@ -192,7 +202,10 @@ internal sealed class ResolvedServers(
         }
     }
 
-    /// <summary>The record's weight, 0…65535, as a server's, 0…256; unless <c>resolve-opts ignore-weight</c>.</summary>
+    /// <summary>
+    /// Scales the record's weight (0…65535) to a server weight (0…256) and applies it, unless <c>resolve-opts
+    /// ignore-weight</c> is set.
+    /// </summary>
     private void Weigh(ServerRuntime s, DnsService service, long now)
     {
         int weight = (service.Weight + 255) / 256;
@@ -222,12 +235,21 @@ internal sealed class ResolvedServers(
     private void Choose(ServerRuntime s, Resolution r, long now)
     {
         var addresses = r.Addresses.OrderBy(a => s.Config.ResolveNets.Any(n => n.Contains(a)) ? 0 : 1).ToList();
-        var taken = s.Config.ResolveDuplicates ? [] : _users[r]
-            .Where(o => o != s && o.Backend == s.Backend && o.Port == s.Port && o.Address is not null
-                && (o.Config.Index < s.Config.Index || !o.Address.Equals(s.Address)))
-            .Select(o => o.Address!).ToHashSet();
-        var address = s.Address is { } current && addresses.Contains(current) && !taken.Contains(current)
-            ? current : addresses.Find(a => !taken.Contains(a));
+        HashSet<System.Net.IPAddress> taken = [];
+        if (!s.Config.ResolveDuplicates)
+        {
+            taken = _users[r]
+                .Where(o => o != s && o.Backend == s.Backend && o.Port == s.Port)
+                .Where(o => o.Address is not null && (o.Config.Index < s.Config.Index || !o.Address.Equals(s.Address)))
+                .Select(o => o.Address!).ToHashSet();
+        }
+
+        var address = s.Address;
+        if (address is null || !addresses.Contains(address) || taken.Contains(address))
+        {
+            address = addresses.Find(a => !taken.Contains(a));
+        }
+
         if (address is null)
         {
             operations.LoseAddress(s, "No IP for server ", now);

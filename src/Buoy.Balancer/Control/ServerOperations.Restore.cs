@@ -4,11 +4,11 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Control;
 
 /// <summary>
-/// A server starts as its predecessor left it (configuration manual 4.2 <c>load-server-state-from-file</c>).
+/// Restores the servers' state from the previous process (configuration manual 4.2 <c>load-server-state-from-file</c>).
 /// </summary>
 public sealed partial class ServerOperations
 {
-    /// <summary>All servers start again, as if there had been no state file.</summary>
+    /// <summary>Reinitialises all servers as if there had been no state file.</summary>
     internal void DiscardRestored(long now) => Begin(now, static s =>
     {
         var line = s.Config;
@@ -25,8 +25,10 @@ public sealed partial class ServerOperations
         s.CheckPort = line.CheckPort ?? 0;
         if (s.Agent is { } agent)
         {
-            agent.Enabled = s.Health.HasAgent = true;
-            (agent.Address, agent.Port) = (agent.Config.Address, agent.Config.Port);
+            s.Health.HasAgent = true;
+            agent.Enabled = true;
+            agent.Address = agent.Config.Address;
+            agent.Port = agent.Config.Port;
         }
     });
 
@@ -71,7 +73,8 @@ public sealed partial class ServerOperations
             s.Port = saved.Port;
         }
 
-        // Configured (2) and not enabled (4). A check that is new in the file has neither.
+        // A check was disabled if it has the flag "configured" (2) but not "enabled" (4). A check that is new in the
+        // configuration has neither.
         static bool WasDisabled(int flags) => (flags & 6) == 2;
         if (s.Config.Check)
         {
@@ -88,7 +91,8 @@ public sealed partial class ServerOperations
 
         if (s.Agent is { } agent)
         {
-            agent.Enabled = s.Health.HasAgent = !WasDisabled(saved.AgentState);
+            agent.Enabled = !WasDisabled(saved.AgentState);
+            s.Health.HasAgent = agent.Enabled;
             agent.Address = saved.AgentAddress ?? agent.Address;
             if (saved.AgentPort > 0)
             {
@@ -96,8 +100,8 @@ public sealed partial class ServerOperations
             }
         }
 
-        // What the configuration did to the server ends with the line that did it: "disabled" was taken out, or
-        // "check".
+        // A saved state that "disabled" or "check" caused is dropped if that keyword has been removed from the
+        // configuration.
         const int CheckConfigured = 2;
         bool wasDisabled = ((AdminFlags)saved.Admin & AdminFlags.ConfiguredMaintenance) != 0;
         bool enabled = wasDisabled && !s.Config.Disabled;
@@ -106,11 +110,11 @@ public sealed partial class ServerOperations
         var admin = (AdminFlags)saved.Admin & (enabled ? AdminFlags.ForcedDrain
             : AdminFlags.ForcedMaintenance | AdminFlags.ForcedDrain);
 
-        // "disabled" of the configuration holds unless an operator had ended it.
+        // "disabled" in the configuration applies, unless an operator had ended that maintenance at run time.
         bool ended = s.Config.Disabled && wasDisabled
             && (admin & AdminFlags.ForcedMaintenance) == 0;
-        s.Health.Restore(revived ? OperationalState.Running : (OperationalState)saved.State, admin, ended,
-            s.Config.Check ? saved.CheckHealth : null,
-            now - (saved.Age * 1000));
+        var operational = revived ? OperationalState.Running : (OperationalState)saved.State;
+        int? checkHealth = s.Config.Check ? saved.CheckHealth : null;
+        s.Health.Restore(operational, admin, ended, checkHealth, now - (saved.Age * 1000));
     }
 }

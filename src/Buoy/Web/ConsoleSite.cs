@@ -7,15 +7,18 @@ using Buoy.Shell.Top;
 
 namespace Buoy.Web;
 
-/// <summary>The console's addresses, and who may use them.</summary>
-/// <param name="password">Null: none is asked for.</param>
+/// <summary>The web console's URLs and their access control.</summary>
+/// <param name="password">The password that clients must send, or null if none is required.</param>
 /// <param name="actions">Whether the page may change the cluster.</param>
 internal sealed class ConsoleSite(string? password, bool actions)
 {
-    /// <summary>All browsers share one look at the cluster for so long, ms.</summary>
+    /// <summary>How long all browsers share one rendering of the cluster's state, in milliseconds.</summary>
     private const int FreshMs = 900;
 
-    /// <summary>Only a reload or a new certificate changes the site, and thousands of names take a while.</summary>
+    /// <summary>
+    /// How long the <see cref="SiteFacts"/> are cached, in milliseconds. Only a reload or a new certificate changes
+    /// them, and listing thousands of names is slow.
+    /// </summary>
     private const int SiteFreshMs = 5000;
 
     private const string Headers = "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
@@ -53,13 +56,7 @@ internal sealed class ConsoleSite(string? password, bool actions)
             return new("403 Forbidden", "without a password the console accepts only requests for localhost\n");
         }
 
-        string given = request.Headers.GetValueOrDefault("Authorization", "");
-        byte[] pair = new byte[given.Length];
-        if (given.StartsWith("Basic ", StringComparison.OrdinalIgnoreCase)
-            && Convert.TryFromBase64String(given["Basic ".Length..], pair, out int length)
-            && Array.IndexOf(pair, (byte)':') is >= 0 and var colon
-            && CryptographicOperations.FixedTimeEquals(pair.AsSpan(colon + 1, length - colon - 1),
-                Encoding.UTF8.GetBytes(password)))
+        if (HasPassword(request, password))
         {
             return null;
         }
@@ -68,13 +65,37 @@ internal sealed class ConsoleSite(string? password, bool actions)
             Headers: "WWW-Authenticate: Basic realm=\"Buoy\", charset=\"UTF-8\"\r\n");
     }
 
+    private static bool HasPassword(WebRequest request, string expected)
+    {
+        string given = request.Headers.GetValueOrDefault("Authorization", "");
+        byte[] pair = new byte[given.Length];
+        if (!given.StartsWith("Basic ", StringComparison.OrdinalIgnoreCase)
+            || !Convert.TryFromBase64String(given["Basic ".Length..], pair, out int length))
+        {
+            return false;
+        }
+
+        int colon = Array.IndexOf(pair, (byte)':');
+        if (colon < 0)
+        {
+            return false;
+        }
+
+        return CryptographicOperations.FixedTimeEquals(
+            pair.AsSpan(colon + 1, length - colon - 1), Encoding.UTF8.GetBytes(expected));
+    }
+
     private WebReply Act(WebRequest request)
     {
-        // A browser adds the password to a foreign site's form too, but no header of that site's choice.
-        if (!actions || !request.Headers.ContainsKey("X-Requested-With"))
+        if (!actions)
         {
-            return new("403 Forbidden", actions ? "an action needs the header X-Requested-With\n"
-                : "the console is read-only; buoy console --allow-actions changes that\n");
+            return new("403 Forbidden", "the console is read-only; buoy console --allow-actions changes that\n");
+        }
+
+        // A browser also sends the password with a foreign site's form, but that site cannot add a header to it.
+        if (!request.Headers.ContainsKey("X-Requested-With"))
+        {
+            return new("403 Forbidden", "an action needs the header X-Requested-With\n");
         }
 
         string[] words = [.. request.Path.Split('/').Skip(1).Select(Uri.UnescapeDataString)];
@@ -106,8 +127,8 @@ internal sealed class ConsoleSite(string? password, bool actions)
         }
     }
 
-    /// <param name="names">A backend and a server for each line.</param>
-    /// <returns>None if one is unknown.</returns>
+    /// <param name="names">Pairs of a backend's name and a server's name.</param>
+    /// <returns>The servers, or an empty list if any of them is unknown.</returns>
     private static List<ServerRow> FindServers(CibDocument cib, string[] names)
     {
         var all = BalancerState.Ask(cib);

@@ -6,7 +6,9 @@ using Buoy.Linux;
 
 namespace Buoy.Witness;
 
-/// <summary>The socket of a witness that its tool asks: a line in, a text out.</summary>
+/// <summary>
+/// The Unix socket on which a witness serves corosync-qnetd-tool. Each request is one line, and the response is text.
+/// </summary>
 internal sealed class QnetdToolSocket : IDisposable
 {
     private const int MaxBytes = 1024;
@@ -22,7 +24,7 @@ internal sealed class QnetdToolSocket : IDisposable
         _ = Serve(loop, reply);
     }
 
-    /// <summary>Where it is.</summary>
+    /// <summary>Returns the socket's path in a witness's state directory.</summary>
     public static string PathIn(string directory) => Path.Combine(directory, "tool");
 
     /// <inheritdoc/>
@@ -47,28 +49,33 @@ internal sealed class QnetdToolSocket : IDisposable
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
-                // The tool went away, no descriptor is free, or the witness ends.
+                // The tool disconnected, no descriptor is free, or the witness is exiting.
                 await Task.Delay(EventLoop.AcceptPauseMs);
             }
         }
     }
 }
 
-/// <summary>corosync-qnetd-tool and corosync-qdevice-tool, as words of this program.</summary>
+/// <summary>corosync-qnetd-tool and corosync-qdevice-tool, as subcommands of this program.</summary>
 internal static class QnetdTools
 {
     private const string ServerUsage = "usage: corosync-qnetd-tool [-hlsv] [-c cluster_name] [-p socket]";
     private const string DeviceUsage = "usage: corosync-qdevice-tool [-hsv]";
 
-    /// <summary>Of <c>buoy witness</c> on this machine.</summary>
+    /// <summary>Runs corosync-qnetd-tool, which queries the <c>buoy witness</c> on this machine.</summary>
     public static int Server(string[] args)
     {
         string flags = "", cluster = "", socket = QnetdToolSocket.PathIn(WitnessCommand.DefaultDirectory);
         for (int i = 0; i < args.Length; i++)
         {
-            if (args[i] is "-c" or "-p" && i + 1 < args.Length)
+            bool hasValue = i + 1 < args.Length;
+            if (args[i] == "-c" && hasValue)
             {
-                _ = args[i] == "-c" ? cluster = args[++i] : socket = args[++i];
+                cluster = args[++i];
+            }
+            else if (args[i] == "-p" && hasValue)
+            {
+                socket = args[++i];
             }
             else if (args[i].Length > 1 && args[i][0] == '-' && args[i].Skip(1).All("hlsv".Contains))
             {
@@ -81,7 +88,8 @@ internal static class QnetdTools
             }
         }
 
-        if (flags.Contains('h') || !(flags.Contains('l') ^ flags.Contains('s')))
+        bool hasOneCommand = flags.Contains('l') ^ flags.Contains('s');
+        if (flags.Contains('h') || !hasOneCommand)
         {
             Console.Error.WriteLine(ServerUsage);
             return flags == "h" && args is ["-h"] ? 0 : 2;
@@ -91,8 +99,9 @@ internal static class QnetdTools
         {
             using var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             client.Connect(new UnixDomainSocketEndPoint(socket));
-            string what = flags.Contains('l') ? "list" : "status", how = flags.Contains('v') ? "verbose" : "brief";
-            client.Send(Encoding.UTF8.GetBytes($"{what} {how} {cluster}"));
+            string command = flags.Contains('l') ? "list" : "status";
+            string detail = flags.Contains('v') ? "verbose" : "brief";
+            client.Send(Encoding.UTF8.GetBytes($"{command} {detail} {cluster}"));
             using var reader = new StreamReader(new NetworkStream(client));
             Console.Write(reader.ReadToEnd());
             return 0;
@@ -105,7 +114,7 @@ internal static class QnetdTools
         }
     }
 
-    /// <summary>Of the cluster daemon on this node.</summary>
+    /// <summary>Runs corosync-qdevice-tool, which queries the cluster daemon on this node.</summary>
     public static int Device(string[] args)
     {
         if (args.Length == 0 || !args.All(static a => a.Length > 1 && a[0] == '-' && a.Skip(1).All("sv".Contains))
@@ -116,8 +125,13 @@ internal static class QnetdTools
         }
 
         using var client = ControlClient.TryConnect();
-        var report = client is null ? null : JsonSerializer.Deserialize(
-            client.Call(ControlCommand.Membership).Output, ControlJson.Default.MembershipReport);
+        MembershipReport? report = null;
+        if (client is not null)
+        {
+            report = JsonSerializer.Deserialize(
+                client.Call(ControlCommand.Membership).Output, ControlJson.Default.MembershipReport);
+        }
+
         if (report?.Device is not { } device)
         {
             Console.Error.WriteLine("corosync-qdevice-tool: " + (report is null ? "no cluster daemon runs on this node"

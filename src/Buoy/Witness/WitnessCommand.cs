@@ -6,27 +6,31 @@ using Buoy.Setup;
 namespace Buoy.Witness;
 
 /// <summary>
-/// <c>buoy witness</c>: on a third machine, says which of two nodes goes on when they lose each other. One process
-/// serves any number of clusters.
+/// <c>buoy witness</c> runs on a third machine and decides which of two nodes keeps serving when they lose contact. One
+/// process serves any number of clusters.
 /// </summary>
 internal static class WitnessCommand
 {
-    /// <summary>Where it keeps its clusters.</summary>
+    /// <summary>The default directory for the clusters' state.</summary>
     public static readonly string DefaultDirectory = Path.Combine(
         Environment.GetEnvironmentVariable("BUOY_STATE") is { Length: > 0 } state ? state : "/var/lib/buoy", "witness");
 
-    /// <summary>0 after an orderly end, or when the witness that runs here takes the code.</summary>
+    /// <summary>
+    /// Creates the command. Its exit code is 0 after an orderly shutdown, or when a witness that already runs here will
+    /// accept the new code.
+    /// </summary>
     public static Command Create()
     {
         var port = new Option<ushort>("--port")
         {
-            Description = "UDP port to listen on", DefaultValueFactory = static _ => WitnessCodec.Port,
-                HelpName = "PORT",
+            Description = "UDP port to listen on",
+            DefaultValueFactory = static _ => WitnessCodec.Port,
+            HelpName = "PORT",
         };
         var directory = new Option<string>("--state")
         {
             Description = "directory for the witness's state, one file per cluster",
-                DefaultValueFactory = static _ => DefaultDirectory,
+            DefaultValueFactory = static _ => DefaultDirectory,
             HelpName = "DIR",
         };
         var keys = new Option<string?>("--key")
@@ -50,8 +54,9 @@ internal static class WitnessCommand
         };
         var cluster = new Option<string>("--cluster")
         {
-            Description = "with --sign: the cluster that made the request", HelpName = "NAME",
-                DefaultValueFactory = static _ => "",
+            Description = "with --sign: the cluster that made the request",
+            HelpName = "NAME",
+            DefaultValueFactory = static _ => "",
         };
         var root = new Command("witness",
             "Prevents split brain: decides which of two nodes serves in a network partition. Prints the command that "
@@ -60,9 +65,16 @@ internal static class WitnessCommand
         {
             port, directory, keys, noCode, plain, certificates, sign, cluster,
         };
-        root.SetAction(p => p.GetValue(certificates) || p.GetValue(sign) is not null
-            ? Certify(p.GetValue(directory)!, p.GetValue(sign), p.GetValue(cluster)!)
-            : Run(p.GetValue(port), p.GetValue(directory)!, p.GetValue(keys), !p.GetValue(noCode), p.GetValue(plain)));
+        root.SetAction(p =>
+        {
+            if (p.GetValue(certificates) || p.GetValue(sign) is not null)
+            {
+                return Certify(p.GetValue(directory)!, p.GetValue(sign), p.GetValue(cluster)!);
+            }
+
+            return Run(
+                p.GetValue(port), p.GetValue(directory)!, p.GetValue(keys), !p.GetValue(noCode), p.GetValue(plain));
+        });
         return root;
     }
 
@@ -109,8 +121,12 @@ internal static class WitnessCommand
                 var code = JoinCode.Create();
                 WitnessEnrolment.Expect(directory, code);
                 string host = NodeAddress.Choose(UdpInterfaces.List(), null)?.ToString() ?? HostName.Full;
-                string at = port == WitnessCodec.Port ? host
-                    : host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
+                string at = host;
+                if (port != WitnessCodec.Port)
+                {
+                    at = host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
+                }
+
                 Console.WriteLine($"On a node of the cluster, within {WitnessEnrolment.GoodForMinutes} minutes:\n\n"
                     + $"  crm cluster witness add {at} {code}\n");
             }

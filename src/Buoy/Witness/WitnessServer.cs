@@ -7,8 +7,8 @@ using Buoy.Membership.Witness;
 namespace Buoy.Witness;
 
 /// <summary>
-/// Carries questions to the clusters' cores (<see cref="WitnessCluster"/>) and answers back. One thread answers;
-/// another one writes to the disk, so that a slow one holds up nobody else.
+/// Passes each request to its cluster's state machine (<see cref="WitnessCluster"/>) and sends the response. One thread
+/// handles requests and another writes to the disk, so that a slow disk does not delay other requests.
 /// </summary>
 internal sealed class WitnessServer : IDisposable
 {
@@ -34,7 +34,7 @@ internal sealed class WitnessServer : IDisposable
         public WitnessCluster Core { get; } = core;
     }
 
-    /// <summary>Opens the port. Throws <see cref="LinuxException"/> where another program has it.</summary>
+    /// <summary>Opens the port. Throws <see cref="LinuxException"/> if it is in use.</summary>
     /// <param name="plain">Also serves corosync-qdevice without certificates.</param>
     public WitnessServer(ushort port, WitnessStore store, bool plain)
     {
@@ -51,9 +51,12 @@ internal sealed class WitnessServer : IDisposable
         }
 
         var certificates = QnetdCertificates.Load(store.DirectoryPath);
-        _qnetd = certificates is null && !plain ? null
-            : new QnetdListener(_loop, port, certificates, requiresTls: !plain);
-        _tool = _qnetd is null ? null : new QnetdToolSocket(_loop, store.DirectoryPath, _qnetd.RespondToTool);
+        if (certificates is not null || plain)
+        {
+            _qnetd = new QnetdListener(_loop, port, certificates, requiresTls: !plain);
+            _tool = new QnetdToolSocket(_loop, store.DirectoryPath, _qnetd.RespondToTool);
+        }
+
         _writer = new Thread(Write) { IsBackground = true, Name = "disk" };
         _writer.Start();
         _signals = [.. ((PosixSignal[])[PosixSignal.SIGTERM, PosixSignal.SIGINT]).Select(s =>
@@ -64,7 +67,7 @@ internal sealed class WitnessServer : IDisposable
             }))];
     }
 
-    /// <summary>Answers until a signal ends it.</summary>
+    /// <summary>Serves requests until SIGTERM or SIGINT.</summary>
     public void Run() => _loop.Run();
 
     /// <inheritdoc/>
@@ -140,7 +143,8 @@ internal sealed class WitnessServer : IDisposable
             socket.Respond(_response, from);
         }
 
-        if (cluster.Core.OwnerAt(EventLoop.Now) is > 0 and var owner && owner != before)
+        uint owner = cluster.Core.OwnerAt(EventLoop.Now);
+        if (owner > 0 && owner != before)
         {
             Console.WriteLine($"{cluster.Stored.Name}: node {owner} may serve alone");
         }

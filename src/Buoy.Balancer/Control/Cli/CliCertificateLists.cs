@@ -32,15 +32,26 @@ internal static class CliCertificateLists
         foreach (var e in bind.Tls!.Entrance!.Entries.Where(e => e.List == name))
         {
             s.AppendJoin(' ', e.Paths);
-            _ = numbered ? s.Append(CultureInfo.InvariantCulture, $":{e.Line}") : s;
-            _ = e.Options.Length > 0 ? s.Append(" [").Append(e.Options.TrimEnd()).Append(']') : s;
+            if (numbered)
+            {
+                s.Append(CultureInfo.InvariantCulture, $":{e.Line}");
+            }
+
+            if (e.Options.Length > 0)
+            {
+                s.Append(" [").Append(e.Options.TrimEnd()).Append(']');
+            }
+
             s.Append(string.Concat(e.Filters.Select(static f => " " + f))).Append('\n');
         }
 
         return new CliReply(s.ToString());
     }
 
-    /// <summary>A line for a list, in every listener that has it: a certificate alone, or a line as payload.</summary>
+    /// <summary>
+    /// Adds an entry to a crt-list in every listener that uses it. The entry is a certificate's name, or a whole line
+    /// given as the payload.
+    /// </summary>
     public static CliReply Add(CliContext c, string[] w)
     {
         string? line = c.Session.Payload?.Trim() ?? w.ElementAtOrDefault(4);
@@ -50,9 +61,11 @@ internal static class CliCertificateLists
         }
 
         const string Head = "Can't edit the crt-list: ";
-        string list = CertificateLines.ListName(w[3]), path = line.Split([' ', '['], 2)[0];
+        string list = CertificateLines.ListName(w[3]);
+        string givenPath = line.Split([' ', '['], 2)[0];
         var config = c.Plane.State.Config;
-        (path, line) = (Resolve(config, path), Resolve(config, path) + line[path.Length..]);
+        string path = Resolve(config, givenPath);
+        line = path + line[givenPath.Length..];
         var binds = Binds(c).Where(b => Has(b, list)).ToList();
         if (binds.Count == 0)
         {
@@ -107,7 +120,9 @@ internal static class CliCertificateLists
             + "Success!");
     }
 
-    /// <summary>Takes a certificate out of a list; where it is there several times its line must be named.</summary>
+    /// <summary>
+    /// Removes a certificate from a crt-list. If it occurs several times, its line number must be given.
+    /// </summary>
     public static CliReply Delete(CliContext c, string[] w)
     {
         if (w.Length < 5)
@@ -133,11 +148,15 @@ internal static class CliCertificateLists
 
         bool Meant(CertificateEntry e) => e.List == list && e.Paths.Contains(parts[0]) && (line == 0 || e.Line == line);
         int found = binds[0].Tls!.Entrance!.Entries.Count(Meant);
-        if (found != 1)
+        if (found == 0)
         {
-            return CliReply.Error(found == 0
-                ? $"{Head}certificate '{parts[0]}' can't be found in crt-list '{list}'!"
-                : $"{Head}the certificate '{parts[0]}' is several times there, please use its line number!");
+            return CliReply.Error($"{Head}certificate '{parts[0]}' can't be found in crt-list '{list}'!");
+        }
+
+        if (found > 1)
+        {
+            return CliReply.Error(
+                $"{Head}the certificate '{parts[0]}' is several times there, please use its line number!");
         }
 
         foreach (var entrance in binds.Select(static b => b.Tls!.Entrance!))
@@ -149,7 +168,9 @@ internal static class CliCertificateLists
         return CliReply.Note($"Entry '{parts[0]}' deleted in crtlist '{list}'!");
     }
 
-    /// <summary>A name that no certificate has is relative to crt-base, as in the list's file.</summary>
+    /// <summary>
+    /// Resolves a certificate's name. One that is not known as given is relative to crt-base, as in a crt-list file.
+    /// </summary>
     private static string Resolve(BalancerConfig config, string name)
     {
         if (config.Certificates.Certificates.ContainsKey(name))
@@ -166,7 +187,7 @@ internal static class CliCertificateLists
 
     private static bool Has(BindConfig bind, string list) => Lists(bind).Contains(list);
 
-    /// <summary>Its lists and directories, also those that are empty now.</summary>
+    /// <summary>Returns a bind's crt-lists and directories, including empty ones.</summary>
     private static IEnumerable<string> Lists(BindConfig bind) =>
         bind.Tls!.Certificates.Select(static n => n.Place?.File).OfType<string>();
 }

@@ -6,12 +6,15 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Control.Cli;
 
 /// <summary>
-/// Certificates at run time (management manual 9.3): a new one is prepared by <c>set ssl cert</c> and counts for new
-/// connections after <c>commit ssl cert</c>.
+/// The runtime API's commands for certificates (management manual 9.3). A new one is staged by <c>set ssl cert</c>, and
+/// is used for new connections after <c>commit ssl cert</c>.
 /// </summary>
 internal static class CliCertificates
 {
-    /// <summary>Null: OpenSSL is there. A process that has entered its chroot without it cannot load it.</summary>
+    /// <summary>
+    /// The error reply if OpenSSL is not available, otherwise null. A process that has entered its chroot without
+    /// OpenSSL cannot load it later.
+    /// </summary>
     public static CliReply? WithoutOpenSsl
     {
         get
@@ -21,8 +24,8 @@ internal static class CliCertificates
                 return null;
             }
 
-            return CliReply.Error(
-                "This process has started without TLS, and cannot load OpenSSL. Reload it with a configuration that uses TLS.");
+            return CliReply.Error("This process has started without TLS, and cannot load OpenSSL. "
+                + "Reload it with a configuration that uses TLS.");
         }
     }
 
@@ -94,7 +97,10 @@ internal static class CliCertificates
         {
             path = path[..^found.Length];
             ending = found;
-            path += store.DropsExtension && !IsKnown(store, path) ? ".crt" : "";
+            if (store.DropsExtension && !IsKnown(store, path))
+            {
+                path += ".crt";
+            }
         }
 
         if (store.Changes.Pending is { } other && other.Path != path)
@@ -200,7 +206,11 @@ internal static class CliCertificates
             return CliReply.Error($"{head} in use, can't be deleted!\n");
         }
 
-        _ = Store(c).Changes.Empty.Remove(w[3]) || Store(c).Remove(w[3]);
+        if (!Store(c).Changes.Empty.Remove(w[3]))
+        {
+            _ = Store(c).Remove(w[3]);
+        }
+
         return CliReply.Note($"Certificate '{w[3]}' deleted!");
     }
 
@@ -230,7 +240,11 @@ internal static class CliCertificates
     {
         var s = new StringBuilder();
         s.Append("Filename: ").Append(name).Append("\nStatus: ").Append(used ? "Used" : "Unused").Append('\n');
-        _ = certificate.Texts.ChainFile is { } chain ? s.Append("Chain Filename: ").Append(chain).Append('\n') : s;
+        if (certificate.Texts.ChainFile is { } chain)
+        {
+            s.Append("Chain Filename: ").Append(chain).Append('\n');
+        }
+
         Facts(s, certificate.Facts, certificate.KeyName);
         foreach (var above in certificate.Chain)
         {
@@ -242,7 +256,7 @@ internal static class CliCertificates
         return s.Append("OCSP Response Key: ").Append(status).Append('\n').ToString();
     }
 
-    /// <summary>What is printed of every certificate.</summary>
+    /// <summary>Appends the fields that are printed for every certificate.</summary>
     internal static void Facts(StringBuilder s, CertificateInfo f, string key) => s
         .Append("Serial: ").Append(Convert.ToHexString(f.Serial)).Append("\nnotBefore: ").Append(Time(f.NotBefore))
         .Append("\nnotAfter: ").Append(Time(f.NotAfter)).Append("\nSubject Alternative Name: ")
