@@ -7,10 +7,10 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The data plane: <see cref="BalancerState.Shards"/> threads, each with listeners, connections and a poller of its
-/// own. Life: construct, <see cref="Bind()"/>, <see cref="Start"/>, …, <see cref="StopListening"/>, wait until
-/// <see cref="ActiveConnections"/> is 0, <see cref="Dispose"/>. The state's tables are the caller's and must outlive
-/// it.
+/// The data plane: <see cref="BalancerState.Shards"/> threads, each with its own listeners, connections and poller.
+/// Construct it, call <see cref="Bind()"/> and <see cref="Start"/>, and later <see cref="StopListening"/>. Then wait
+/// until <see cref="ActiveConnections"/> is 0, and call <see cref="Dispose"/>. The state's tables belong to the caller
+/// and must outlive the data plane.
 /// </summary>
 public sealed class DataPlane : IDataPlane
 {
@@ -25,10 +25,12 @@ public sealed class DataPlane : IDataPlane
     private int _disposed;
 
     /// <summary>
-    /// Throws <see cref="NotSupportedException"/> for what the engine lacks and the parser refuses: balance algorithms
-    /// other than roundrobin, static-rr, leastconn, first, source, random.
+    /// Throws <see cref="NotSupportedException"/> for a balance algorithm that the engine does not implement. The
+    /// parser already refuses those.
     /// </summary>
-    /// <param name="local">Answers requests in HTTP mode itself (stats); null = none.</param>
+    /// <param name="local">
+    /// Serves HTTP requests that the balancer answers itself (stats), or null if there is no such service.
+    /// </param>
     public DataPlane(BalancerState state, ILogSink logs, ILocalService? local)
         : this(state, logs, local, null)
     {
@@ -45,9 +47,9 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <summary>
-    /// Pollers are opened here, before the process gives up its rights: rings may be forbidden to its later user, or
-    /// count against the memory that user may lock. Where they cannot be had all shards use epoll, unless io_uring is
-    /// forced.
+    /// Pollers are opened here, before the process drops its privileges, because io_uring may be forbidden to the later
+    /// user or count against that user's locked memory. If io_uring is not available, all shards use epoll, unless
+    /// io_uring is forced.
     /// </summary>
     private IShard[] OpenShards(PollerKind poller)
     {
@@ -128,7 +130,8 @@ public sealed class DataPlane : IDataPlane
         string problem = "";
         if (ListenerFactory.PerShard(config, bind))
         {
-            // More than there are shards: all of them must go on being accepted from, connections wait in each.
+            // There may be more inherited sockets than shards. Connections wait in each, so all of them must still be
+            // accepted from.
             for (int i = 0; i < inherited.Count; i++)
             {
                 _shards[i % _shards.Length].AddListener(inherited[i], bind, shared: false);
@@ -202,11 +205,13 @@ public sealed class DataPlane : IDataPlane
     /// <inheritdoc/>
     public void ShutdownSessions(int server, bool asked)
     {
-        // The queue is served once all shards are done, or a late one would also end the streams that have left it.
+        // The queue is served only once all shards are done. Otherwise a late shard would also close the streams that
+        // have just left the queue.
         int backend = _state.Config.Servers[server].Proxy;
         Interlocked.Increment(ref _plane.Shutdowns[backend]);
 
-        // The shards must know first that it is down, or its free places would go to the queue.
+        // The shards must first learn that the server is down, or its freed connection slots would go to queued
+        // streams.
         ServersChanged();
         PostAll(new Command(CommandKind.ShutdownSessions, server, Flag: asked));
         Ping(() =>
@@ -354,7 +359,7 @@ public sealed class DataPlane : IDataPlane
         }
     }
 
-    /// <summary>For each shard to call once; the last call does it.</summary>
+    /// <summary>Returns an action that each shard must call once. The last call runs <paramref name="then"/>.</summary>
     private Action AfterAll(Action then)
     {
         int left = _shards.Length;

@@ -18,18 +18,22 @@ internal enum CommandKind
     ShutdownSessions,
     StopListening,
 
-    /// <summary>The payload has the floating IPs that have moved away. With the flag, idle clients end too.</summary>
+    /// <summary>
+    /// The payload has the floating IPs that have moved away. If the flag is set, their idle clients are closed too.
+    /// </summary>
     DrainAddresses,
 
-    /// <summary>The payload gets whether a dismissed client could still send a request.</summary>
+    /// <summary>
+    /// The payload is a callback that receives whether a dismissed client could still send a request.
+    /// </summary>
     FindKeptClients,
     SetFrontend,
     Ping,
 
-    /// <summary>Room came free: paused listeners and queues look again.</summary>
+    /// <summary>Capacity has become free, so paused listeners and queues try again.</summary>
     Resume,
 
-    /// <summary>Places are reserved for clients that wait at this shard's listeners.</summary>
+    /// <summary>Connection slots have been reserved for clients that wait at this shard's listeners.</summary>
     Admit,
 
     /// <summary>Serve the <see cref="AcceptedClient"/> in the payload.</summary>
@@ -39,40 +43,45 @@ internal enum CommandKind
     FreeDescriptors,
 
     /// <summary>
-    /// A place came free in a backend, and this shard has the next in its queue: backend, shards passed.
+    /// A connection slot has become free in a backend, and this shard has the next stream in its queue. A is the
+    /// backend, and Set holds the shards that the message has already passed.
     /// </summary>
     Serve,
 
-    /// <summary>A local answer: connection index, generation, bytes.</summary>
+    /// <summary>
+    /// A response from the local service. A is the connection's index, B its generation, and the payload has the bytes.
+    /// </summary>
     Reply,
     Stop,
 
-    /// <summary>List the streams into the payload, then answer.</summary>
+    /// <summary>Add the shard's streams to the query in the payload, then call its callback.</summary>
     Sessions,
 
     /// <summary>Resumes the rules of the stream with index A and generation B.</summary>
     Wake,
 
-    /// <summary>End a stream, then answer whether it was here.</summary>
+    /// <summary>Close a stream, then report whether it was on this shard.</summary>
     KillSession,
 
-    /// <summary>Give a kept server connection to another shard.</summary>
+    /// <summary>Give an idle server connection to another shard.</summary>
     Lend,
 
-    /// <summary>The answer to that.</summary>
+    /// <summary>The response to <see cref="Lend"/>.</summary>
     Lent,
 
     /// <summary>A stream that was handed to the kernel ended, came back, or is to be adopted.</summary>
     Spliced,
 
-    /// <summary>Nobody tells any more what becomes of those.</summary>
+    /// <summary>
+    /// The splice daemon no longer reports what happens to the streams that were handed to the kernel.
+    /// </summary>
     SpliceLost,
 
     /// <summary>Add the unprotected streams to the payload.</summary>
     SpliceCensus,
 }
 
-/// <summary>A question to all shards about their streams.</summary>
+/// <summary>A request to all shards about their streams.</summary>
 internal sealed record SessionQuery(List<SessionInfo> Found, long Id, Action<bool> Answered);
 
 /// <summary>A mailbox message.</summary>
@@ -84,7 +93,10 @@ internal interface IMailbox
 {
     void Post(in Command command);
 
-    /// <summary>Fills the loan on the caller's thread. False: the shard is busy, or has nothing that fits.</summary>
+    /// <summary>
+    /// Fills the request with an idle connection, on the caller's thread. Returns false if the shard is busy or has
+    /// none that fits.
+    /// </summary>
     bool TryLend(BorrowRequest loan) => false;
 }
 
@@ -101,16 +113,20 @@ internal interface IShard : IMailbox, IDisposable
     /// <inheritdoc cref="IDataPlane.Pulse"/>
     void Pulse(Action answered, bool wakes);
 
-    /// <summary>After all shards ended: closes the sockets that were sent to this one too late.</summary>
+    /// <summary>
+    /// Called after all shards have stopped. Closes the sockets that were sent to this shard too late.
+    /// </summary>
     void DropMail();
 }
 
 /// <summary>
-/// What the shards of one data plane share. The few cells that are written by more than one are named so.
+/// The state that the shards of one data plane share. The few fields that several shards write are documented as such.
 /// </summary>
 internal sealed unsafe class Plane : IServerLoad, IDisposable
 {
-    /// <summary>Ints between two shards' cells: one pair of cache lines each.</summary>
+    /// <summary>
+    /// The distance between two shards' counters, in ints. Each shard gets its own pair of cache lines.
+    /// </summary>
     private const int Pad = 32;
     private readonly int* _active;
     private readonly ServerLoad* _loads;
@@ -121,13 +137,21 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     private readonly int[] _minConn;
     private readonly int[] _fullConn;
 
-    /// <summary>Log lines would otherwise add up a server's connections over all shards.</summary>
+    /// <summary>
+    /// Whether every server has a shared connection count. Log lines would otherwise add up a server's connections over
+    /// all shards.
+    /// </summary>
     private readonly bool _countsAllServers;
 
-    /// <summary>It has a cache line of its own, since every request reads the fields of this object.</summary>
+    /// <summary>
+    /// The request counter. It has its own cache line, since every request reads the fields of this object.
+    /// </summary>
     private readonly uint* _requests = (uint*)Alloc(Pad);
 
-    /// <summary>Not padded: leastconn reads those of a whole backend, which so takes fewer cache lines.</summary>
+    /// <summary>
+    /// A server's load. It is not padded, because leastconn reads the loads of a whole backend, which then take fewer
+    /// cache lines.
+    /// </summary>
     private struct ServerLoad
     {
         public int Connections;
@@ -182,12 +206,12 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         state.ServerLimit = Limit;
     }
 
-    /// <summary>Before a server takes its first connection: what is counted of it.</summary>
+    /// <summary>Decides what is counted for a server. Called before the server takes its first connection.</summary>
     public void Prepare(ServerConfig s)
     {
         if (s.Tls.IsOn)
         {
-            // The first line that speaks TLS may come at run time.
+            // The first server that uses TLS may be added at run time.
             Channels ??= new Tls.TlsChannels();
         }
 
@@ -223,41 +247,45 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     public PickerTable Pickers { get; }
 
-    /// <summary>Limit of connections of the process, as the runtime API left it; 0 = none.</summary>
+    /// <summary>The process's connection limit, which the runtime API can change. 0 means no limit.</summary>
     public int MaxConn;
 
-    /// <summary>May a shard use the server connections that another keeps?</summary>
+    /// <summary>Whether a shard may use another shard's idle server connections.</summary>
     public bool SharesIdle { get; }
 
-    /// <summary>Connections per second that the process may take, 0 = any number.</summary>
+    /// <summary>The connections per second that the process may accept. 0 means no limit.</summary>
     public int AcceptRate;
 
-    /// <summary>Likewise for connections with TLS.</summary>
+    /// <summary>The TLS connections per second that the process may accept. 0 means no limit.</summary>
     public int TlsAcceptRate;
 
-    /// <summary>Until then (ms) no shard says again that descriptors are exhausted: they all see it at once.</summary>
+    /// <summary>
+    /// Until this time (ms), no shard logs again that descriptors are exhausted. All shards notice that at once.
+    /// </summary>
     public long ExhaustedQuietUntil;
 
     private readonly PerSecondCounter _rate = new();
 
-    /// <summary>maxsslrate: clients with TLS that were taken in this second.</summary>
+    /// <summary>Counts the TLS clients accepted in this second, for <c>maxsslrate</c>.</summary>
     public PerSecondCounter TlsRate { get; } = new();
 
-    /// <summary>rate-limit sessions: what frontends took in this second, by proxy.</summary>
+    /// <summary>Counts the sessions accepted in this second, by proxy index, for <c>rate-limit sessions</c>.</summary>
     public PerSecondCounter[] SessionRates { get; }
 
     /// <summary>Limits of connections of the frontends, by proxy. At 0, all new clients wait.</summary>
     public int[] FrontendMaxConn { get; }
 
-    /// <summary>Connections that <see cref="AcceptRate"/> leaves in this second of the clock (ms).</summary>
+    /// <summary>
+    /// Returns how many more connections <see cref="AcceptRate"/> allows in the current second. The time is in ms.
+    /// </summary>
     public int RateRemaining(long now) => _rate.Remaining(now, Volatile.Read(ref AcceptRate));
 
-    /// <summary>One was taken while there is a rate.</summary>
+    /// <summary>Counts an accepted connection against <see cref="AcceptRate"/>.</summary>
     public void CountRate() => _rate.Count();
 
     public ILogSink Logs { get; }
 
-    /// <summary>Something can ask for the number of a request.</summary>
+    /// <summary>Whether anything in the configuration can ask for a request's number.</summary>
     public bool NumbersRequests { get; private set; }
 
     /// <summary>%rt: counts requests (HTTP) and sessions (TCP) from 0, if a log or a rule can ask.</summary>
@@ -273,36 +301,45 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     public ILocalService? Local { get; }
 
-    /// <summary>What carries connections that are no plain sockets; null = all are.</summary>
+    /// <summary>
+    /// Creates the channels for connections that are not plain sockets, such as TLS. It is null if all are plain.
+    /// </summary>
     public IChannelFactory? Channels { get; private set; }
 
-    /// <summary>Serves the binds whose clients arrive in datagrams; null = there are none.</summary>
+    /// <summary>Serves the binds whose clients arrive in datagrams. It is null if there are none.</summary>
     public ITransport? Transport { get; }
 
     public UdpPlane Udp { get; }
 
     public IMailbox[] Mailboxes { get; set; } = [];
 
-    /// <summary>Where streams go that only pass bytes; null: they stay.</summary>
+    /// <summary>
+    /// The splice daemon, which takes over streams that only relay bytes. If it is null, such streams stay here.
+    /// </summary>
     public SpliceDaemonClient? Splices { get; set; }
 
     /// <summary>Written by all shards (Interlocked): streams that wait in the queue of each backend.</summary>
     public int* Waiting { get; }
 
-    /// <summary>Who is next in them.</summary>
+    /// <summary>The order of the streams in the backends' queues.</summary>
     public QueueOrder Queues { get; }
 
-    /// <summary>By backend: how many <c>shutdown sessions</c> are under way. Its queue rests meanwhile.</summary>
+    /// <summary>
+    /// The number of <c>shutdown sessions</c> in progress, by backend. The backend's queue is not served meanwhile.
+    /// </summary>
     public int[] Shutdowns { get; }
 
     public Admissions Admissions { get; }
 
     public DescriptorShortage Shortage { get; }
 
-    /// <summary>Clients of a shard, and those on their way to it (Interlocked).</summary>
+    /// <summary>The number of a shard's clients, including those that are being passed to it (Interlocked).</summary>
     public ref int Active(int shard) => ref _active[shard * Pad];
 
-    /// <summary>Places that a shard is about to fill, in the same cache line; only that shard writes it.</summary>
+    /// <summary>
+    /// The connection slots that a shard is about to fill. It shares the cache line of <see cref="Active"/>, and only
+    /// that shard writes it.
+    /// </summary>
     public ref long ClaimOf(int shard) => ref *(long*)(_active + (shard * Pad) + 2);
 
     public ClientCounts Clients { get; }
@@ -366,7 +403,9 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     public bool HasCapacity(int server) => Limit(server) is var limit && (limit <= 0 || Connections(server) < limit);
 
-    /// <summary>Does a stream wait for one particular server of the backend, and that server has room?</summary>
+    /// <summary>
+    /// Returns true if a stream waits for one particular server of the backend, and that server has a free slot.
+    /// </summary>
     public bool CanServeWaiting(int backend)
     {
         if (Volatile.Read(ref Waiting[backend]) == Queues.ForAny(backend))
@@ -388,8 +427,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     private readonly int[] _served;
 
     /// <summary>
-    /// Streams that got a place out of a backend's queue, or out of that of one server (-1: none); written by all
-    /// shards (Interlocked).
+    /// The number of streams that have left a server's queue with a connection slot, or the backend's queue if the
+    /// server is -1. Written by all shards (Interlocked).
     /// </summary>
     public ref int Served(int backend, int server) =>
         ref _served[server < 0 ? backend : State.Config.Proxies.Count + server];
@@ -400,8 +439,9 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     private readonly int[] _ending;
 
     /// <summary>
-    /// A stream counts as load while its place goes to the queue. Another shard serves that only after the stream is
-    /// gone, and counts it here meanwhile, so that minconn gives the same limit on any shard.
+    /// An ending stream still counts as load while its slot is given to the queue. Another shard serves the queue only
+    /// after that stream is gone, so it counts the stream here meanwhile. That way minconn gives the same limit on
+    /// every shard.
     /// </summary>
     public void CountEnding(int backend, int change) => Interlocked.Add(ref _ending[backend], change);
 
@@ -410,13 +450,15 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         int proxy = State.Config.Servers[server].Proxy;
         int backend = State.Counters.Backend(proxy);
-        long load = State.Counters.Sum(backend, Counter.SessionsCurrent); // with those in the queue
+        long load = State.Counters.Sum(backend, Counter.SessionsCurrent); // This includes the queued sessions.
         load += Volatile.Read(ref _ending[proxy]);
         int full = _fullConn[proxy];
         return load >= full ? max : (int)Math.Max(min, max * load / full);
     }
 
-    /// <summary>Takes a place at a server; false where another shard was faster and it is full.</summary>
+    /// <summary>
+    /// Takes a connection slot at a server. Returns false if another shard was faster and the server is full.
+    /// </summary>
     public bool TakePlace(int server)
     {
         if (!_counted[server])
@@ -440,7 +482,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         return true;
     }
 
-    /// <summary>One more at a server, full or not.</summary>
+    /// <summary>Counts one more connection at a server, even if it is full.</summary>
     public void AddConnection(int server)
     {
         if (_counted[server])

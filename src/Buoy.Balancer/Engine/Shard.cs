@@ -5,9 +5,10 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// One thread of the data plane with everything it owns. One turn: (1) wait for events, (2) read the clock, (3) handle
-/// the events, (4) run those that used up their share before, (5) fire what is due, (6) send what was posted, (7) free
-/// what was closed: not earlier, since events of it may still stand in the batch.
+/// One thread of the data plane, with everything that it owns. One turn of its loop does this: (1) wait for events, (2)
+/// read the clock, (3) handle the events, (4) continue the connections that used up their share of an earlier turn, (5)
+/// fire the due timers, (6) send the queued output, (7) free the closed connections. They are not freed earlier,
+/// because the batch may still hold events for them.
 /// </summary>
 internal sealed unsafe class Shard<TPoller> : IShard
     where TPoller : struct, IPoller
@@ -38,7 +39,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private readonly TransportHost _host;
     private IShardTransport? _transport;
 
-    /// <summary>By proxy: the version of its list of servers that tables of this shard were made of.</summary>
+    /// <summary>For each proxy, the version of its server list from which this shard's tables were built.</summary>
     private readonly int[] _listed;
 
     /// <summary>The shard's thread holds it except while it waits for events. See <see cref="TryLend"/>.</summary>
@@ -57,7 +58,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _wheel = new TimerWheel(_shard.Now);
         _work = new Workspace(_config.Global);
 
-        // Each knows only those before it.
+        // Each part depends only on the parts created before it.
         var destinations = new ClientDestinations(_shard);
         var streams = new RuleStreams(_shard, _work, destinations);
         var accounts = new SessionAccounting(_shard, _work, destinations, streams);
@@ -196,7 +197,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
     private void Run()
     {
-        // It stays held after the thread has ended, since nothing is left to lend then.
+        // The lock stays held after the thread has exited, since there is no connection left to lend then.
         _turn.Enter();
         _shard.Begin();
         Expressions.Patterns.PatternCache.Use(_config.Global.Tuning.PatternCache);
@@ -297,7 +298,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
         }
     }
 
-    /// <summary>Only from loops that end by themselves: one that spins must not look alive.</summary>
+    /// <summary>
+    /// Call this only from loops that end by themselves, because a shard that spins must not look alive.
+    /// </summary>
     private void AckHeartbeat()
     {
         if (_pulse is { } answered)
@@ -313,13 +316,13 @@ internal sealed unsafe class Shard<TPoller> : IShard
         Share,
         Timer,
 
-        /// <summary>What was posted to it did not arrive.</summary>
+        /// <summary>Output that was queued for the link could not be sent.</summary>
         Gone,
     }
 
     /// <summary>
-    /// An exception that comes up while a connection is served is a fault of ours, but not of the other connections:
-    /// this one is closed, the fault is told, and the shard goes on.
+    /// Handles one event of a link. An exception here is a bug in Buoy, but must not affect the other connections. So
+    /// this connection is closed, the error is reported, and the shard continues.
     /// </summary>
     private void Serve(Link* c, Cause cause, uint events = 0)
     {
@@ -375,7 +378,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         }
         else
         {
-            _runQueue.Add(c); // listeners and the mailbox have more to take
+            _runQueue.Add(c); // Listeners and the mailbox may have more work waiting.
         }
     }
 
@@ -452,7 +455,10 @@ internal sealed unsafe class Shard<TPoller> : IShard
         }
     }
 
-    /// <summary>False where the listener may take nothing now, or has nothing.</summary>
+    /// <summary>
+    /// Accepts one batch of clients. Returns false if the listener may not accept at the moment, or no client is
+    /// waiting.
+    /// </summary>
     private bool Accept(Listener* l)
     {
         if (!_acceptor.Begin(l))
@@ -587,7 +593,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
     }
 
     /// <summary>
-    /// Takes what the kernel has already accepted for us, so that closing resets nobody; then kept clients leave.
+    /// Accepts the connections that the kernel has already completed, so that closing the listeners resets no client.
+    /// Then it dismisses the keep-alive clients.
     /// </summary>
     private void StopListening()
     {

@@ -4,8 +4,8 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// What every part of a shard looks at: the configuration, what the shards share, its clients, and the time of the
-/// turn.
+/// The state that every part of a shard uses: the configuration, the state shared between shards, the shard's clients,
+/// and the time of the current turn.
 /// </summary>
 internal sealed unsafe class ShardContext(Plane plane, int id)
 {
@@ -19,7 +19,7 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
     /// <summary>Streams with their clients' links.</summary>
     public readonly LinkSlab Clients = new(sizeof(Stream));
 
-    /// <summary>What carries the bytes of links that are no plain sockets.</summary>
+    /// <summary>The channels, such as TLS, of the links that are not plain sockets.</summary>
     public readonly ChannelTable Channels = new();
 
     /// <summary>When this turn began, ms (monotonic).</summary>
@@ -27,10 +27,10 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
 
     private int* _errno;
 
-    /// <summary>Why the system call before failed.</summary>
+    /// <summary>The errno of the shard thread's last failed system call.</summary>
     public int Errno => *_errno;
 
-    /// <summary>The calling thread is the shard's from here on.</summary>
+    /// <summary>Makes the calling thread the shard's thread.</summary>
     public void Begin()
     {
         _errno = Linux.DataSyscalls.ErrnoLocation();
@@ -41,15 +41,17 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
 
     public bool IsCurrentThread => Environment.CurrentManagedThreadId == _thread;
 
-    /// <summary>Soft stop: who is answered is not asked for more.</summary>
+    /// <summary>Whether a soft stop is in progress, in which connections are not kept alive after a response.</summary>
     public bool Draining;
 
-    /// <summary>Until then (ms) it opens no pipe, and keeps no idle connection.</summary>
+    /// <summary>Until this time (ms), the shard opens no pipe and keeps no idle connection.</summary>
     public long ShortUntil;
 
     public bool IsShortOfDescriptors => Now < ShortUntil;
 
-    /// <summary>A socket for traffic has got this number.</summary>
+    /// <summary>
+    /// Called with the descriptor of each new traffic socket. A high number signals a shortage of descriptors.
+    /// </summary>
     public void NoteDescriptor(int fd)
     {
         if (fd >= _shortageThreshold)

@@ -5,12 +5,14 @@ using Buoy.Balancer.Resolvers;
 namespace Buoy.Balancer.Control.Cli;
 
 /// <summary>
-/// <c>check backends</c>. A new process takes its servers for up, and spreads their first checks over a whole interval.
-/// An apply cannot wait that long to learn the truth.
+/// The command <c>check backends</c>. A new process assumes that its servers are up, and spreads their first health
+/// checks over a whole interval. Applying a configuration cannot wait that long for the real states.
 /// </summary>
 internal static class CliFirstChecks
 {
-    /// <summary>For each call. Thousands of TLS checks at once would run into their own time limit.</summary>
+    /// <summary>
+    /// The most health checks that one call starts. Thousands of TLS checks at once would run into their own timeout.
+    /// </summary>
     private const int MaxStarts = 16;
 
     public static CliReply Run(CliContext context, string[] words)
@@ -21,7 +23,8 @@ internal static class CliFirstChecks
         {
             var servers = backend.Servers.ToLookup(server => backend.Stopped ? false : IsUp(server));
 
-            // A backup is often only a page of apology, so it settles nothing while the others may yet pass or fail.
+            // A backup server often serves only an error page, so it does not count as up while a primary server is
+            // still undecided.
             bool awaitsPrimary = servers[null].Any(static server => !server.Config.Backup);
             int up = servers[true].Count(server => !awaitsPrimary || !server.Config.Backup);
             int starting = servers[null].Count(static server => !server.Health.Usable || AwaitsDns(server));
@@ -42,7 +45,7 @@ internal static class CliFirstChecks
     private static bool AwaitsDns(ServerRuntime server) =>
         server.Address is null && (server.Resolution ?? server.ServiceResolution) is { Status: ResolutionStatus.None };
 
-    /// <summary>Null: DNS or its checks have yet to decide.</summary>
+    /// <summary>Returns null while DNS or the server's health checks have yet to decide.</summary>
     private static bool? IsUp(ServerRuntime server)
     {
         if (AwaitsDns(server))

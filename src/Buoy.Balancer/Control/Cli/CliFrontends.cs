@@ -45,7 +45,9 @@ internal static class CliFrontends
         return bind.Tls is null ? address : $"{address} ssl";
     }
 
-    /// <summary>In the order of the rules. A name that is made for each request stands as it is written.</summary>
+    /// <summary>
+    /// Returns the backend names in the order of the rules. A name that is computed per request is returned as written.
+    /// </summary>
     private static IEnumerable<string> BackendsOf(ProxyConfig frontend, BalancerConfig config)
     {
         foreach (var rule in frontend.Rules?.Backends ?? [])

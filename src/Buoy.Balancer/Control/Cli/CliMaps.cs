@@ -12,7 +12,7 @@ namespace Buoy.Balancer.Control.Cli;
 /// </summary>
 internal static class CliMaps
 {
-    /// <summary>Lists them, or one's elements: number, pattern, value.</summary>
+    /// <summary>Lists the maps or ACLs or, if one is named, its elements with their id, pattern and value.</summary>
     public static CliReply Show(CliContext context, string[] words, bool map)
     {
         int at = 2;
@@ -45,7 +45,9 @@ internal static class CliMaps
         return new CliReply(s.ToString());
     }
 
-    /// <summary>What a value finds, one line per set of the reference.</summary>
+    /// <summary>
+    /// Looks up a value and prints the result, one line for each pattern set that uses the map or ACL.
+    /// </summary>
     public static CliReply Get(CliContext context, string[] words, bool map)
     {
         if (words.Length < 4)
@@ -245,7 +247,7 @@ internal static class CliMaps
     private static CliReply Unknown(bool map) =>
         CliReply.Error($"Unknown {Kind(map)} identifier. Please use #<id> or <file>.");
 
-    /// <summary>Reads <c>@VERSION</c>; null where there is none.</summary>
+    /// <summary>Reads an optional <c>@VERSION</c> argument. Returns null if there is none.</summary>
     private static uint? Version(string[] words, ref int at, out bool wrong)
     {
         wrong = false;
@@ -259,7 +261,7 @@ internal static class CliMaps
         return version;
     }
 
-    /// <summary><c>#0x…</c> as shown.</summary>
+    /// <summary>Parses an element id written as <c>#0x…</c>. Returns null if it is not a hexadecimal number.</summary>
     internal static long? Number(string word)
     {
         if (!long.TryParse(word.Replace("#0x", "", StringComparison.Ordinal), NumberStyles.AllowHexSpecifier,

@@ -3,10 +3,10 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Control.Cli;
 
-/// <summary>What issuers say of certificates (OCSP), at run time (management manual 9.3).</summary>
+/// <summary>The runtime API commands for OCSP responses (management manual 9.3).</summary>
 internal static class CliOcsp
 {
-    /// <summary>The answers by the certificates that they are about, or one of them in words.</summary>
+    /// <summary>Lists the certificate IDs of all OCSP responses, or prints one response as text or base64.</summary>
     public static CliReply Show(CliContext c, string[] w)
     {
         var all = CliCertificates.Store(c).Certificates.Values.Select(static o => o.Status).OfType<OcspResponse>()
@@ -26,7 +26,8 @@ internal static class CliOcsp
         var s = new StringBuilder("# Certificate IDs\n");
         foreach (var status in all)
         {
-            // The hash of the issuer's name, that of its key, the serial number: each behind its head.
+            // The ID holds the hash of the issuer's name, the hash of its key and the serial number, each after its DER
+            // header.
             string id = Convert.ToHexString(status.Certificate);
             s.Append("Certificate ID key : ").Append(id.ToLowerInvariant()).Append("\n Certificate ID:\n")
                 .Append("   Issuer Name Hash: ").Append(id.AsSpan(NameAt, HashLength))
@@ -39,7 +40,7 @@ internal static class CliOcsp
 
     private const int NameAt = 30, HashLength = 40, KeyAt = NameAt + HashLength + 4;
 
-    /// <summary>A new answer for the certificate that it is about.</summary>
+    /// <summary>Installs a new OCSP response for the certificate that it refers to.</summary>
     public static CliReply Set(CliContext c, string[] w)
     {
         string? text = c.Session.Payload ?? w.ElementAtOrDefault(3);
@@ -69,7 +70,7 @@ internal static class CliOcsp
         return CliReply.Error("OCSP single response: Certificate ID does not match any certificate or issuer.");
     }
 
-    /// <summary>How <c>ocsp-update</c> fares, the next to be asked for first.</summary>
+    /// <summary>Lists the state of each <c>ocsp-update</c>, ordered by the time of the next update.</summary>
     public static CliReply Updates(CliContext c, string[] _) => new(
         "OCSP Certid | Path | Next Update | Last Update | Successes | Failures | Last Update Status | "
         + "Last Update Status (str)\n" + string.Concat(c.Plane.Statuses.All.OrderBy(static u => u.Next).Select(
@@ -86,7 +87,7 @@ internal static class CliOcsp
         return "-";
     }
 
-    /// <summary>Asks the issuer now; the log tells what came of it.</summary>
+    /// <summary>Requests a new OCSP response at once. The result is reported in the log.</summary>
     public static CliReply Update(CliContext c, string[] w)
     {
         if (w.Length < 4)
@@ -104,7 +105,9 @@ internal static class CliOcsp
         return CliReply.Error($"{problem}.\nCan't send ocsp request for {w[3]}!");
     }
 
-    /// <summary>In words; an empty line would end the answer.</summary>
+    /// <summary>
+    /// Formats an OCSP response as text. Empty lines get a space, because an empty line would end the command's output.
+    /// </summary>
     internal static string Text(OcspResponse? status) =>
         status?.Print().Replace("\n\n", "\n \n", StringComparison.Ordinal) ?? "";
 }

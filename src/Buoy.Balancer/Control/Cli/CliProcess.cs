@@ -16,7 +16,7 @@ internal static class CliProcess
         + "   - 'ssl-sessions global' to set the per-process maximum SSL session rate\n"
         + "   - 'http-compression global' to set the per-process maximum compression speed in kB/s";
 
-    /// <summary>show fd [NUMBER]: what the kernel says of each open descriptor.</summary>
+    /// <summary><c>show fd [NUMBER]</c> lists each open descriptor with its target in <c>/proc/self/fd</c>.</summary>
     public static CliReply Descriptors(CliContext c, string[] words)
     {
         int? only = words.Length > 2
@@ -45,7 +45,7 @@ internal static class CliProcess
         {
             if (ProcSelf.Read($"task/{task}/stat") is not { } stat)
             {
-                continue; // it has ended
+                continue; // The thread has exited.
             }
 
             int close = stat.LastIndexOf(')');

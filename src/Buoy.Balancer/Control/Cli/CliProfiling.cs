@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Buoy.Balancer.Control.Cli;
 
 /// <summary>
-/// Profiling and tasks (management manual 9.3): the original measures its own scheduler. There is none here, so the
-/// switches are kept and the lists are empty.
+/// The commands for profiling and tasks (management manual 9.3). HAProxy measures its own task scheduler. Buoy has
+/// none, so the settings are only stored and the lists are empty.
 /// </summary>
 internal static class CliProfiling
 {
@@ -78,6 +78,6 @@ internal static class CliProfiling
         string.Create(CultureInfo.InvariantCulture, $"Running tasks: 0 ({c.Plane.State.Shards} threads)\n")
         + "  function                     places     %    lat_tot   lat_avg\n");
 
-    /// <summary>show startup-logs: what the process said before it ran.</summary>
+    /// <summary><c>show startup-logs</c> prints the messages that the process wrote during startup.</summary>
     public static CliReply StartupLogs(CliContext c, string[] words) => new(c.Plane.State.StartupLogs() + "\n");
 }

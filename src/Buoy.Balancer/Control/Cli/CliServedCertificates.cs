@@ -6,7 +6,10 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Control.Cli;
 
-/// <summary>What is served now, whatever the files say: <c>show ssl sni</c>, <c>dump ssl cert</c>.</summary>
+/// <summary>
+/// The commands <c>show ssl sni</c> and <c>dump ssl cert</c>. They show the certificates in use, which may differ from
+/// the files.
+/// </summary>
 internal static class CliServedCertificates
 {
     public static CliReply Names(CliContext c, string[] w)
@@ -64,7 +67,10 @@ internal static class CliServedCertificates
             * unit switch { "" or "s" => 1, "m" => 60, "h" => 3600, "d" => 86400, _ => (long?)null };
     }
 
-    /// <summary>Key, certificate and chain in PEM; behind a star of the one that is prepared.</summary>
+    /// <summary>
+    /// Prints the key, certificate and chain in PEM. A name that starts with <c>*</c> selects the uncommitted
+    /// certificate.
+    /// </summary>
     public static CliReply Dump(CliContext c, string[] w)
     {
         var store = CliCertificates.Store(c);

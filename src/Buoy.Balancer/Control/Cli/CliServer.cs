@@ -26,25 +26,27 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
     private bool _listening;
     private bool _paused;
 
-    /// <summary>After a failed accept (no descriptors left) the sockets rest for this long, in ms.</summary>
+    /// <summary>How long accepting pauses after a failed accept (no descriptors left), in ms.</summary>
     private const int RestAfterFailure = 100;
 
     private sealed record Listener(int Fd, BindConfig Config);
 
-    /// <summary>Shares what commands change with the other nodes; null: no cluster runs this balancer.</summary>
+    /// <summary>
+    /// Replicates the changes made by commands to the other nodes. It is null if no cluster runs this balancer.
+    /// </summary>
     internal RuntimeReplica? Replica { get; private set; }
 
-    /// <summary>Sessions since the start.</summary>
+    /// <summary>The number of sessions since the process started.</summary>
     public long Taken { get; private set; }
 
-    /// <summary>Sockets that accept.</summary>
+    /// <summary>The number of listening sockets.</summary>
     public int Listeners => _listeners.Count;
 
     /// <summary>The sockets as <c>show cli sockets</c> names them, with their level.</summary>
     public IEnumerable<(string Name, string Level)> Sockets => _listeners.Select(l =>
         (l.Config.Text.StartsWith('/') ? "unix@" + l.Config.Text : l.Config.Text, l.Config.Level));
 
-    /// <summary>Binds every <c>stats socket</c>; returns what failed.</summary>
+    /// <summary>Binds every <c>stats socket</c>. Returns an error message for each one that failed.</summary>
     public IReadOnlyList<string> Bind()
     {
         var errors = new List<string>();
@@ -71,7 +73,7 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
         Resume();
     }
 
-    /// <summary>No new sessions; those that are there go on.</summary>
+    /// <summary>Closes the listening sockets. Existing sessions continue.</summary>
     public void StopListening()
     {
         foreach (var l in _listeners)
@@ -121,14 +123,16 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
         });
     }
 
-    /// <summary>Runs one command with all rights, for other ways in: the statistics page.</summary>
+    /// <summary>
+    /// Runs one command at the admin level for a caller that has no socket, such as the statistics page.
+    /// </summary>
     public CliReply Run(string[] words) => CliCommands.Run(Context(), words);
 
-    /// <summary>For a command that comes from no socket.</summary>
+    /// <summary>Creates an admin context for a command that does not come from a socket.</summary>
     internal CliContext Context(string? payload = null) =>
         new(plane, new CliSession(loop, plane, -1, CliLevel.Admin) { Payload = payload, Experimental = true });
 
-    /// <summary>Takes a socket to the cluster daemon.</summary>
+    /// <summary>Starts replication over a socket that is connected to the cluster daemon.</summary>
     internal void Replicate(int fd) => (Replica ??= new RuntimeReplica(loop, plane)).Attach(fd);
 
     /// <summary>The rows of the statistics, with what was counted before a failover.</summary>
@@ -161,7 +165,9 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
         }
     }
 
-    /// <summary>Stops to look at the sockets, which stay readable: the loop would turn without end.</summary>
+    /// <summary>
+    /// Stops polling the listening sockets. They stay readable, so the event loop would otherwise spin.
+    /// </summary>
     private void Pause()
     {
         _paused = true;

@@ -12,13 +12,18 @@ namespace Buoy.Balancer.Control.Cli;
 /// </summary>
 public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLevel level)
 {
-    /// <summary>Before a level: the master says what its own session may do.</summary>
+    /// <summary>The prefix of a line with which the master process passes on the level of its own session.</summary>
     internal const string Lower = "_level ";
 
-    /// <summary>Before a command without a response: the master passes on a setting of its own session.</summary>
+    /// <summary>
+    /// The prefix of a command that gets no response. The master process uses it to forward a setting of its own
+    /// session.
+    /// </summary>
     internal const string Quiet = "_quiet ";
 
-    /// <summary>Bytes of a line or a payload at most: a larger list is given in several.</summary>
+    /// <summary>
+    /// The maximum size of a line or a payload, in bytes. A longer list must be sent in several commands.
+    /// </summary>
     internal const int MaxCommand = 4 << 20;
 
     internal const string TooBig =
@@ -27,13 +32,15 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <summary>Bytes read in one turn. The rest waits in the socket, so health checks run in between.</summary>
     internal const int ReadSize = 16384;
 
-    /// <summary>A file of commands arrives in pieces. Without a prompt, this silence ends it, ms.</summary>
+    /// <summary>
+    /// A file of commands arrives in pieces. Without a prompt, the session closes after this many ms without input.
+    /// </summary>
     internal const int BatchPause = 250;
 
     private readonly List<byte> _input = [];
     private readonly StringBuilder _payload = new();
 
-    /// <summary>The rest of the current line.</summary>
+    /// <summary>The commands of the current line that have not run yet.</summary>
     private readonly Queue<string[]> _commands = [];
     private EventLoop.LoopTimer? _wait;
     private IEnumerator<StringBuilder>? _slices;
@@ -55,10 +62,10 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
 
     internal LinkStream Stream { get; init; } = new(fd);
 
-    /// <summary>What it may do; can only be lowered.</summary>
+    /// <summary>The session's current permission level, which can only be lowered.</summary>
     public CliLevel Level { get; set; } = level;
 
-    /// <summary>What its socket grants.</summary>
+    /// <summary>The permission level that the session's socket grants.</summary>
     public CliLevel Granted { get; } = level;
 
     /// <summary>Time in ms without input or progress after which it is closed.</summary>
@@ -73,13 +80,13 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <summary><c>experimental-mode on</c>.</summary>
     public bool Experimental { get; set; }
 
-    /// <summary>May it fetch the listening sockets? (<c>expose-fd listeners</c>)</summary>
+    /// <summary>Whether the session may fetch the listening sockets (<c>expose-fd listeners</c>).</summary>
     public bool Exposed { get; init; }
 
-    /// <summary>It came through the socket that is the cluster daemon's.</summary>
+    /// <summary>Whether the session came through the socket reserved for the cluster daemon.</summary>
     internal bool IsClusters { get; init; }
 
-    /// <summary>The lines that followed the command being run; null = none.</summary>
+    /// <summary>The payload lines that followed the running command, or null if there are none.</summary>
     public string? Payload { get; internal set; }
 
     /// <summary>Starts to read.</summary>
@@ -97,8 +104,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     }
 
     /// <summary>
-    /// Goes on with what comes into the ring from message <paramref name="number"/> on, until the client says anything
-    /// or leaves.
+    /// Streams the ring's messages to the client, starting at message <paramref name="number"/>, until the client sends
+    /// anything or disconnects.
     /// </summary>
     public void Follow(LogRing ring, long number)
     {
@@ -108,8 +115,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     }
 
     /// <summary>Holds back the response to the current command, and all later commands.</summary>
-    /// <param name="step">Ms between two calls of <paramref name="result"/>.</param>
-    /// <param name="result">The response; null = not yet.</param>
+    /// <param name="step">The time between two calls of <paramref name="result"/>, in ms.</param>
+    /// <param name="result">Returns the response, or null if it is not ready yet.</param>
     internal void Suspend(int step, Func<CliReply?> result) => _wait = loop.Schedule(step, () =>
     {
         if (result() is not { } reply)
@@ -166,7 +173,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             _followed.Written -= OnWritten;
         }
 
-        loop.Remove(fd); // nothing where it waits for the shards
+        loop.Remove(fd); // This does nothing while the session waits for the shards.
         plane.Cli.Closed(this);
     }
 
@@ -176,7 +183,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         _idle = _followed is null && _wait is null ? loop.Schedule(Timeout, Close) : null;
     }
 
-    /// <summary>It has no prompt, and all that came has been run.</summary>
+    /// <summary>Whether the session has no prompt and has run all the input that it received.</summary>
     private bool IsServed =>
         _anyLine && !_prompt.StaysOpen && _followed is null && _wait is null && _payloadOf is null && _input.Count == 0;
 
@@ -209,7 +216,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         Read(last: false);
     }
 
-    /// <param name="last">The session ends if nothing has come.</param>
+    /// <param name="last">Whether to close the session if no input has arrived.</param>
     private void Read(bool last)
     {
         if ((!Stream.Receive(_input) && last) || Stream.HasFailed)
@@ -221,7 +228,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         _inputEnded = Stream.HasEnded;
         Touch();
 
-        // What a client has seen is counted before the next command reads it.
+        // Wait for a turn of the shards, so that the counters which the next command reads include all traffic that
+        // clients have already seen.
         loop.Remove(fd);
         plane.AfterTurn(() =>
         {
@@ -400,7 +408,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         return response.Append(reply.Text).Append(reply.Long).Append('\n').Append(_prompt.IsShown ? "> " : "");
     }
 
-    /// <summary>The answer's bytes, without another copy of its text: it may be long.</summary>
+    /// <summary>Converts the response to bytes without making another copy of its text, which may be long.</summary>
     private static byte[] Bytes(StringBuilder reply)
     {
         byte[] bytes = new byte[reply.Length];
@@ -477,8 +485,8 @@ public static class CliParser
     private const int MaxPattern = 7;
 
     /// <summary>
-    /// For a line that ends in <c>&lt;&lt;</c> or <c>&lt;&lt;PATTERN</c>: its commands, and the line that ends the
-    /// payload. Null for any other. Clients often send an empty line behind a pattern, which is no command.
+    /// If the line ends in <c>&lt;&lt;</c> or <c>&lt;&lt;PATTERN</c>, returns its commands and the line that will end
+    /// the payload. Otherwise returns null. Clients often send an empty line after the pattern, which is not a command.
     /// </summary>
     public static (string Commands, string End)? Payload(string line)
     {
@@ -491,8 +499,7 @@ public static class CliParser
         return null;
     }
 
-    /// <summary>Commands lie between ';', words between blanks; a backslash takes the next character as it
-    /// is.</summary>
+    /// <summary>Splits commands at ';' and words at blanks. A backslash escapes the next character.</summary>
     public static IReadOnlyList<string[]> Split(string line)
     {
         var commands = new List<string[]>();

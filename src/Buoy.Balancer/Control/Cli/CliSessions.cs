@@ -17,7 +17,7 @@ internal static class CliSessions
     /// </summary>
     private const int TimeoutMs = 1000;
 
-    /// <summary>show sess [ID | all]: one line per stream, or all there is to say.</summary>
+    /// <summary><c>show sess [ID | all]</c> prints one line per stream or, with an argument, all details.</summary>
     public static CliReply Show(CliContext c, string[] words)
     {
         string which = words.Length > 2 ? words[2] : "";
@@ -67,7 +67,10 @@ internal static class CliSessions
         return new CliReply(s.ToString());
     }
 
-    /// <summary>Scripts shut down what is listed, so a filter that is wrong lists nothing. Gives its error.</summary>
+    /// <summary>
+    /// Parses the filters and returns an error message, or null if they are valid. Scripts shut down the listed
+    /// sessions, so an invalid filter must list nothing.
+    /// </summary>
     private static string? ReadFilters(CliContext c, string[] words, List<Predicate<SessionInfo>> filters)
     {
         var config = c.Plane.State.Config;

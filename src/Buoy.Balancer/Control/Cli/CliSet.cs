@@ -48,7 +48,7 @@ internal static class CliSet
             case "ssl" when s.Config.Dynamic:
                 return CliReply.Error("'set server <srv> ssl' not supported on dynamic servers");
             case "ssl" when s.Config.Tls.Exit is not null && value is "on" or "off":
-                // Checks go on as before: they have settings of their own.
+                // Health checks are not affected, because they have their own TLS settings.
                 var line = c.Plane.State.Config.Servers[s.Config.Index];
                 line = line with { Tls = line.Tls with { IsOn = value == "on" } };
 
@@ -65,7 +65,7 @@ internal static class CliSet
         }
     }
 
-    /// <summary>enable server: out of maintenance, drain stays.</summary>
+    /// <summary><c>enable server</c> takes a server out of maintenance. A drain state stays.</summary>
     public static CliReply EnableServer(CliContext c, string[] words)
     {
         if (!FindServer(c, At(words, 2), out var s, out var error))
@@ -199,7 +199,10 @@ internal static class CliSet
         return CliReply.Done;
     }
 
-    /// <summary>"clear counters": the maxima; "all" (administrators only): everything but what is open now.</summary>
+    /// <summary>
+    /// <c>clear counters</c> resets the maximum values. With <c>all</c> (admin level only) it resets everything except
+    /// the gauges of what is currently open.
+    /// </summary>
     public static CliReply ClearCounters(CliContext c, string[] words)
     {
         bool all = At(words, 2) == "all";
@@ -353,7 +356,9 @@ internal static class CliSet
         return CliReply.Done;
     }
 
-    /// <summary>N = absolute, 0…256; N% = of the initial weight.</summary>
+    /// <summary>
+    /// Sets the weight. <c>N</c> is an absolute weight from 0 to 256, and <c>N%</c> is relative to the initial weight.
+    /// </summary>
     private static CliReply Weight(CliContext c, ServerRuntime s, string value, long now)
     {
         if (value.Length == 0)
@@ -365,7 +370,7 @@ internal static class CliSet
         bool relative = rest == "%";
         if (rest.Length > 0 && !relative)
         {
-            // HAProxy's texts as they are, without a line end of their own.
+            // These are HAProxy's exact messages, which have no trailing newline.
             return new CliReply(rest == value ? "Empty weight string empty or preceded by garbage"
                 : "Trailing garbage in weight string", 3);
         }
@@ -417,7 +422,7 @@ internal static class CliSet
                 return CliReply.Note($"{text}, problem converting port '{p}' to an int" + By);
             }
 
-            // What follows the digits, and what is above 16 bits, is cut off without a word, as in the original.
+            // Like HAProxy, silently ignore any text after the digits and any bits above the lowest 16.
             port = (int)(number & ushort.MaxValue);
 
             text += port == s.Port ? ", no need to change the port"
@@ -553,7 +558,10 @@ internal static class CliSet
         return found is not null;
     }
 
-    /// <summary>A time in ms from text in HAProxy's units (default here: seconds); null = not one, or zero.</summary>
+    /// <summary>
+    /// Parses a time in HAProxy's units (seconds by default) into ms. Returns null if the text is not a valid time, or
+    /// is zero.
+    /// </summary>
     private static int? Delay(string text)
     {
         int digits = text.TakeWhile(char.IsAsciiDigit).Count();

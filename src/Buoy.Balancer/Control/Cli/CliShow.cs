@@ -113,7 +113,7 @@ internal static class CliShow
 
             if (r.Type == StatObject.Backend && (up || noMaintenance))
             {
-                // What is hidden is told in the backend's row.
+                // Some servers are hidden, so the backend's row shows how many of all its servers are up.
                 var p = c.Plane.Proxies[r.Proxy.Index];
                 r["status"] = FormattableString.Invariant($"{status} ({p.Active + p.Backups}/{p.Servers.Count})");
             }

@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Control.Cli;
 /// </summary>
 internal sealed class CliTableFilters
 {
-    /// <summary>As the original's default build (STKTABLE_FILTER_LEN).</summary>
+    /// <summary>The limit of HAProxy's default build (STKTABLE_FILTER_LEN).</summary>
     private const int MaxFilters = 4;
     private const int WordsEach = 3;
 
@@ -20,7 +20,7 @@ internal sealed class CliTableFilters
 
     private CliTableFilters(StickLayout layout) => _layout = layout;
 
-    /// <summary>Reads them; what is wrong, null = nothing.</summary>
+    /// <summary>Parses the filters. Returns an error message, or null if they are valid.</summary>
     public static string? Read(StickTable table, string[] words, string usage, out CliTableFilters filters)
     {
         filters = new CliTableFilters(table.Layout);
@@ -65,7 +65,7 @@ internal sealed class CliTableFilters
         return null;
     }
 
-    /// <summary>Do they all hold for an entry?</summary>
+    /// <summary>Returns true if the entry meets all conditions.</summary>
     public bool Pass(StickEntry e, long now)
     {
         foreach (var (type, index, sign, wanted) in _filters)
@@ -83,7 +83,10 @@ internal sealed class CliTableFilters
     public static (string Name, int Index) Element(string word) => word.Split('[', ']') is [var array, var digits, ""]
         ? (array, int.TryParse(digits, out int at) ? at : -1) : (word, 0);
 
-    /// <summary>The type that a word <c>data.TYPE</c> names, or what is wrong with it.</summary>
+    /// <summary>
+    /// Finds the data type that <c>data.TYPE</c> names. Returns an error message, or null if the table stores that
+    /// type.
+    /// </summary>
     public static string? Stored(StickLayout layout, string word, out StickData type)
     {
         const int Prefix = 5;
@@ -97,7 +100,7 @@ internal sealed class CliTableFilters
         return layout.Stores(found) ? null : "Data type not stored in this table";
     }
 
-    /// <summary>A decimal number of 64 bits and nothing behind it.</summary>
+    /// <summary>Parses a 64-bit decimal number with no trailing text.</summary>
     public static bool Number(string text, out long value) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value);
 

@@ -27,7 +27,7 @@ internal static class CliTables
             return CliReply.Error("No such table");
         }
 
-        // Keys are clients' addresses, cookies and tokens.
+        // Keys are confidential, because they are clients' addresses, cookies and tokens.
         if (context.Session.Level < CliLevel.Operator)
         {
             if (words is [_, _, _, "key", ..])
@@ -170,7 +170,7 @@ internal static class CliTables
             return CliReply.Error(wrong);
         }
 
-        // What stands before an error is set, as in the original.
+        // As in HAProxy, the values before an invalid one are still set.
         var changes = new Changes(words);
         if (!table.Change(key, EventLoop.Now, ref changes))
         {
@@ -213,11 +213,13 @@ internal static class CliTables
             }
         }
 
-        // HAProxy has it behind "exp". There it would move the fields that scripts read by position.
+        // HAProxy prints "shard" after "exp". There it would move the fields that scripts read by position.
         s.Append(CultureInfo.InvariantCulture, $" shard={table.Shards?.Of(e.Key) ?? 0}\n");
     }
 
-    /// <summary>Elements of arrays are called as the single ones: gpc0, gpc1, gpc2 …</summary>
+    /// <summary>
+    /// Returns the name of a data type. Array elements are named like the scalar types: gpc0, gpc1, gpc2 …
+    /// </summary>
     public static string NameOf(StickData type, int index) => type switch
     {
         StickData.Gpt => FormattableString.Invariant($"gpt{index}"),
@@ -226,7 +228,7 @@ internal static class CliTables
         _ => type.Name(),
     };
 
-    /// <summary>The key behind the word <c>key</c>; what is wrong, null = nothing.</summary>
+    /// <summary>Parses the argument after <c>key</c>. Returns an error message, or null if it is valid.</summary>
     private static string? Key(StickTable table, string[] words, out byte[] key)
     {
         key = [];
@@ -255,7 +257,9 @@ internal static class CliTables
         }
     }
 
-    /// <summary>Pairs of a data type and its value, from the sixth word on.</summary>
+    /// <summary>
+    /// Applies the pairs of data type and value in <c>set table</c>, which start at the command's sixth word.
+    /// </summary>
     private struct Changes(string[] words) : IStickVisitor
     {
         public string? Error { get; private set; }

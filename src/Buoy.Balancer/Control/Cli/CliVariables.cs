@@ -32,7 +32,7 @@ internal static unsafe class CliVariables
         return CliReply.Error("Variable not found.");
     }
 
-    /// <summary>Text with a dot for what is not printable ASCII; a number or an address as it is.</summary>
+    /// <summary>Returns the sample's text, with a dot for each byte that is not printable ASCII.</summary>
     private static string Shown(in Sample sample) =>
         string.Concat(ByteText.Of(sample.Bytes).Select(c => c is >= ' ' and <= '~' ? c : '.'));
 

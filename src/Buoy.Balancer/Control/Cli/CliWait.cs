@@ -3,10 +3,12 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Control.Cli;
 
-/// <summary><c>wait</c>: for a time, or at most that long for a condition (management manual of 3.2, 9.3).</summary>
+/// <summary>
+/// The command <c>wait</c> waits for a duration, or at most that long for a condition (management manual of 3.2, 9.3).
+/// </summary>
 internal static class CliWait
 {
-    /// <summary>Shards do not report the end of a server's last connection, so their counters are polled.</summary>
+    /// <summary>Shards do not report when a server's last connection closes, so their counters are polled.</summary>
     private const int PollMs = 10;
 
     private const string Usage = """
@@ -52,7 +54,10 @@ internal static class CliWait
         }
     }
 
-    /// <summary>Null while the server has connections. Another session may delete it meanwhile.</summary>
+    /// <summary>
+    /// Returns the response, or null while the server still has connections. Another session may delete the server
+    /// meanwhile.
+    /// </summary>
     private static CliReply? Removable(CliContext c, string name)
     {
         if (!CliSet.FindServer(c, name, out var s, out _) || CliDynamic.Unremovable(s) is not null)

@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Control.Cli;
 
-/// <summary>The JSON schema that the original answers, byte for byte: tools check dumps against it.</summary>
+/// <summary>The JSON schema that HAProxy returns, byte for byte, because tools validate dumps against it.</summary>
 internal static class JsonSchema
 {
     public const string Text =

@@ -5,14 +5,15 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Control.Cli;
 
 /// <summary>
-/// What the runtime API hands from process to process. A worker's end of the socket pair to its master takes
-/// connections: each message carries one as a descriptor (the original's <c>sockpair@</c>). <c>_getsocks</c> hands over
-/// the listening sockets: their number (4 bytes), then messages with at most 252 of them, for each of which the bytes
-/// say: length and name of its network namespace, length and name of its interface, 4 bytes of options.
+/// Passes descriptors and keys between processes for the runtime API. A worker receives connections on its end of the
+/// socket pair to its master, one descriptor per message (HAProxy's <c>sockpair@</c>). <c>_getsocks</c> transfers the
+/// listening sockets: first their number (4 bytes), then messages with at most 252 descriptors. For each descriptor,
+/// the message holds the length and name of its network namespace, the length and name of its interface, and 4 bytes of
+/// options.
 /// </summary>
 internal static class MasterChannel
 {
-    /// <summary>Takes what came over a channel: connections, or null when the master is gone.</summary>
+    /// <summary>Returns the connections that arrived over the channel, or null if the master is gone.</summary>
     public static List<int>? Accept(int channel)
     {
         var found = new List<int>();
@@ -27,7 +28,7 @@ internal static class MasterChannel
     }
 
     /// <summary>
-    /// Answers <c>_getsocks</c>; what does not fit into the socket's buffer at once is a failure (false).
+    /// Responds to <c>_getsocks</c>. Returns false if a message does not fit into the socket's buffer at once.
     /// </summary>
     public static bool SendSockets(int fd, IReadOnlyList<ListeningSocket> sockets)
     {
@@ -58,10 +59,12 @@ internal static class MasterChannel
         return true;
     }
 
-    /// <summary>Asks for what session tickets are sealed with. The original does not know it.</summary>
+    /// <summary>The command that requests the keys that encrypt session tickets. HAProxy does not have it.</summary>
     public const string GetTickets = "_gettickets";
 
-    /// <summary>The other side of that; empty where there is no answer.</summary>
+    /// <summary>
+    /// Sends <see cref="GetTickets"/> and returns the keys, or an empty array if there is no response.
+    /// </summary>
     public static byte[] FetchTickets(int fd)
     {
         const int Patience = 1000, MaxLength = 1024;
@@ -86,8 +89,8 @@ internal static class MasterChannel
     }
 
     /// <summary>
-    /// The other side of <see cref="SendSockets"/>: asks a connected socket and waits at most a second for each part.
-    /// Null: the answer makes no sense, and nothing was taken.
+    /// The client side of <see cref="SendSockets"/>. It requests the listening sockets and waits at most a second for
+    /// each part. Returns null, and keeps no socket, if the response is malformed.
     /// </summary>
     public static List<ListeningSocket>? Fetch(int fd)
     {

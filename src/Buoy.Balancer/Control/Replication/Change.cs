@@ -6,8 +6,9 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Turns a command into a change. It is called before the command runs, while what that deletes still exists. Its
-/// result is called only if the command succeeds, so that part needs no checks. Null: the command changes nothing.
+/// Turns a command into a change. It is called before the command runs, while the objects that the command deletes
+/// still exist. The function that it returns is called only if the command succeeds, so that function needs no checks.
+/// Returns null if the command changes nothing.
 /// </summary>
 internal delegate Func<Change>? Describer(CliContext c, string[] words);
 
@@ -16,22 +17,26 @@ internal enum ChangeRoute
 {
     Journal,
 
-    /// <summary>The balancers that run now get it. Their counters and tables pass its effect on.</summary>
+    /// <summary>
+    /// The change is sent only to the running balancers. Its effect lives on in their counters and tables.
+    /// </summary>
     Event,
 
-    /// <summary>With the next batch of the stick tables.</summary>
+    /// <summary>The change is sent with the next batch of stick table updates.</summary>
     Tables,
 }
 
 /// <summary>A change of runtime state, in a form that means the same to every balancer of the cluster.</summary>
-/// <param name="Key">What it is about. It replaces the earlier changes at and below that key.</param>
-/// <param name="Words">A command of the runtime API, or one that begins with an underscore and only travels.</param>
+/// <param name="Key">The object that is changed. The change replaces the earlier changes at and below this key.</param>
+/// <param name="Words">
+/// A command of the runtime API, or an internal replication command, which begins with an underscore.
+/// </param>
 internal sealed record Change(string Key, string[] Words)
 {
-    /// <summary>Limits what it replaces: see <see cref="Frame.Until"/>.</summary>
+    /// <summary>Limits which earlier changes this one replaces. See <see cref="Frame.Until"/>.</summary>
     public string Until { get; init; } = "";
 
-    /// <summary>It replaces nothing, and running it twice is not the same as once.</summary>
+    /// <summary>Whether the change replaces nothing, so that running it twice differs from running it once.</summary>
     public bool Appends { get; init; }
 
     public bool IsSecret { get; init; }
@@ -41,15 +46,17 @@ internal sealed record Change(string Key, string[] Words)
 
     public string? Payload { get; init; }
 
-    /// <summary>Identifies the command as it was typed; 0: nobody typed it.</summary>
+    /// <summary>A digest of the command as a user typed it, or 0 if no user typed it.</summary>
     public ulong Typed { get; init; }
 
-    /// <summary>The response that it got.</summary>
+    /// <summary>The response that the command got.</summary>
     public string Response { get; init; } = "";
 
     public ChangeRoute ChangeRoute { get; private init; }
 
-    /// <summary>For a command that travels as it was typed, and replaces the earlier one with its key.</summary>
+    /// <summary>
+    /// Describes a command that is replicated as it was typed, and replaces the earlier command with the same key.
+    /// </summary>
     public static Describer Setting(Func<string[], string[]> key) =>
         (_, words) => () => new(Journal.KeyOf(key(words)), words);
 

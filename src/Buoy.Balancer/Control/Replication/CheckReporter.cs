@@ -6,24 +6,26 @@ using Buoy.Replication;
 
 namespace Buoy.Balancer.Control.Replication;
 
-/// <summary>Tells the daemon whether this balancer reaches its backends and has descriptors. Control thread only.
+/// <summary>
+/// Reports to the cluster daemon whether this balancer reaches its backends and has free descriptors. Control thread
+/// only.
 /// </summary>
 internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<bool> isActive, Action<Frame> send)
 {
-    /// <summary>Checks that end within this time share a frame.</summary>
+    /// <summary>Health checks that finish within this time are reported in one frame.</summary>
     private const int GatherMs = 100;
 
     private readonly HashSet<ProxyRuntime> _passed = [];
 
-    /// <summary>Backends whose last check has failed, and when it began.</summary>
+    /// <summary>The backends whose last check failed, each with the time at which that check began.</summary>
     private readonly Dictionary<ProxyRuntime, long> _failed = [];
 
-    /// <summary>Null before the first report.</summary>
+    /// <summary>The servers whose state no check has confirmed yet. It is null before the first report.</summary>
     private List<ServerRuntime>? _unchecked;
     private long _sentAt;
     private bool _isPlanned, _hasPassed;
 
-    /// <summary>The addresses behind <c>source</c>.</summary>
+    /// <summary>The addresses configured with <c>source</c>.</summary>
     public IEnumerable<IPAddress> Sources =>
         plane.Servers.Select(static s => SourceOf(s)?.Address).OfType<IPAddress>().Distinct();
 
@@ -34,8 +36,8 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
             return;
         }
 
-        // A pass that changes nothing waits for the report of each second. A standby's does not, because a
-        // failover may be waiting for it.
+        // A passed check that changes nothing waits for the report that is sent every second. On a standby it is
+        // reported early, because a failover may be waiting for it.
         bool isNews = server.CheckResult == CheckResult.Failed || !_hasPassed || !isActive()
             || _failed.ContainsKey(server.Backend);
         if (server.CheckResult == CheckResult.Failed)
@@ -56,7 +58,10 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
         }
     }
 
-    /// <summary>Also once a second: the daemon forgets a failure that is not repeated.</summary>
+    /// <summary>
+    /// Sends the check results. It is also called once a second, because the daemon forgets a failure that is not
+    /// repeated.
+    /// </summary>
     public void Report()
     {
         (_isPlanned, _sentAt) = (false, EventLoop.Now);
@@ -88,7 +93,7 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
         }
     }
 
-    /// <summary>Its state is still the one that it began with, or that another node has reported.</summary>
+    /// <summary>Whether the server's state is still its initial one, or one that another node has reported.</summary>
     private static bool AwaitsCheck(ServerRuntime s) =>
         s is { Config.Check: true, CheckEnabled: true, Health.InMaintenance: false, Address: not null }
         && s.CheckResult switch
@@ -102,12 +107,16 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
     private static bool TakesClients(ServerRuntime s) =>
         s.Health is { Usable: true, State: not OperationalState.Stopping };
 
-    /// <summary>That address may be the floating IP, so a standby's failure says nothing.</summary>
+    /// <summary>
+    /// The <c>source</c> address may be the floating IP, so a failed check on a standby proves nothing.
+    /// </summary>
     private static bool HasSource(ServerRuntime s) => SourceOf(s) is not null;
 
     private static SourceConfig? SourceOf(ServerRuntime s) => s.Config.Source ?? s.Backend.Config.Source;
 
-    /// <summary>A server on loopback is another one on each node. One whose name does not resolve is out of reach.
+    /// <summary>
+    /// Whether the server's checks matter for the report. A server on loopback does not, because it is a different
+    /// server on each node. A server whose name does not resolve counts as unreachable.
     /// </summary>
     private static bool Counts(ServerRuntime s) => s is { CheckEnabled: true, UserWeight: > 0, Health.Draining: false }
         && (s.Health.Admin & (AdminFlags.ForcedMaintenance | AdminFlags.InheritedMaintenance)) == 0

@@ -3,7 +3,7 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Control.Replication;
 
-/// <summary>The CA and CRL files at whose end a listener would reject the certificates of its clients.</summary>
+/// <summary>Finds the CA and CRL files whose expiry would make a listener reject its clients' certificates.</summary>
 internal static class ClientTrust
 {
     /// <summary>X509_V_ERR_CERT_HAS_EXPIRED and X509_V_ERR_CRL_HAS_EXPIRED.</summary>

@@ -3,8 +3,8 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Commands that another node has just run. Tools written for two HAProxy processes send each command to both nodes:
-/// the second must neither add a line again nor fail because the first has done its work.
+/// Remembers the commands that another node has just run. Tools written for two HAProxy processes send each command to
+/// both nodes. The second copy must neither add a line again nor fail because the first has already done the work.
 /// </summary>
 internal sealed class DuplicateCommands(Journal journal, ListChanges lists)
 {
@@ -32,7 +32,7 @@ internal sealed class DuplicateCommands(Journal journal, ListChanges lists)
         _byCommand[twin.Typed].Enqueue(twin);
     }
 
-    /// <summary>The same command of another node, each once; null: there is none.</summary>
+    /// <summary>Removes and returns another node's run of the same command. Returns null if there is none.</summary>
     public RecentCommand? Take(ulong typed, long now)
     {
         if (!_byCommand.TryGetValue(typed, out var same))
@@ -51,14 +51,21 @@ internal sealed class DuplicateCommands(Journal journal, ListChanges lists)
         return twin.Until < now ? null : twin;
     }
 
-    /// <summary>What it has added is still there, so the command is not run again.</summary>
+    /// <summary>
+    /// Whether the line that the command added is still there, so that the command must not run again.
+    /// </summary>
     public bool IsAdded(RecentCommand twin) => twin.Appends
         && (journal[twin.Key] is { } entry ? entry.Stamp == twin.Stamp : IsInSnapshot(twin));
 
-    /// <summary>Nothing has reversed it, so its response is true also where the command fails now.</summary>
+    /// <summary>
+    /// Whether nothing has reversed the command. Its response is then still true, even if running it again fails.
+    /// </summary>
     public bool Stands(RecentCommand twin) => journal[twin.Key] is not { } entry || entry.Stamp == twin.Stamp;
 
-    /// <summary>After a move, a repeated command is somebody's who only talks to the active node.</summary>
+    /// <summary>
+    /// Called when the active node changes. A repeated command then comes from a user who talks only to the active
+    /// node.
+    /// </summary>
     public void Clear()
     {
         _byCommand.Clear();

@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Control.Replication;
 /// </summary>
 internal sealed class FailedServers(ControlPlane plane)
 {
-    /// <summary>For each backend. Thousands of TLS checks at once would run into their own time limit.</summary>
+    /// <summary>The limit for each backend. Thousands of TLS checks at once would run into their own timeout.</summary>
     private const int MaxEarlyChecks = 16;
 
     private static readonly OperationalState[] FailedStates = [OperationalState.Stopped, OperationalState.Stopping];
@@ -18,7 +18,9 @@ internal sealed class FailedServers(ControlPlane plane)
     private readonly HashSet<ProxyRuntime> _resolved = [];
     private HashSet<string> _inherited = [];
 
-    /// <summary>For the next process: a line "STATE BACKEND ADDRESS PORT" for each server.</summary>
+    /// <summary>
+    /// Describes the failed servers for the next process, one line "STATE BACKEND ADDRESS PORT" for each.
+    /// </summary>
     public byte[] Describe() => ByteText.Bytes(string.Join('\n', plane.Proxies.SelectMany(LinesOf)));
 
     /// <summary>Keeps what the previous process has described.</summary>
@@ -35,7 +37,10 @@ internal sealed class FailedServers(ControlPlane plane)
         plane.Flush();
     }
 
-    /// <summary>One DNS response can fill thousands of slots, so their backend is looked at once, after it.</summary>
+    /// <summary>
+    /// One DNS response can fill thousands of server slots, so their backend is processed only once, after the whole
+    /// response.
+    /// </summary>
     public void OnResolved(ServerRuntime server)
     {
         var backend = server.Backend;
@@ -52,7 +57,10 @@ internal sealed class FailedServers(ControlPlane plane)
         });
     }
 
-    /// <summary>It never takes a backend's last server, which may have been repaired meanwhile.</summary>
+    /// <summary>
+    /// Marks the inherited failed servers. It never takes down a backend's last server, which may have been repaired
+    /// meanwhile.
+    /// </summary>
     private void ApplyTo(ProxyRuntime backend)
     {
         if (_inherited.Count == 0)
@@ -69,7 +77,8 @@ internal sealed class FailedServers(ControlPlane plane)
             }
         }
 
-        // First checks are spread over an interval. Those that are up may fail theirs before these have had a turn.
+        // First checks are spread over an interval, so the servers that are up might fail theirs before the failed
+        // servers have been checked at all. Check the failed ones early.
         foreach (var server in backend.Servers.Where(AwaitsFirstPass).Take(MaxEarlyChecks))
         {
             plane.CheckNow(server);
@@ -83,7 +92,7 @@ internal sealed class FailedServers(ControlPlane plane)
             return [];
         }
 
-        // Lines with one address can have different checks. The next process could not tell them apart.
+        // Servers with the same address can have different checks. The next process could not distinguish them.
         return from server in backend.Servers
                where server is { CheckEnabled: true, Health.InMaintenance: false }
                group server by EndpointOf(server) into same
@@ -99,14 +108,16 @@ internal sealed class FailedServers(ControlPlane plane)
         s is { CheckEnabled: true, WasChecked: false, Health.InMaintenance: false }
         && FailedStates.Contains(s.Health.State);
 
-    /// <summary>Nothing else has decided its state: no check, no state file and no <c>init-state</c>.</summary>
+    /// <summary>
+    /// Whether nothing else has decided the server's state: no check, no state file and no <c>init-state</c>.
+    /// </summary>
     private static bool MayInherit(ServerRuntime s) => s is
     {
         CheckEnabled: true, WasChecked: false, Config.InitialState: null,
         Health.State: OperationalState.Running or OperationalState.Starting,
     };
 
-    /// <summary>It has no server's name, because DNS may give an address to another slot of a template.</summary>
+    /// <summary>The line has no server name, because DNS may give the address to another slot of a template.</summary>
     private static string LineOf(ServerRuntime s, OperationalState state) =>
         $"{(int)state} {s.Backend.Config.Name} {EndpointOf(s)}";
 

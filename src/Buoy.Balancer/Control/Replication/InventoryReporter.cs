@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Control.Replication;
 /// <summary>Reports this balancer's <see cref="Inventory"/> to one daemon. Control thread only.</summary>
 internal sealed class InventoryReporter(ControlPlane plane)
 {
-    /// <summary>With more certificates than this, it looks less often.</summary>
+    /// <summary>With more certificates than this, the inventory is read less often than once a second.</summary>
     private const int CertificatesPerSecond = 200;
     private const int MaxDamagedFiles = 20;
 
@@ -27,10 +27,10 @@ internal sealed class InventoryReporter(ControlPlane plane)
         let hasBackend = proxy.Servers.Count > 0 || proxy.DefaultBackend is not null || proxy.Rules?.Backends is [_, ..]
         select new PortSettings(bind.EndPoint!.Port, bind.Tls is not null, bind.AcceptProxy, hasBackend)).Distinct());
 
-    /// <summary>Another daemon listens, and knows nothing yet.</summary>
+    /// <summary>Called when a new daemon has connected, which needs the whole inventory again.</summary>
     public void Restart() => _sent = null;
 
-    /// <summary>Once a second. Null: there is no news.</summary>
+    /// <summary>Called once a second. Returns null if there is nothing new to report.</summary>
     public Frame? Report()
     {
         if (++_seconds * CertificatesPerSecond < _sent?.Certificates.Count)
@@ -98,7 +98,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
 
         return [.. found.Values];
 
-        // A file is the label of a metric, so it has one entry, with its first end.
+        // The file name is a metric's label, so each file has one entry, with its earliest expiry.
         void Add(LoadedCertificate next)
         {
             var known = found.GetValueOrDefault(next.File, next);

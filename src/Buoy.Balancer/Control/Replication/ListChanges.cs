@@ -6,8 +6,8 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Maps and ACLs in the journal, under list, version and pattern. What rules write into them is traffic, and stays on
-/// its node.
+/// Records changes of maps and ACLs in the journal, keyed by list, version and pattern. Elements that rules write come
+/// from traffic, and stay on their node.
 /// </summary>
 internal sealed class ListChanges(PatternStore store)
 {
@@ -55,7 +55,10 @@ internal sealed class ListChanges(PatternStore store)
         return change is null ? null : () => change;
     }
 
-    /// <summary>The entry that prepared a change's version may have been replaced by a later one.</summary>
+    /// <summary>
+    /// Creates the list version that a command names. The entry that prepared this version may have been replaced by a
+    /// later one.
+    /// </summary>
     public void Prepare(string[] words)
     {
         if (words is [_, _, ['@', .. var digits], var name, ..] && store.Find(name) is { } list
@@ -100,8 +103,8 @@ internal sealed class ListChanges(PatternStore store)
     }
 
     /// <summary>
-    /// For an entry that is older than the list's file. True: it must run all the same, because later commands name the
-    /// versions that it makes. A commit then gets the file's content.
+    /// Called for an entry that is older than the list's file. Returns true if the entry must run anyway, because later
+    /// commands name the versions that it creates. A commit then gets the file's content.
     /// </summary>
     public bool KeepVersions(string key, string[] words)
     {
@@ -114,7 +117,9 @@ internal sealed class ListChanges(PatternStore store)
         return Find(key) is var (list, version) && version > list.Current.Number;
     }
 
-    /// <summary>The list and version that an entry is about; null: it is about something else.</summary>
+    /// <summary>
+    /// Returns the list and version that an entry's key refers to, or null if it refers to something else.
+    /// </summary>
     public (PatternReference List, uint Version)? Find(string key)
     {
         if (key.Split(Journal.Separator, 4) is ["list", var name, var digits, _]
@@ -126,7 +131,7 @@ internal sealed class ListChanges(PatternStore store)
         return null;
     }
 
-    /// <summary>The pattern that an entry is about is in its list.</summary>
+    /// <summary>Whether the pattern that an entry's key refers to is in the current version of its list.</summary>
     public bool Contains(string key) => Find(key) is var (list, version) && version == list.Current.Number
         && list.IdOf(key.Split(Journal.Separator)[3], 0) is not null;
 

@@ -4,15 +4,16 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Replaces a list's many entries by its content; else every ban that was lifted would keep an entry. A snapshot
-/// replaces only what this process has run, so a change that is on its way, or behind a partition, outlasts it.
+/// Replaces a list's many journal entries by one snapshot of its content. Otherwise every ban that was added and
+/// removed would keep an entry. A snapshot replaces only the entries that this process has run, so a change that is
+/// still in transit, or behind a partition, survives it.
 /// </summary>
 internal sealed class ListSnapshots(ListChanges lists, Journal journal)
 {
     /// <summary>A list is compacted when it has more entries than this.</summary>
     internal const int CompactAfter = 10_000;
 
-    /// <summary>A large list may have an entry for every so many elements.</summary>
+    /// <summary>A large list may have one journal entry per this many elements.</summary>
     private const int ElementsPerEntry = 20;
 
     /// <summary>The limit of every list once the journal is half full.</summary>
@@ -23,7 +24,7 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
     /// <summary>The latest entries that this process's snapshots have replaced.</summary>
     private readonly Queue<Frame> _replaced = [];
 
-    /// <summary>An entry has been run, whoever made it.</summary>
+    /// <summary>Called after an entry has been run, whichever process made it.</summary>
     public void Note(Frame entry)
     {
         if (lists.Find(entry.Key) is not var (list, version))
@@ -49,7 +50,10 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
         }
     }
 
-    /// <summary>Nodes have met. The next snapshot waits, so that those of both sides are merged first.</summary>
+    /// <summary>
+    /// Called when nodes have reconnected. It delays the next snapshot, so that the snapshots of both sides are merged
+    /// first.
+    /// </summary>
     public void Postpone() => _progress.Values.ToList().ForEach(static p => p.Entries = 0);
 
     /// <summary>The snapshots that are due.</summary>
@@ -74,10 +78,11 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
     }
 
     /// <summary>
-    /// Runs another process's snapshot. It takes the place of a <c>clear</c> or of this process's snapshot, which have
-    /// the same key. If it lacks their effect, the result is a snapshot that has it.
+    /// Runs another process's snapshot. It replaces any <c>clear</c> or snapshot of this process, which have the same
+    /// key. If it does not include their effect, the method returns a new snapshot that does. Otherwise it returns
+    /// null.
     /// </summary>
-    /// <param name="run">Runs an entry, and those that it has overtaken.</param>
+    /// <param name="run">Runs an entry, and then the later entries that arrived before it.</param>
     public Change? Merge(Frame snapshot, Action<Frame> run)
     {
         var seen = VersionVector.Of(snapshot);
@@ -126,7 +131,7 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
 
         public VersionVector Seen { get; set; } = new();
 
-        /// <summary>Since the last snapshot.</summary>
+        /// <summary>The number of entries since the last snapshot.</summary>
         public int Entries { get; set; }
     }
 }

@@ -4,8 +4,9 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Decides which entries lose against the files that this process has loaded (design/pair.md, "Files beat older
-/// commands"). A time alone would not do: a file that was only copied or touched must not drop any command.
+/// Decides which journal entries are overridden by the files that this process has loaded (design/pair.md, "Files beat
+/// older commands"). Comparing times is not enough, because a file that was only copied or touched must not drop any
+/// command.
 /// </summary>
 /// <param name="mark">Publishes an empty entry, which releases up to 0.4.0 keep and ignore.</param>
 internal sealed class NewerFiles(
@@ -16,7 +17,9 @@ internal sealed class NewerFiles(
     private Source WholeConfiguration => new(Journal.KeyOf(VersionsKey, "configuration"),
         $"{config.Files.Configuration.Checksum:x}", config.Files.Configuration.ChangedAt);
 
-    /// <summary>Records what the files say of an entry's object, for the processes that come later.</summary>
+    /// <summary>
+    /// Records the version that the changed object has in the files, so that later processes can compare it.
+    /// </summary>
     public void Note(Change change)
     {
         if (SourceOf(change) is { } source && !IsHealth(change.Key))
@@ -25,7 +28,9 @@ internal sealed class NewerFiles(
         }
     }
 
-    /// <summary>The object's file was written after the entry, and its definition there has been another one since.
+    /// <summary>
+    /// Returns true if the object's file was written after the entry, and the object's definition in it has changed
+    /// since.
     /// </summary>
     public bool Supersede(Change change, long stamp)
     {
@@ -37,14 +42,15 @@ internal sealed class NewerFiles(
         bool isNewer = source.ChangedAt > stamp;
         if (isNewer && source.IsOwnFile && !IsList(change.Key) && !journal.Below(source.Key).Any())
         {
-            // A release up to 0.4.0 has made the entry, so only the time can decide. That is no reason to drop
-            // what may deny a client, but a renewed certificate must win.
+            // A release up to 0.4.0 made the entry, so only the time can decide. That is not enough to drop a list
+            // entry, which may deny a client, but a renewed certificate must win.
             Record(source with { Version = UnknownVersion, ChangedAt = 0 });
         }
 
         Note(change);
 
-        // A version that was outdated before the command does not count: its node has only got the files late.
+        // A version that was already outdated before the command does not count. Its node merely received the files
+        // late.
         return isNewer && (Versions(source).Any(v => v.WrittenAt > stamp && v.Version != source.Version)
             || (VersionAt(source, stamp) ?? source.Version) != source.Version);
     }
@@ -92,7 +98,9 @@ internal sealed class NewerFiles(
     }
 
     /// <summary>Where an object is defined.</summary>
-    /// <param name="Key">Below it the journal has each version that a process has loaded since the first command,
-    /// with the time of its file.</param>
+    /// <param name="Key">
+    /// Below this key, the journal has each version that a process has loaded since the first command, with the time of
+    /// its file.
+    /// </param>
     private sealed record Source(string Key, string Version, long ChangedAt, bool IsOwnFile = false);
 }

@@ -7,8 +7,10 @@ using Buoy.Replication;
 
 namespace Buoy.Balancer.Control.Replication;
 
-/// <summary>Tells the cluster daemon of this process's QUIC clients, and closes them when a drain ends.</summary>
-/// <param name="loop">The control thread's.</param>
+/// <summary>
+/// Reports this process's QUIC clients to the cluster daemon, and closes their connections when a drain ends.
+/// </summary>
+/// <param name="loop">The control thread's event loop.</param>
 internal sealed class QuicReporter(EventLoop loop, QuicHooks quic) : IQuicObserver, IDisposable
 {
     private const int GatherMs = 5;
@@ -18,8 +20,11 @@ internal sealed class QuicReporter(EventLoop loop, QuicHooks quic) : IQuicObserv
     private DaemonListener? _listener;
     private bool _isPlanned;
 
-    /// <summary>Returns a warning, or null.</summary>
-    /// <param name="beside">The socket that the daemon gave this balancer; null: there is no daemon.</param>
+    /// <summary>Starts to listen for the daemon. Returns a warning, or null.</summary>
+    /// <param name="beside">
+    /// The path of the socket that the daemon gave this balancer, or null if there is no daemon. The new socket is
+    /// created in the same directory.
+    /// </param>
     public string? Open(string? beside)
     {
         if (beside is null || !quic.IsListening)
@@ -43,7 +48,9 @@ internal sealed class QuicReporter(EventLoop loop, QuicHooks quic) : IQuicObserv
 
     public void OnClosed(long connection) => Note(connection, null);
 
-    /// <summary>The links stay until the process ends, because their end makes the daemon reset all clients.</summary>
+    /// <summary>
+    /// The links stay open until the process exits, because closing them makes the daemon reset all clients.
+    /// </summary>
     public void Dispose()
     {
         Volatile.Write(ref _isPlanned, true);

@@ -6,19 +6,24 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Digests of what this process serves with, for the <see cref="BalancerRoster"/>. They are made of the state itself,
-/// not of the journal. A part is read again once its changes have paused, so an idle or a busy map costs nothing. What
-/// each node finds out for itself is left out: health, DNS, agents, and what rules or ACME write.
+/// Digests of this process's runtime state, for the <see cref="BalancerRoster"/>. There is one for each part: a server,
+/// frontend, list or certificate. They are computed from the state itself, not from the journal. A part is read again
+/// only once its changes have paused, so neither an idle nor a busy map costs anything. What each node finds out for
+/// itself is left out: health, DNS, agents, and what rules or ACME write.
 /// </summary>
 internal sealed class RuntimeDigests
 {
-    /// <summary>Stands for both digests of a server that is each node's own, so that it never differs.</summary>
+    /// <summary>
+    /// Replaces both digests of a node-local server, so that such a server never differs between nodes.
+    /// </summary>
     private const long OwnServer = 1;
 
     private readonly ControlPlane _plane;
     private readonly Func<ServerRuntime, bool> _isOwn;
 
-    /// <summary>Parts whose files have beaten a command. A balancer that has run it must not repair them.</summary>
+    /// <summary>
+    /// Parts in which a newer file has overridden a command. A balancer that has run the command must not repair them.
+    /// </summary>
     private readonly HashSet<string> _superseded = [];
 
     /// <summary>The host names of servers, which are no part of their digests.</summary>
@@ -28,10 +33,10 @@ internal sealed class RuntimeDigests
     /// <summary>Parts that have changed since the last report, and in the period before that.</summary>
     private HashSet<string> _changed = [], _settling = [];
 
-    /// <summary>Parts that may no longer be as their files say.</summary>
+    /// <summary>Parts that may differ from their definition in the files.</summary>
     private readonly HashSet<string> _touched = [];
 
-    /// <summary>Before any command runs.</summary>
+    /// <summary>Must be called before any command runs.</summary>
     public RuntimeDigests(ControlPlane plane, Func<ServerRuntime, bool> isOwn)
     {
         _plane = plane;
@@ -59,7 +64,7 @@ internal sealed class RuntimeDigests
         }
     }
 
-    /// <summary>An entry has been run.</summary>
+    /// <summary>Called after an entry has been run.</summary>
     public void Note(string key)
     {
         if (key.Split(Journal.Separator, 4) is ["server" or "frontend" or "list" or "cert", _, not "health", ..] parts)
@@ -70,14 +75,14 @@ internal sealed class RuntimeDigests
         }
     }
 
-    /// <summary>An entry was skipped for a newer file.</summary>
+    /// <summary>Called when an entry was skipped because its file is newer.</summary>
     public void NoteSuperseded(string key)
     {
         _superseded.Add(Journal.KeyOf(key.Split(Journal.Separator).AsSpan(0, 2)));
         Note(key);
     }
 
-    /// <summary>A digest of what the files say of a part.</summary>
+    /// <summary>Returns a digest of the part's definition in the files.</summary>
     public ulong DefinitionOf(string part) =>
         Change.DigestOf([$"{_bases.GetValueOrDefault(part)}"], _hosts.GetValueOrDefault(part));
 
@@ -92,7 +97,9 @@ internal sealed class RuntimeDigests
             : _touched.Contains(part) ? Read(part) : _bases[part]))];
     }
 
-    /// <summary>Once a second: the parts that have begun to change, and those that have come to rest.</summary>
+    /// <summary>
+    /// Called once a second. Returns the parts that have begun to change, and those that have stopped changing.
+    /// </summary>
     public IReadOnlyList<PartDigest> PollChanges()
     {
         List<PartDigest> news =
@@ -106,7 +113,9 @@ internal sealed class RuntimeDigests
         return news;
     }
 
-    /// <summary>The commands that make a server or a frontend as it is here; none for other parts.</summary>
+    /// <summary>
+    /// Returns the commands that would give a server or frontend the settings it has here. Other parts have none.
+    /// </summary>
     public IReadOnlyList<string> SettingsOf(string part) => part.Split(Journal.Separator) switch
     {
         ["server", var name, _] when CliSet.FindServer(_plane.Cli.Context(), name, out var s, out _) =>
@@ -149,7 +158,10 @@ internal sealed class RuntimeDigests
         _ => DigestOf(SettingsOf(part)),
     };
 
-    /// <summary>Consistent hashing depends on the id, and no command can repair it.</summary>
+    /// <summary>
+    /// Includes the id of a dynamic server, because consistent hashing depends on it, although no command can repair
+    /// it.
+    /// </summary>
     private static long DigestOf(ServerRuntime s) =>
         DigestOf(ServerChanges.Compared(s)) + (s.Config.Dynamic ? s.Config.Id : 0);
 

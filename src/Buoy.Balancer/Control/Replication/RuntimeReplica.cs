@@ -11,18 +11,21 @@ namespace Buoy.Balancer.Control.Replication;
 /// </summary>
 internal sealed class RuntimeReplica : IDisposable
 {
-    /// <summary>A response waits so long for the other nodes at most.</summary>
+    /// <summary>The longest time that a command's response waits for the other nodes.</summary>
     private const int ConfirmMs = 100;
 
     private const int TickMs = 1000, Error = 3, Note = 6;
 
-    /// <summary>Periodic reports pause while the daemon has so many bytes to read.</summary>
+    /// <summary>Periodic reports pause while the daemon has at least this many bytes left to read.</summary>
     private const int BusyBytes = 1 << 20;
 
-    /// <summary>A balancer that clients wait for waits so long for the stick tables at most.</summary>
+    /// <summary>The longest time that a balancer waits for the stick tables while clients are waiting for it.</summary>
     private const int LessonMs = 250;
 
-    /// <summary>An outdated process is compared again if no other has replaced it within this time.</summary>
+    /// <summary>
+    /// An outdated process takes part in the digest comparison again if no other process has replaced it within this
+    /// time.
+    /// </summary>
     private const int ReplacedMs = 30_000;
 
     private const string CommandEvent = "command", RepairEvent = "repair";
@@ -53,7 +56,7 @@ internal sealed class RuntimeReplica : IDisposable
     /// <summary>Another node has reloaded, and this process still has the state from before.</summary>
     private bool _isOutdated;
 
-    /// <summary>What a server state file has set is neither published nor discarded yet.</summary>
+    /// <summary>Whether settings from a server state file are still waiting to be published or discarded.</summary>
     private bool _hasOwnState;
 
     public RuntimeReplica(EventLoop loop, ControlPlane plane)
@@ -94,7 +97,7 @@ internal sealed class RuntimeReplica : IDisposable
 
     public bool IsOwn(ServerRuntime server) => ServerChanges.IsOwn(server, _journal);
 
-    /// <summary>A health check has ended.</summary>
+    /// <summary>Called when a health check has finished.</summary>
     public void OnChecked(ServerRuntime server, long durationMs)
     {
         if (CanReport)
@@ -103,7 +106,9 @@ internal sealed class RuntimeReplica : IDisposable
         }
     }
 
-    /// <summary>Takes a socket to the daemon: the one that started this process, or a later one.</summary>
+    /// <summary>
+    /// Takes a socket to the cluster daemon, which may be the one that started this process or a later one.
+    /// </summary>
     public void Attach(int fd)
     {
         _link?.Dispose();
@@ -141,7 +146,7 @@ internal sealed class RuntimeReplica : IDisposable
         var describe = describer(c, words);
         var reply = run(c, words);
 
-        // A payload is added up to its first wrong line, here and on the other nodes.
+        // A payload is added up to its first invalid line, both here and on the other nodes.
         bool failed = reply.Severity == Error;
         if (failed && (words is not ["add", "map", ..] || payload is null))
         {
@@ -177,8 +182,9 @@ internal sealed class RuntimeReplica : IDisposable
     }
 
     /// <summary>
-    /// False: no command has changed anything since the last call. Else <paramref name="done"/> is called when the
-    /// other nodes have the changes, at the latest after <see cref="ConfirmMs"/>.
+    /// Returns false if no command has changed anything since the last call, or there is no daemon. Otherwise
+    /// <paramref name="done"/> is called when the other nodes have the changes, at the latest after
+    /// <see cref="ConfirmMs"/>.
     /// </summary>
     public bool Confirm(Action done)
     {
@@ -199,7 +205,7 @@ internal sealed class RuntimeReplica : IDisposable
         return true;
     }
 
-    /// <summary>Once a second: tells the daemon which digests have changed.</summary>
+    /// <summary>Called once a second. Reports the changed digests to the daemon.</summary>
     public void ReportDigests()
     {
         ReportAll();
@@ -233,7 +239,7 @@ internal sealed class RuntimeReplica : IDisposable
             Until = change.Until, IsSecret = change.IsSecret, IsLocal = isLocal,
         };
 
-        // What replaces other entries is taken in any case: it may make room.
+        // An entry that replaces others is accepted even if the journal is full, because it may free space.
         if (entry.Size > Journal.MaxBytes || (_journal.IsFull && !_journal.Below(key).Any()))
         {
             WarnFull();
@@ -342,7 +348,10 @@ internal sealed class RuntimeReplica : IDisposable
         }
     }
 
-    /// <summary>Which servers are left depends on the journal and on held servers, so those come first.</summary>
+    /// <summary>
+    /// Which servers remain usable depends on the journal and on the states set by <c>buoy server</c>, so the failed
+    /// servers are applied only after those have arrived.
+    /// </summary>
     private void OnFailedServers(Frame frame)
     {
         _failed.Take(frame.Body.Span);
@@ -352,7 +361,10 @@ internal sealed class RuntimeReplica : IDisposable
         }
     }
 
-    /// <summary>Nodes that reload at the same time have nothing to drop, and need not follow each other.</summary>
+    /// <summary>
+    /// Called when another node has reloaded. Nodes that reload at the same time have no state to drop, and need not
+    /// reload again for each other.
+    /// </summary>
     private void OnReload(Frame reload)
     {
         bool drops = _journal.Entries.FirstOrDefault(static e => !e.Body.IsEmpty)?.Stamp < reload.Stamp;
@@ -376,7 +388,8 @@ internal sealed class RuntimeReplica : IDisposable
         }
         else
         {
-            // As entries with new stamps, the settings could replace a command that is on its way.
+            // The settings are sent as an event. As entries with new stamps, they could replace a command that is still
+            // in transit.
             var settings = new Change("", [part, .. _digests.SettingsOf(part)]);
             _link?.Send(new Frame(FrameKind.Event, RepairEvent, found, settings.ToBytes()));
         }
@@ -384,7 +397,8 @@ internal sealed class RuntimeReplica : IDisposable
 
     private void OnEntry(Frame entry)
     {
-        // A horizon tells processes apart by their origins, which are drawn at random.
+        // A version vector distinguishes processes by their origins, which are random. Draw a new one if another
+        // process has the same.
         if (Journal.OriginOf(entry.Stamp) == _journal.Origin && _journal[entry.Key]?.Stamp != entry.Stamp)
         {
             _journal.Origin = Random.Shared.Next();
@@ -396,7 +410,7 @@ internal sealed class RuntimeReplica : IDisposable
         }
         else if (Has(entry.Key) && !entry.Body.IsEmpty && Change.Read(entry.Key, entry.Body).Appends)
         {
-            // Its line is here already.
+            // The line that this entry adds is already in the list.
             _ = _journal.Take(entry);
         }
         else if (_journal.Take(entry))
@@ -460,7 +474,7 @@ internal sealed class RuntimeReplica : IDisposable
             _duplicates.Add(entry, change, EventLoop.Now);
         }
 
-        // These fail harmlessly where the entry that they reverse has been replaced.
+        // "del", "new" and the frontend commands fail harmlessly if the entry that they reverse has been replaced.
         if (reply.Severity == Error && words[0] is not ("del" or "new") && words is not [_, "frontend", ..])
         {
             string subject = entry.Key.Replace(Journal.Separator, ' ').TrimEnd();
@@ -469,7 +483,9 @@ internal sealed class RuntimeReplica : IDisposable
         }
     }
 
-    /// <summary>The daemon has sent all that it knows: at the start, and when nodes have met.</summary>
+    /// <summary>
+    /// Called when the daemon has sent all its entries, at the start and whenever nodes have reconnected.
+    /// </summary>
     private void OnCaughtUp(bool isReload)
     {
         _isReload |= isReload;
@@ -503,8 +519,9 @@ internal sealed class RuntimeReplica : IDisposable
     }
 
     /// <summary>
-    /// One process would read its state file at a reload, and at its first start. In a cluster that runs already, the
-    /// file is from when this node was last active, and must not count.
+    /// Publishes or discards what the server state file has set. A single process would read that file at a reload and
+    /// at its first start. In a cluster that is already running, the file dates from when this node was last active,
+    /// and must not count.
     /// </summary>
     private void SettleStateFile()
     {
@@ -532,8 +549,8 @@ internal sealed class RuntimeReplica : IDisposable
         }
         else if (_roles.HasFlag(BalancerRoles.Active))
         {
-            // This node may only be cut off. So its file counts as a reload decades ago, which loses against every
-            // command, and against a newer file.
+            // This node may merely be cut off from the others. So its file counts as a reload decades ago, which every
+            // command and every newer file overrides.
             _hasOwnState = false;
             long stamp = Journal.StampOf(_plane.State.Config.SavedServers.Values.Max(static s => s.SavedAt)) / 2;
             Mark("", stamp);
@@ -541,7 +558,7 @@ internal sealed class RuntimeReplica : IDisposable
         }
     }
 
-    /// <summary>Joins the comparison, or leaves it.</summary>
+    /// <summary>Joins the comparison of digests between the balancers by reporting all of them, or leaves it.</summary>
     private void ReportAll()
     {
         bool isCompared = Shares && _roles.HasFlag(BalancerRoles.Current) && !_plane.State.Stopping

@@ -12,12 +12,15 @@ internal sealed class ServerChanges(ControlPlane plane)
 {
     private const string Maintenance = "Maintenance";
 
-    /// <summary>By their keys, the servers whose ids were taken when they were added.</summary>
+    /// <summary>
+    /// The ids that servers should have but that were in use when they were added, by the servers' journal keys.
+    /// </summary>
     private readonly Dictionary<string, int> _wantedIds = [];
 
     /// <summary>
-    /// A server on loopback or on a Unix socket is another one on each node. But loopback is also the usual placeholder
-    /// in a slot that a script fills, so a server stays shared once it has had another address.
+    /// Returns true if the server is local to this node. A server on loopback or on a Unix socket is a different one on
+    /// each node. But loopback is also the usual placeholder in a slot that a script fills, so a server stays shared
+    /// once it has had another address.
     /// </summary>
     public static bool IsOwn(ServerRuntime s, Journal journal) =>
         (s.Config.UnixPath is not null || (s.Address is { } now && IPAddress.IsLoopback(now)
@@ -25,10 +28,13 @@ internal sealed class ServerChanges(ControlPlane plane)
         && journal[KeyOf(s, "addr")] is not { IsLocal: false }
         && journal[KeyOf(s, "addr port")] is not { IsLocal: false };
 
-    /// <summary>Whether an entry with this key is about such a server. A new name may lead anywhere.</summary>
+    /// <summary>
+    /// Whether an entry with this key is about a node-local server. A new FQDN never is, because it may resolve to any
+    /// address.
+    /// </summary>
     public bool IsOwn(string key, Journal journal) => Named(key).Any(s => key != KeyOf(s, "fqdn") && IsOwn(s, journal));
 
-    /// <summary>What was set while the key's server counted as this node's own.</summary>
+    /// <summary>Returns the changes that were made while the key's server counted as local to this node.</summary>
     public IEnumerable<Change> KeptLocally(string key, Journal journal) =>
         from s in Named(key)
         from entry in journal.Below(KeyOf(s))
@@ -53,12 +59,14 @@ internal sealed class ServerChanges(ControlPlane plane)
     public static Func<Change>? Checks(CliContext c, string[] words) =>
         Of(c, words, 2, s => Switch(s, words[1], words[0] == "enable"));
 
-    /// <summary>Runs <c>_server ID NAME [ARGUMENTS]</c>: the server is this one, or with ID 0 there is none.</summary>
+    /// <summary>
+    /// Runs <c>_server ID NAME [ARGUMENTS]</c>, which adds or replaces the server. With ID 0 it deletes the server.
+    /// </summary>
     public CliReply Put(CliContext c, string[] words)
     {
         if (Find(c, words[2]) is { Config.Pinned: false } old)
         {
-            // Whether it may be deleted was decided where the command was given.
+            // The node that received the command has already decided that the server may be deleted.
             c.Plane.Operations.Maintain(old, EventLoop.Now);
             c.Plane.DeleteServer(old);
         }
@@ -75,8 +83,9 @@ internal sealed class ServerChanges(ControlPlane plane)
     }
 
     /// <summary>
-    /// The keys of a server that can have its id now, and of those after it, which keep their order. The journal
-    /// forgets that a server was deleted once it is added again, so in a replay it keeps its old id for too long.
+    /// Returns the keys of the servers to add again: one whose wanted id has become free, and those after it, so that
+    /// they keep their order. The journal forgets that a server was deleted once it is added again, so in a replay such
+    /// a server keeps its old id for too long.
     /// </summary>
     public string[] TakeRenumbered()
     {
@@ -90,7 +99,7 @@ internal sealed class ServerChanges(ControlPlane plane)
         return [];
     }
 
-    /// <summary>Runs <c>_health NAME STATE COUNTER</c>. A balancer believes its own checks more.</summary>
+    /// <summary>Runs <c>_health NAME STATE COUNTER</c>. A balancer's own check results take precedence.</summary>
     public static CliReply Learn(CliContext c, string[] words, bool leads)
     {
         int counter = int.Parse(words[3], CultureInfo.InvariantCulture);
@@ -117,9 +126,11 @@ internal sealed class ServerChanges(ControlPlane plane)
         return CliReply.Done;
     }
 
-    /// <summary>The health of the servers for which the journal may say something else.</summary>
-    /// <param name="subject">A key whose server was just changed; null: all servers are looked at.</param>
-    /// <param name="leads">Else only unchecked servers count: their health follows from commands alone.</param>
+    /// <summary>Returns a health change for each server whose health may differ from the journal's.</summary>
+    /// <param name="subject">The key of a server that was just changed, or null to examine all servers.</param>
+    /// <param name="leads">
+    /// Whether this node is active. If not, only unchecked servers count, whose health follows from commands alone.
+    /// </param>
     public IEnumerable<Change> Health(string? subject, bool leads = true)
     {
         foreach (var s in (subject is null ? plane.Servers : Named(subject)).Where(s => leads || IsUnchecked(s)))
@@ -137,7 +148,9 @@ internal sealed class ServerChanges(ControlPlane plane)
         }
     }
 
-    /// <summary>What a server state file has set. The other nodes do not use theirs.</summary>
+    /// <summary>
+    /// Returns the changes that a server state file has made. The other nodes do not use their own state files.
+    /// </summary>
     public IEnumerable<Change> Restored()
     {
         var saved = plane.State.Config.SavedServers;
@@ -209,7 +222,7 @@ internal sealed class ServerChanges(ControlPlane plane)
 
     private static bool IsUnchecked(ServerRuntime s) => s is { CheckEnabled: false, Agent: null };
 
-    /// <summary>Null: it follows from maintenance or from a tracked server.</summary>
+    /// <summary>Returns null if the server's state follows from maintenance or from a tracked server.</summary>
     private static OperationalState? StateOf(ServerRuntime s)
     {
         if (s.Health.InMaintenance || s.Tracked is not null)
@@ -225,7 +238,10 @@ internal sealed class ServerChanges(ControlPlane plane)
         return s.Health.State;
     }
 
-    /// <summary>An address without a port leaves the port that an earlier command has set.</summary>
+    /// <summary>
+    /// An address with a port has its own key, so that a later address without a port does not replace the command that
+    /// set the port.
+    /// </summary>
     private static Change Setting(ServerRuntime s, params string[] words) => new(
         KeyOf(s, words is [_, _, "port", ..] ? words[0] + " port" : words[0]), ["set", "server", s.FullName, .. words]);
 

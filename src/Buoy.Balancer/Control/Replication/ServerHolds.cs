@@ -43,7 +43,9 @@ internal sealed class ServerHolds(ControlPlane plane, Journal journal, RuntimeDi
         digests.Note(key);
     }
 
-    /// <summary>A later command on the socket counts until the next reload, as in HAProxy.</summary>
+    /// <summary>
+    /// Whether a later command on the socket has set another state. It counts until the next reload, as in HAProxy.
+    /// </summary>
     private bool IsOverruled(string key, ServerStateOverride held) => journal[key] is { Body.IsEmpty: false } entry
         && entry.Stamp > held.Stamp && Change.Read(key, entry.Body) is { Typed: not 0 } command
         && command.Words[^1] != held.State;

@@ -7,12 +7,13 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Stick tables that name no <c>peers</c> section. They are shared in batches that each stand alone, and the next batch
-/// waits until the other nodes have the previous one. An entry that changes often is sent once per batch.
+/// Replicates the stick tables that name no <c>peers</c> section. Changes are sent in self-contained batches, and the
+/// next batch waits until the other nodes have the previous one. An entry that changes often is sent once per batch.
 /// </summary>
 /// <remarks>
-/// The only active node sends whole entries, in the peers protocol. While another node is active a process sends
-/// <see cref="TableEdits"/>, which overwrite nothing there. A lesson is all entries, for a process that lacks some.
+/// If only one node is active, it sends whole entries in the peers protocol. While another node is active, a process
+/// sends <see cref="TableEdits"/>, which overwrite nothing there. A lesson is a full resync: all entries are sent to a
+/// process that is missing some.
 /// </remarks>
 /// <param name="sums">Active nodes add each other's counts to their own.</param>
 /// <param name="confirm">Calls back when the other nodes have what was sent.</param>
@@ -21,7 +22,7 @@ internal sealed class SharedTables(
 {
     private const int CollectMs = 100, PauseMs = 10, BatchBytes = 64 << 10;
 
-    /// <summary>Beyond so many waiting changes they are dropped, and the whole tables are sent later.</summary>
+    /// <summary>With more waiting changes than this, they are dropped and the whole tables are sent instead.</summary>
     private const int MaxWaiting = 200_000;
 
     private const string EntriesEvent = "tables", EditsEvent = "edits", TeachEvent = "teach", TaughtEvent = "taught";
@@ -49,7 +50,7 @@ internal sealed class SharedTables(
         {
             if (SendsEdits != EditsAreFor(value))
             {
-                // What waits was recorded for the previous form.
+                // The waiting changes were recorded for the previous format (edits or whole entries).
                 Flush();
             }
 
@@ -62,10 +63,10 @@ internal sealed class SharedTables(
         }
     }
 
-    /// <summary>A reload has dropped these tables, so no process learns them.</summary>
+    /// <summary>Whether a reload has dropped these tables, so that they must not be sent to another process.</summary>
     public bool IsOutdated { get; set; }
 
-    /// <summary>This process is new, and waits for the end of its first lesson.</summary>
+    /// <summary>Whether this process is new and still waits for the end of its first full resync.</summary>
     public bool IsLearning => _taught is not null;
 
     private bool IsActive => Roles.HasFlag(BalancerRoles.Active);
@@ -74,7 +75,7 @@ internal sealed class SharedTables(
 
     private bool SendsEdits => EditsAreFor(Roles);
 
-    /// <summary>From now on changes are noted.</summary>
+    /// <summary>Starts to record changes of the tables and to send them.</summary>
     public void Share()
     {
         foreach (var (table, _) in _tables)
@@ -87,8 +88,14 @@ internal sealed class SharedTables(
         }
     }
 
-    /// <summary>A new process learns from any other: in a move no node is active for a moment.</summary>
-    /// <param name="isStandby">A passive node's lesson would overwrite an active balancer of 0.2.0 for nothing.</param>
+    /// <summary>
+    /// Requests the first full resync. A new process accepts it from any other, because during a failover no node is
+    /// active for a moment.
+    /// </summary>
+    /// <param name="isStandby">
+    /// Whether this node is a standby. A passive node's resync would needlessly overwrite the tables of an active
+    /// balancer of version 0.2.0.
+    /// </param>
     public void AskFirst(bool isStandby, Action taught)
     {
         _taught = _tables.Count > 0 ? taught : null;
@@ -124,7 +131,10 @@ internal sealed class SharedTables(
         }
     }
 
-    /// <summary>Once a second: the other nodes, or this one's daemon, may have stopped taking batches.</summary>
+    /// <summary>
+    /// Called once a second to limit the waiting changes, because the other nodes or this node's daemon may have
+    /// stopped taking batches.
+    /// </summary>
     public void Limit()
     {
         if (_changes.Count > MaxWaiting)
@@ -138,7 +148,7 @@ internal sealed class SharedTables(
         }
     }
 
-    /// <summary>Sends a batch now. True: it was full.</summary>
+    /// <summary>Sends a batch at once. Returns true if the batch was full.</summary>
     public bool Flush()
     {
         var entries = Session();
@@ -174,7 +184,10 @@ internal sealed class SharedTables(
         bool HasRoom() => entries.Out.Count + edits.Length + lesson.Out.Count < BatchBytes;
     }
 
-    /// <summary>Version 0.2.0 ignores edits. Only an active node has more to lose by whole entries.</summary>
+    /// <summary>
+    /// Whether a process with these roles sends edits. Version 0.2.0 ignores edits, so with mixed versions only an
+    /// active node sends them, which would lose more by sending whole entries.
+    /// </summary>
     private static bool EditsAreFor(BalancerRoles roles) =>
         roles.HasFlag(BalancerRoles.OtherIsActive)
             && (roles.HasFlag(BalancerRoles.Active) || !roles.HasFlag(BalancerRoles.MixedVersions));
@@ -210,7 +223,7 @@ internal sealed class SharedTables(
     {
         _lesson = new StickWalk(_tables.Select(static t => t.Table));
 
-        // Clients may be waiting for the pupil.
+        // Send the first batch at once, because clients may be waiting for the process that asked.
         if (Flush())
         {
             Plan(PauseMs);
@@ -228,7 +241,7 @@ internal sealed class SharedTables(
         }
     }
 
-    /// <summary>From any thread.</summary>
+    /// <summary>Schedules the next batch. It may be called from any thread.</summary>
     private void Plan(int ms)
     {
         if (Volatile.Read(ref _isPlanned) == 0 && Interlocked.Exchange(ref _isPlanned, 1) == 0)

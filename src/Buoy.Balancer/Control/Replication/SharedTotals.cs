@@ -8,12 +8,14 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// The totals of the statistics page go on where the previous active node left them. Prometheus gets each process's own
-/// counters: it knows resets, and would count twice.
+/// Lets the totals of the statistics page continue where the previous active node left off. Prometheus gets each
+/// process's own counters, because it handles counter resets and would otherwise count twice.
 /// </summary>
 internal sealed class SharedTotals(ControlPlane plane)
 {
-    /// <summary>An age in a row. Here it is a time, of which the later counts.</summary>
+    /// <summary>
+    /// In a statistics row this field is an age. Here it is stored as a point in time, and the later one wins.
+    /// </summary>
     private const string LastSession = "lastsess";
 
     private static readonly string[] Maxima =
@@ -34,14 +36,19 @@ internal sealed class SharedTotals(ControlPlane plane)
         "ssl_failed_ocsp_staple",
     ];
 
-    /// <summary>By row, what the active node showed last. It stays text, since only a takeover needs it.</summary>
+    /// <summary>
+    /// The values that the active node last reported, by row name. They stay text, since only a takeover needs them.
+    /// </summary>
     private readonly Dictionary<string, string> _last = [];
 
-    /// <summary>By row, what this process adds to its own counts.</summary>
+    /// <summary>The values that this process adds to its own counters, by row name.</summary>
     private readonly Dictionary<string, long[]> _added = [];
     private readonly Dictionary<int, long> _activity = [];
 
-    /// <summary>A server's part of the last change. Most servers of a large site have no request in a second.</summary>
+    /// <summary>
+    /// Caches each server's part of the last change, because most servers of a large site get no request in a given
+    /// second.
+    /// </summary>
     private readonly Dictionary<ServerRuntime, (long Fingerprint, string[] Words)> _sent = [];
 
     private static long Second => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
@@ -65,7 +72,7 @@ internal sealed class SharedTotals(ControlPlane plane)
         return row;
     }
 
-    /// <summary>This node becomes the active one.</summary>
+    /// <summary>Called when this node becomes active. It continues the totals of the previous active node.</summary>
     public void Continue()
     {
         _sent.Clear();
@@ -105,7 +112,9 @@ internal sealed class SharedTotals(ControlPlane plane)
     }
 
     /// <summary>Runs <c>_totals [ROW VALUES]...</c>.</summary>
-    /// <param name="isLate">They are the last counts of the node that this one has just followed.</param>
+    /// <param name="isLate">
+    /// Whether these are the final counts of the node from which this one has just taken over.
+    /// </param>
     public CliReply Take(string[] words, bool isLate)
     {
         _sent.Clear();
@@ -124,7 +133,7 @@ internal sealed class SharedTotals(ControlPlane plane)
         return CliReply.Done;
     }
 
-    /// <summary><c>clear counters</c>: the maxima, or all.</summary>
+    /// <summary>Handles <c>clear counters</c> by resetting the maximum values, or all values.</summary>
     public void Clear(bool all)
     {
         _activity.Clear();

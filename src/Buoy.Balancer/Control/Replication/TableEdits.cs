@@ -4,8 +4,8 @@ using Buoy.Balancer.StickTables;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// A batch of what was counted in stick entries and written to them. Unlike the peers protocol's whole entries, edits
-/// of several nodes combine: counts add up, and of two writes to one element the later stays.
+/// A batch of increments and writes to stick table entries. Unlike the whole entries of the peers protocol, edits from
+/// several nodes combine: increments add up, and of two writes to one element the later one wins.
 /// </summary>
 internal sealed class TableEdits : IDisposable
 {
@@ -18,8 +18,10 @@ internal sealed class TableEdits : IDisposable
 
     public long Length => _bytes.Length;
 
-    /// <param name="counts">Else only the writes are taken.</param>
-    /// <param name="relays">The results count as this process's changes.</param>
+    /// <param name="counts">Whether to apply the increments too. If false, only the writes are applied.</param>
+    /// <param name="relays">
+    /// Whether the results count as this process's own changes, and so are replicated again.
+    /// </param>
     public static void Apply(byte[] batch, StickTableSet tables, bool counts, bool relays, long now)
     {
         using var r = new BinaryReader(new MemoryStream(batch), Encoding.Latin1);
@@ -46,8 +48,11 @@ internal sealed class TableEdits : IDisposable
         }
     }
 
-    /// <summary>Under the entry's lock. One without edits is sent too, so that it expires on no node.</summary>
-    /// <param name="stamp">The time, for its writes.</param>
+    /// <summary>
+    /// Adds an entry's edits. The caller holds the entry's lock. An entry without edits is sent too, so that it does
+    /// not expire on any node.
+    /// </summary>
+    /// <param name="stamp">The time stamp for the entry's writes.</param>
     public void Add(StickTable table, StickEntry e, long stamp)
     {
         _writer.Write(table.Name);
@@ -81,7 +86,7 @@ internal sealed class TableEdits : IDisposable
 
     private static ref long WrittenAt(StickEntry e, int place) => ref e.HistoryAt(place).WrittenAt;
 
-    /// <param name="Stamp">Of the write; 0: there was none.</param>
+    /// <param name="Stamp">The time stamp of the write, or 0 if there was no write.</param>
     private readonly record struct Edit(StickData Type, int Index, long Stamp, long Written, long Added);
 
     private readonly record struct Update(int ServerId, string ServerKey, List<Edit> Edits) : IStickVisitor
@@ -100,7 +105,7 @@ internal sealed class TableEdits : IDisposable
                     continue;
                 }
 
-                // What has not been sent yet comes later on the other nodes, so it must here too.
+                // The other nodes will apply this node's unsent edits after this one, so the same order must hold here.
                 var unsent = e.EditAt(place);
                 bool isLater = stamp > 0 && stamp > WrittenAt(e, place);
                 if (isLater)

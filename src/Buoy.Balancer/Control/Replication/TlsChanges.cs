@@ -6,7 +6,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Certificates, CA and CRL files and ticket keys in the journal. A transaction is its node's own until the commit.
+/// Records certificates, CA and CRL files and ticket keys in the journal. A transaction stays on its node until it is
+/// committed.
 /// </summary>
 internal sealed class TlsChanges(Configuration.BalancerConfig config)
 {
@@ -79,7 +80,9 @@ internal sealed class TlsChanges(Configuration.BalancerConfig config)
     }
 
     /// <summary>Runs <c>_tickets KEYS</c>.</summary>
-    /// <param name="ageMs">Of the entry. A key must not get younger each time that it is handed on.</param>
+    /// <param name="ageMs">
+    /// The age of the journal entry. A key must not get younger each time that it is passed to another process.
+    /// </param>
     public CliReply TakeTickets(string[] words, long ageMs)
     {
         byte[] keys = ByteText.Bytes(words[1]);
@@ -88,7 +91,10 @@ internal sealed class TlsChanges(Configuration.BalancerConfig config)
         return CliReply.Done;
     }
 
-    /// <summary>The first content stays in the journal: a list or server that was added after it needs one.</summary>
+    /// <summary>
+    /// The first committed content stays in the journal under its own key, because a list or server that was added
+    /// after it needs the file to have content.
+    /// </summary>
     private static string ContentKey(CliContext c, string[] words)
     {
         string first = Journal.KeyOf(words[2], words[3], "first");

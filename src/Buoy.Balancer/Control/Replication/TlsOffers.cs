@@ -20,7 +20,7 @@ internal static class TlsOffers
         }
         catch (IOException)
         {
-            // A full /run costs the warnings, and must not block the apply.
+            // A full /run only loses the warnings. It must not block applying the configuration.
             File.Delete(path);
         }
     }
@@ -56,7 +56,7 @@ internal static class TlsOffers
 
     private static IEnumerable<string> NamesOf(CertificateUse use)
     {
-        // Clients ignore the common name beside alternative names, and it is often no host's name at all.
+        // Clients ignore the common name if there are alternative names, and it is often not a host name at all.
         var facts = use.Certificate.Facts;
         var valid = Lower(facts.DnsNames.Count > 0 ? facts.DnsNames
             : facts.HostNames.Where(static n => n.Contains('.') && !n.Contains(' ')));

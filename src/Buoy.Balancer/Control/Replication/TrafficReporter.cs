@@ -6,21 +6,30 @@ using Buoy.Replication;
 
 namespace Buoy.Balancer.Control.Replication;
 
-/// <summary>Tells one daemon what becomes of this balancer's clients. Control thread only.</summary>
+/// <summary>Reports to the cluster daemon what happens to this balancer's clients. Control thread only.</summary>
 internal sealed class TrafficReporter
 {
-    /// <summary>A backend is missed if clients have asked for it in so many of the last 32 seconds.</summary>
+    /// <summary>
+    /// A backend that is down counts as missed by clients if they have asked for it in this many of the last 32
+    /// seconds.
+    /// </summary>
     private const int AskedSeconds = 3;
 
-    /// <summary>The same for one that this process has never seen up. It may be down by design, and scanned.</summary>
+    /// <summary>
+    /// The threshold for a backend that this process has never seen up. Such a backend may be down by design, and only
+    /// hit by scanners.
+    /// </summary>
     private const int AskedSecondsIfNeverUp = 10;
 
-    /// <summary>So many backends are named for each limit that they have reached.</summary>
+    /// <summary>The most backends that are named for each limit that was reached.</summary>
     private const int MaxNamedBackends = 5;
 
     private readonly ControlPlane _plane;
 
-    /// <summary>Each backend's sessions, and a bit for each second with new ones.</summary>
+    /// <summary>
+    /// For each backend: its session count, one bit for each recent second with new sessions, and whether it was ever
+    /// up.
+    /// </summary>
     private readonly Dictionary<ProxyRuntime, (long? Sessions, uint Asked, bool WasUp)> _demand = [];
     private List<DownBackend>? _down;
     private ReachedLimits _limits = ReachedLimits.None;
@@ -42,10 +51,10 @@ internal sealed class TrafficReporter
     private HashSet<int> Sole => field ??=
         [.. _plane.State.Config.Proxies.Where(static p => p.HasFrontend && !p.SwitchesBackends).SelectMany(BackendsOf)];
 
-    /// <summary>Another daemon listens, and knows nothing yet.</summary>
+    /// <summary>Called when a new daemon has connected, which needs a full report.</summary>
     public void Restart() => _down = null;
 
-    /// <summary>Once a second. Null: there is no news.</summary>
+    /// <summary>Called once a second. Returns null if there is nothing new to report.</summary>
     public Frame? Report()
     {
         var counts = Counts().ToList();
@@ -91,7 +100,9 @@ internal sealed class TrafficReporter
     private static IEnumerable<int> BackendsOf(ProxyConfig frontend) => (frontend.Rules?.Backends ?? [])
         .Select(static r => r.Backend).Append(frontend.DefaultBackend ?? frontend.Index);
 
-    /// <summary>A maintenance page needs none, and neither does a <c>listen</c> that is used as a frontend.</summary>
+    /// <summary>
+    /// A maintenance page needs no servers, and neither does a <c>listen</c> that is used as a frontend.
+    /// </summary>
     private bool NeedsServers(ProxyConfig proxy) => proxy.Rules?.MonitorUri is null && !MayExistForPortChecks(proxy)
         && proxy is { HasBackend: true, Disabled: false, HasOwnPage: false, SwitchesBackends: false };
 
@@ -160,7 +171,9 @@ internal sealed class TrafficReporter
         }
     }
 
-    /// <summary>Many backends have no servers by design, so one is only named while clients miss it.</summary>
+    /// <summary>
+    /// Many backends have no servers by design, so an empty one is reported only while clients keep asking for it.
+    /// </summary>
     private IEnumerable<DownBackend> Empty()
     {
         foreach (var backend in _plane.Proxies.Where(p => p.Servers.Count == 0 && NeedsServers(p.Config)))
@@ -173,8 +186,10 @@ internal sealed class TrafficReporter
         }
     }
 
-    /// <summary>Whether clients miss a backend.</summary>
-    /// <param name="isEssential">It cannot be down by design.</param>
+    /// <summary>
+    /// Records a backend's sessions. Returns true if clients have asked for it often enough to miss it.
+    /// </summary>
+    /// <param name="isEssential">Whether the backend cannot be down by design.</param>
     private bool NoteDemand(ProxyRuntime backend, long sessions, bool isEssential)
     {
         var (before, asked, wasUp) = _demand.GetValueOrDefault(backend);

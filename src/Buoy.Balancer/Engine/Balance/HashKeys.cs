@@ -4,11 +4,14 @@ using Buoy.Http;
 namespace Buoy.Balancer.Engine.Balance;
 
 /// <summary>
-/// Takes the key that <c>balance</c> hashes out of a request. False where there is none: servers take turns.
+/// Extracts from a request the key that <c>balance</c> hashes. A request without a key is balanced round robin.
 /// </summary>
 internal static unsafe class HashKeys
 {
-    /// <summary>The key's hash from a request head, and the body that came with it (check_post).</summary>
+    /// <summary>
+    /// Hashes the key from the request's headers, or from the body received with them (check_post). Returns false if
+    /// there is no key.
+    /// </summary>
     public static bool FromRequest(ProxyConfig backend, HttpHead head, byte* data, int have, out uint hash)
     {
         var balance = backend.Balance;
@@ -27,7 +30,7 @@ internal static unsafe class HashKeys
                 found = query >= 0 && Parameter(target[(query + 1)..], balance.Argument!, out key);
                 if (!found && IsPost(head, data))
                 {
-                    // The original looks there without check_post too; check_post makes it wait for the body.
+                    // HAProxy searches the body even without check_post. That option only makes it wait for the body.
                     found = Parameter(Body(head, data, have), balance.Argument!, out key);
                 }
 
@@ -137,7 +140,8 @@ internal static unsafe class HashKeys
     }
 
     /// <summary>
-    /// The second-last label; of a name without dot all of it. Ports are taken as part of the last label.
+    /// Returns the second-to-last label of a host name, or the whole name if it has no dot. A port counts as part of
+    /// the last label.
     /// </summary>
     internal static ReadOnlySpan<byte> Domain(ReadOnlySpan<byte> host)
     {
@@ -176,7 +180,9 @@ internal static unsafe class HashKeys
     private static bool IsPost(HttpHead head, byte* data) =>
         new ReadOnlySpan<byte>(data + head.Method, head.MethodLength).SequenceEqual("POST"u8);
 
-    /// <summary>What is here of the body; of a chunked one the first chunk.</summary>
+    /// <summary>
+    /// Returns the part of the body that has arrived. Of a chunked body it returns only the first chunk.
+    /// </summary>
     private static ReadOnlySpan<byte> Body(HttpHead head, byte* data, int have)
     {
         var body = new ReadOnlySpan<byte>(data + head.Length, have - head.Length);

@@ -13,10 +13,13 @@ internal sealed class HashRing
     /// <summary>A server has 2^12 points at most: 16 for each of 256 weights.</summary>
     private const int OrdinalBits = 12, PointsPerServer = 1 << OrdinalBits;
 
-    /// <summary>With fewer than one of so many points in use, the others are dropped.</summary>
+    /// <summary>If fewer than one in this many points are in use, the unused ones are dropped.</summary>
     private const int Sparsest = 8;
 
-    /// <summary>From the highest bit on: 32 of position, 20 of member, 12 of the point's number in that.</summary>
+    /// <summary>
+    /// Each point holds, from the highest bit down: 32 bits of position, 20 bits of member index, and 12 bits of the
+    /// point's number within that member.
+    /// </summary>
     private readonly ulong[] _points;
     private readonly Member[] _members;
 
@@ -28,7 +31,7 @@ internal sealed class HashRing
 
     public static HashRing Empty { get; } = new([], []);
 
-    /// <summary>Points, the skipped ones included.</summary>
+    /// <summary>The number of points, including the skipped ones.</summary>
     public int Length => _points.Length;
 
     /// <summary>The ring of these servers.</summary>
@@ -93,7 +96,7 @@ internal sealed class HashRing
         return at;
     }
 
-    /// <summary>The point in use that is nearest to a position; of two the later.</summary>
+    /// <summary>Returns the point in use that is nearest to a position. In a tie it returns the later one.</summary>
     public int Nearest(uint position)
     {
         int next = From(position), previous = next;

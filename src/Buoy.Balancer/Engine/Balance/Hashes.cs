@@ -5,7 +5,7 @@ using Buoy.Balancer.Expressions.Samples;
 namespace Buoy.Balancer.Engine.Balance;
 
 /// <summary>
-/// The 32-bit hashes of <c>hash-type</c> (configuration manual 4.2). Their definitions are published ones.
+/// The 32-bit hash functions of <c>hash-type</c> (configuration manual 4.2). They follow published definitions.
 /// </summary>
 internal static class Hashes
 {
@@ -49,7 +49,7 @@ internal static class Hashes
         return h;
     }
 
-    /// <summary>Bernstein's, with addition.</summary>
+    /// <summary>Bernstein's hash, in the variant that adds each byte.</summary>
     public static uint Djb2(ReadOnlySpan<byte> key)
     {
         uint h = 5381;
@@ -74,8 +74,7 @@ internal static class Hashes
     }
 
     /// <summary>
-    /// Jenkins' integer hash of six shifts with full avalanche, then the multiplication that the original's results
-    /// show.
+    /// Jenkins' six-shift integer hash with full avalanche, followed by the multiplication that HAProxy's results show.
     /// </summary>
     public static uint Avalanche(uint a)
     {

@@ -13,7 +13,10 @@ internal sealed class PickerTable(BalancerState state, IServerLoad load)
     private volatile ServerPicker?[] _current =
         [.. state.Config.Proxies.Select(static p => p.HasBackend ? ServerPicker.Create(p) : null)];
 
-    /// <summary>By proxy; null: it has no backend. Neither the array nor its pickers change.</summary>
+    /// <summary>
+    /// The pickers by proxy index, with null for a proxy that has no backend. Neither the array nor its pickers ever
+    /// change.
+    /// </summary>
     public ServerPicker?[] Current => _current;
 
     /// <summary>Reads the servers' slots, and replaces the pickers whose servers or weights differ.</summary>

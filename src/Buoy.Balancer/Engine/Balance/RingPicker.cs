@@ -1,9 +1,9 @@
 namespace Buoy.Balancer.Engine.Balance;
 
 /// <summary>
-/// Consistent hashing: 16 points per weight and server on a ring of 32 bits, placed by id; a hash belongs to the
-/// nearest point. Without a key servers take turns along the ring. With a balance factor (per cent) a server whose load
-/// is above its share of that much is passed over for the next on the ring.
+/// Consistent hashing. Each server has 16 points per unit of weight on a 32-bit ring, placed by its id, and a hash
+/// belongs to the nearest point. Without a key, servers take turns along the ring. With a balance factor (in percent),
+/// a server whose load exceeds that percentage of its share is skipped for the next one on the ring.
 /// </summary>
 internal class RingPicker(int factor) : ServerPicker
 {
@@ -11,7 +11,9 @@ internal class RingPicker(int factor) : ServerPicker
     private const int PointsPerWeight = 16;
     private HashRing _ring = HashRing.Empty;
 
-    /// <summary>By candidate: the weight of all before it. The last element is the total.</summary>
+    /// <summary>
+    /// For each candidate, the total weight of all candidates before it. The last element is the total of all.
+    /// </summary>
     private long[] _weightBefore = [];
 
     protected override void OnRebuilt(bool sixteenths)
@@ -35,9 +37,11 @@ internal class RingPicker(int factor) : ServerPicker
         return HasCapacity(server, load) ? server : WaitFor(server);
     }
 
-    /// <param name="hash">Of the key.</param>
-    /// <param name="load">Of the servers.</param>
-    /// <param name="avoid">A server that just failed: the next on the ring is taken for it. -1 = none.</param>
+    /// <param name="hash">The hash of the key.</param>
+    /// <param name="load">The load of the servers.</param>
+    /// <param name="avoid">
+    /// A server that has just failed, or -1 for none. The next server on the ring is taken in its place.
+    /// </param>
     protected Candidate ByHash(uint hash, IServerLoad load, int avoid = None)
     {
         int at = _ring.Nearest(hash);
@@ -51,7 +55,8 @@ internal class RingPicker(int factor) : ServerPicker
             return At(at);
         }
 
-        // Each server's share of the allowed load, whole connections: the rest goes to the later ones.
+        // Each server's share of the allowed load is a whole number of connections. The remainder goes to the later
+        // servers.
         long total = 0;
         foreach (var c in Candidates)
         {
@@ -118,7 +123,7 @@ internal sealed class RandomPicker(string? draws, int factor) : RingPicker(facto
         uint state = Hashes.Avalanche(key.Seed);
         for (int i = 0; i < _draws; i++)
         {
-            // xorshift32: spread is all that is asked of it.
+            // This is xorshift32. The numbers only need to be evenly spread.
             state ^= state << 13;
             state ^= state >> 17;
             state ^= state << 5;

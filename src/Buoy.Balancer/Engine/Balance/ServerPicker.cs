@@ -4,7 +4,7 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Engine.Balance;
 
-/// <summary>What the shards know together: load of servers, and whose turn it is.</summary>
+/// <summary>The state that all shards share for balancing: the servers' load, and whose turn it is.</summary>
 internal interface IServerLoad
 {
     /// <summary>Connections of a server (by <c>ServerConfig.Index</c>), all shards.</summary>
@@ -14,23 +14,23 @@ internal interface IServerLoad
     long LastChange(int server);
 
     /// <summary>
-    /// Next position in a backend's turn of <paramref name="length"/>, after whose end it goes on at
-    /// <paramref name="loop"/>: one sequence over all shards.
+    /// Returns the next position in a backend's round-robin order, which has <paramref name="length"/> entries and
+    /// continues at <paramref name="loop"/> after its end. All shards share one sequence.
     /// </summary>
     int NextTurn(int backend, int length, int loop);
 
-    /// <summary>A number of the backend that all shards share, to go along a ring with.</summary>
+    /// <summary>The backend's current position in its round-robin order or on its ring. All shards share it.</summary>
     ref uint Turn(int backend);
 
     /// <summary>Connections a server may carry now, 0 = any number.</summary>
     int Limit(int server);
 }
 
-/// <summary>What a request brings to the choice.</summary>
+/// <summary>The inputs that a request contributes to the choice of a server.</summary>
 /// <param name="Has">Is there a key? Without one servers take turns.</param>
 /// <param name="Hash">Hash of the key.</param>
-/// <param name="Avoid">Server that is taken only where it is the only one (redispatch), -1 = none.</param>
-/// <param name="Seed">Another number for each pick, from which <c>balance random</c> draws.</param>
+/// <param name="Avoid">A server that is chosen only if no other can be (redispatch), or -1 for none.</param>
+/// <param name="Seed">A number that differs for each pick. It seeds <c>balance random</c>.</param>
 internal readonly record struct PickKey(bool Has, uint Hash, int Avoid, uint Seed = 0);
 
 /// <summary>One server that may be chosen.</summary>
@@ -40,13 +40,14 @@ internal readonly record struct PickKey(bool Has, uint Hash, int Avoid, uint See
 internal readonly record struct Candidate(int Server, int Weight, int Id);
 
 /// <summary>
-/// Chooses a server of one backend; immutable, and shared by all shards. Servers and weights are taken from the slots
-/// at <see cref="Next"/>: active ones, or the backups (the first, or all with option allbackups) when none is left.
-/// The order of picks is the original's; what the manual leaves open was found by asking it (BalanceTwinTests).
+/// Chooses a server of one backend. It is immutable, and shared by all shards. <see cref="Next"/> reads the servers and
+/// weights from the slots: the active servers or, if none is left, the backups (the first one, or all with option
+/// allbackups). The order of picks is HAProxy's. What its manual leaves open was found by testing HAProxy
+/// (BalanceTwinTests).
 /// </summary>
 internal abstract class ServerPicker
 {
-    /// <summary>No server has room: wait in the backend's queue.</summary>
+    /// <summary>No server has a free slot, so the stream must wait in the backend's queue.</summary>
     public const int None = -1;
 
     private bool _sixteenths;
@@ -84,11 +85,11 @@ internal abstract class ServerPicker
     }
 
     /// <summary>
-    /// What <see cref="Pick"/> says when the one server the key belongs to is full: wait for that one.
+    /// Encodes the result of <see cref="Pick"/> for a key whose server is full. The stream must wait for that server.
     /// </summary>
     public static int WaitFor(int server) => -2 - server;
 
-    /// <summary>The picker for what the slots hold now; null: this one is.</summary>
+    /// <summary>Returns a new picker for the current server slots, or null if this one is still up to date.</summary>
     public ServerPicker? Next(ProxyConfig backend, ServerTable table, List<Candidate> scratch)
     {
         Collect(backend, table, backups: false, scratch);
@@ -126,7 +127,7 @@ internal abstract class ServerPicker
     }
 
     /// <summary>
-    /// The next server with room, <see cref="None"/>, or <see cref="WaitFor"/> of a full one.
+    /// Returns the next server with a free slot, <see cref="None"/>, or <see cref="WaitFor"/> of a full server.
     /// </summary>
     public int Pick(IServerLoad load, in PickKey key)
     {
@@ -146,7 +147,9 @@ internal abstract class ServerPicker
 
     protected abstract int Choose(IServerLoad load, in PickKey key);
 
-    /// <summary>Replaces the fields' arrays, which the previous picker still uses.</summary>
+    /// <summary>
+    /// Called on a new clone. It must replace its arrays, not change them, because the previous picker still uses them.
+    /// </summary>
     /// <param name="sixteenths">Weights are given in sixteenths (slowstart).</param>
     protected virtual void OnRebuilt(bool sixteenths)
     {
@@ -157,7 +160,7 @@ internal abstract class ServerPicker
     {
     }
 
-    /// <summary>Is there another one than this?</summary>
+    /// <summary>Returns true if there is a candidate other than the given server.</summary>
     public bool HasOther(int server)
     {
         foreach (var c in Candidates)
@@ -171,14 +174,16 @@ internal abstract class ServerPicker
         return false;
     }
 
-    /// <summary>May this server take one more?</summary>
+    /// <summary>Returns true if the server may take another connection.</summary>
     protected static bool HasCapacity(int server, IServerLoad load)
     {
         int max = load.Limit(server);
         return max <= 0 || load.Connections(server) < max;
     }
 
-    /// <summary>Goes round in an order of servers, from the backend's turn on.</summary>
+    /// <summary>
+    /// Returns the next server in a round-robin order that has a free slot, starting at the backend's current position.
+    /// </summary>
     protected int TakeTurn(int[] order, IServerLoad load, int avoid, int loop = 0)
     {
         for (int i = 0; i < order.Length; i++)
@@ -223,7 +228,8 @@ internal sealed class RoundRobinPicker : ServerPicker
     protected override void OnRebuilt(bool sixteenths) => _turn = WeightedRoundRobin.Dynamic(Candidates, out _loop);
 
     /// <summary>
-    /// The server whose turn it was is the next one, or, where it is gone, the first behind it that is there.
+    /// Keeps the server whose turn it was as the next one. If that server is gone, the first remaining one after it is
+    /// next.
     /// </summary>
     public override void ContinueTurn(ServerPicker previous, ref uint turn)
     {
@@ -269,8 +275,9 @@ internal sealed class MapPicker : ServerPicker
 }
 
 /// <summary>
-/// leastconn: the lowest (connections + 1) per weight, idle servers before all; of equals the one whose load changed
-/// longest ago. In a large backend the idle servers take turns instead, so that the search ends at the first one.
+/// leastconn: chooses the lowest (connections + 1) per weight, with idle servers first. In a tie it chooses the server
+/// whose load changed longest ago. In a large backend the idle servers take turns instead, so that the search can stop
+/// at the first one.
 /// </summary>
 internal sealed class LeastConnPicker : ServerPicker
 {
@@ -320,8 +327,8 @@ internal sealed class LeastConnPicker : ServerPicker
 }
 
 /// <summary>
-/// sticky: one server takes all until it is down, and then the first that is up. Neither load nor a failed attempt
-/// moves a client, since users rely on having one writer.
+/// sticky: one server takes all clients until it is down, and then the first server that is up does. Neither load nor a
+/// failed attempt moves a client, since users rely on having one writer.
 /// </summary>
 internal sealed class StickyPicker : ServerPicker
 {
@@ -333,7 +340,7 @@ internal sealed class StickyPicker : ServerPicker
     protected override int Choose(IServerLoad load, in PickKey key) => HasCapacity(_server, load) ? _server : None;
 }
 
-/// <summary>first: the server with the lowest id that has room.</summary>
+/// <summary>first: chooses the server with the lowest id that has a free slot.</summary>
 internal sealed class FirstPicker : ServerPicker
 {
     private int[] _order = [];

@@ -1,17 +1,18 @@
 namespace Buoy.Balancer.Engine.Balance;
 
 /// <summary>
-/// The two orders in which the original goes round servers of different weights, worked out when weights change so that
-/// a pick is one step.
+/// The two orders in which HAProxy cycles through servers of different weights. They are computed when weights change,
+/// so that a pick is a single step.
 /// </summary>
 internal static class WeightedRoundRobin
 {
-    /// <summary>Longest turn; beyond it weights are scaled down.</summary>
+    /// <summary>The length of the longest cycle. Weights that add up to more are scaled down.</summary>
     private const int MaxCycle = 65536;
 
     /// <summary>
-    /// static-rr and maps: every step adds each weight to its server's account; the first account that holds a whole
-    /// turn pays for the step, else the first that is not overdrawn.
+    /// Returns the order for static-rr and map-based hashing. Every step credits each server with its weight. The first
+    /// server whose credit reaches the sum of all weights is chosen, or else the first whose credit is not negative.
+    /// The chosen server pays that sum.
     /// </summary>
     public static int[] Map(IReadOnlyList<Candidate> servers)
     {
@@ -28,7 +29,8 @@ internal static class WeightedRoundRobin
 
         return turn;
 
-        // Among servers of one weight no earlier one holds more than a later one, so each group is bisected.
+        // Among servers of equal weight, an earlier one never has more credit than a later one, so a binary search
+        // works in each group.
         int FirstWith(int min, long steps)
         {
             int first = int.MaxValue;
@@ -53,12 +55,15 @@ internal static class WeightedRoundRobin
     }
 
     /// <summary>
-    /// roundrobin: servers enter the turn heaviest first, wherever no server that is in it is due. A server is due
-    /// again a turn divided by its weight later (whole steps, the rest is kept); among those due the earliest goes
-    /// first, then the one with the smallest rest less weight, then the one that waits longest. From the second turn on
-    /// it repeats.
+    /// Returns the order for roundrobin. Servers enter the cycle heaviest first, at each step at which no server that
+    /// has already entered is due. A server is due again after the cycle's length divided by its weight (in whole
+    /// steps, and the remainder is carried over). Among due servers the earliest goes first, then the one with the
+    /// smallest remainder minus weight, then the one that has waited longest. The order repeats from the second cycle
+    /// on.
     /// </summary>
-    /// <param name="loop">Where the order goes on after its end: the first turn may differ from all later ones.</param>
+    /// <param name="loop">
+    /// The index at which the order continues after its end. The first cycle may differ from all later ones.
+    /// </param>
     public static int[] Dynamic(IReadOnlyList<Candidate> servers, out int loop)
     {
         var weights = Weights(servers, out int sum);

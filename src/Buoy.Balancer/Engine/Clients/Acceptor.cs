@@ -8,22 +8,25 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// A listening socket of a shard, with what its clients have in common: those point to it as long as they live.
+/// A listening socket of a shard, with the context that its clients share. The clients point to it as long as they
+/// live.
 /// </summary>
 internal unsafe struct Listener
 {
     public Link Link;
     public ListenerContext Entrance;
 
-    /// <summary>Connections it takes in a turn, 0 = one.</summary>
+    /// <summary>How many connections it accepts in one turn. 0 counts as one.</summary>
     public int Batch;
 
-    /// <summary>All shards have it: it is closed by the data plane, not by the shard.</summary>
+    /// <summary>
+    /// Whether all shards accept from this socket. It is then closed by the data plane, not by the shard.
+    /// </summary>
     public bool IsShared;
 
     public bool IsSocketPair;
 
-    /// <summary>Accepting is held back for want of descriptors.</summary>
+    /// <summary>Whether accepting is paused because descriptors are short.</summary>
     public bool IsPaused;
 
     /// <summary>Its clients wait at a limit, and <see cref="Admissions"/> says when one may be accepted.</summary>
@@ -35,7 +38,7 @@ internal unsafe struct Listener
     public readonly bool MayAccept => !IsPaused && !IsDisabled;
 }
 
-/// <summary>Step 1: a listener accepts in batches, keeps limits, pauses.</summary>
+/// <summary>Accepts clients from a shard's listeners in batches, enforces the limits, and pauses listeners.</summary>
 internal sealed unsafe class Acceptor<TPoller>(
     ShardContext shard, ClientDestinations destinations, ServerSockets sockets, Wire<TPoller> wire, TimerWheel wheel,
     RunQueue runQueue)
@@ -46,8 +49,8 @@ internal sealed unsafe class Acceptor<TPoller>(
     private const int AcceptBatch = Admissions.MaxClaim;
 
     /// <summary>
-    /// Turns in a row that took all they might before a listener may take twice as many. To ask for one more than there
-    /// is costs as much as a tenth of a connection: the kernel has made the socket by then.
+    /// A listener doubles its batch after this many full batches in a row. An accept that finds no connection costs a
+    /// tenth of a connection, because the kernel has already created the socket by then.
     /// </summary>
     private const int FullTurnsToGrow = 16;
 
@@ -71,21 +74,22 @@ internal sealed unsafe class Acceptor<TPoller>(
     private readonly Dictionary<int, nint> _unwatched = [];
     private readonly Admissions _admissions = shard.Plane.Admissions;
 
-    /// <summary>By listener, of those that have ever reached a limit.</summary>
+    /// <summary>The backlog of each listener that has ever reached a limit.</summary>
     private readonly Dictionary<nint, Backlog> _backlogs = [];
 
-    /// <summary>All that ever listened.</summary>
+    /// <summary>Every listener that was ever created, including the closed ones.</summary>
     private readonly List<nint> _made = [];
 
     /// <summary>
-    /// Of the listener that is being accepted from: how many it took in this turn, may take, and has places for.
+    /// For the listener being accepted from: how many clients it has accepted in this turn. The next two fields hold
+    /// how many it may accept, and how many connection slots it has claimed.
     /// </summary>
     private int _taken;
     private int _batchLimit;
     private int _places;
     private bool _isDraining;
 
-    /// <summary>A listener this shard accepts on. Before <see cref="Watch()"/> only.</summary>
+    /// <summary>Adds a listener for this shard. It must be called before <see cref="Watch()"/>.</summary>
     public void Add(int fd, BindConfig bind, bool shared) => _listeners.Add((nint)Make(fd, bind, shared));
 
     private Listener* Make(int fd, BindConfig bind, bool shared)
@@ -112,8 +116,10 @@ internal sealed unsafe class Acceptor<TPoller>(
 
     public bool HasCapacity(BindConfig bind) => _admissions.HasCapacity(bind.Index, _shard.Now);
 
-    /// <summary>A transport's client, counted; null where a limit is reached.</summary>
-    /// <param name="hasFailed">It only comes to be logged, and needs no place.</param>
+    /// <summary>Creates and counts the stream for a transport's client. Returns null if a limit is reached.</summary>
+    /// <param name="hasFailed">
+    /// Whether the connection has already failed. It is then only logged, and needs no connection slot.
+    /// </param>
     public Stream* Take(BindConfig bind, in SocketAddressBytes address, bool hasFailed)
     {
         bool hasPlace = hasFailed || _admissions.Claim(_id, bind.Index, 1, _shard.Now) > 0;
@@ -122,7 +128,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         return c;
     }
 
-    /// <summary>The shard begins to accept. A negative errno where the kernel refuses.</summary>
+    /// <summary>Starts to poll all listeners. Returns 0, or a negative errno if the kernel refuses.</summary>
     public int Watch()
     {
         foreach (nint p in _listeners)
@@ -140,7 +146,8 @@ internal sealed unsafe class Acceptor<TPoller>(
     private int Watch(Listener* l) => _wire.WatchReadable(&l->Link, l->IsShared ? WakeMode.One : WakeMode.All);
 
     /// <summary>
-    /// A listener has connections. False where it may take none now. After true, <see cref="Release"/> must follow.
+    /// Called when a listener has connections. Returns false if it may not accept any at the moment. After true, the
+    /// caller must call <see cref="Release"/>.
     /// </summary>
     public bool Begin(Listener* l)
     {
@@ -160,10 +167,13 @@ internal sealed unsafe class Acceptor<TPoller>(
         return _places > 0;
     }
 
-    /// <summary>Places that were claimed and not filled go to others.</summary>
+    /// <summary>Gives up the connection slots that were claimed but not filled.</summary>
     public void Release() => _admissions.Release(_id, _shard.Now);
 
-    /// <summary>The listener's clients wait for their turn. Gives the places that they have got.</summary>
+    /// <summary>
+    /// Queues the listener's clients for their turn. Returns the number of connection slots that they have been
+    /// granted.
+    /// </summary>
     private int Wait(Listener* l)
     {
         ref var backlog = ref CollectionsMarshal.GetValueRefOrAddDefault(_backlogs, (nint)l, out _);
@@ -174,7 +184,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         bool waits = _admissions.Wait(backlog, length, AcceptBatch, _shard.Now, out int places);
         if (waits != l->IsWaiting)
         {
-            // It would be told of those who wait again and again. Only their arrivals matter now.
+            // The poller would report the waiting clients again and again. While they wait, only new arrivals matter.
             l->IsWaiting = waits;
             _wire.Unwatch(&l->Link);
             if (!waits)
@@ -194,14 +204,14 @@ internal sealed unsafe class Acceptor<TPoller>(
             || _plane.TlsAcceptRate > 0;
         if (waits && hasRate)
         {
-            // Nobody leaving is what it waits for: the next second is.
+            // A rate limit ends with the next second, not when a client leaves, so a timer is needed.
             _wheel.FileNoLaterThan(&l->Link, _shard.Now + 1000 - (_shard.Now % 1000));
         }
 
         return places;
     }
 
-    /// <summary>Its clients give up their turn, and it is not watched.</summary>
+    /// <summary>Withdraws a waiting listener's clients from the queue, and stops polling it.</summary>
     private void StopWaiting(Listener* l)
     {
         if (l->IsWaiting)
@@ -212,7 +222,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         }
     }
 
-    /// <summary>The next client of a listener; null where that is all for this turn.</summary>
+    /// <summary>Accepts the listener's next client. Returns null if there are no more for this turn.</summary>
     public Stream* Next(Listener* l)
     {
         for (; _taken < _places; _taken++)
@@ -279,7 +289,10 @@ internal sealed unsafe class Acceptor<TPoller>(
         return null;
     }
 
-    /// <summary>Counts a new client for the limits. Null: another shard serves it, or the kernel refuses.</summary>
+    /// <summary>
+    /// Counts a new client against the limits. Returns null if another shard will serve it, or the kernel refuses to
+    /// poll it.
+    /// </summary>
     private Stream* Admit(Listener* l, int fd, in SocketAddressBytes address)
     {
         var bind = _config.Binds[l->Entrance.Bind];
@@ -317,11 +330,15 @@ internal sealed unsafe class Acceptor<TPoller>(
         _plane.Clients.Add(entrance->Frontend, entrance->Bind, change);
     }
 
-    /// <summary>Null where the kernel refuses.</summary>
+    /// <summary>
+    /// Takes a client that another shard has accepted. Returns null if the kernel refuses to poll it.
+    /// </summary>
     public Stream* Take(AcceptedClient client) =>
         Take(ListenerOf(_config.Binds[client.Bind]), client.Fd, client.Address);
 
-    /// <summary>A client's connection, registered and counted; null where the kernel refuses.</summary>
+    /// <summary>
+    /// Creates, registers and counts a client's stream. Returns null if the kernel refuses to poll it.
+    /// </summary>
     private Stream* Take(Listener* l, int fd, in SocketAddressBytes address)
     {
         var c = (Stream*)_clients.Take(LinkKind.Client);
@@ -341,10 +358,13 @@ internal sealed unsafe class Acceptor<TPoller>(
         return Count(c);
     }
 
-    /// <summary>A client whose connection has no socket here; null: nobody listens where it has connected.</summary>
+    /// <summary>
+    /// Creates the stream for a client whose connection has no socket here. Returns null if no listener matches the
+    /// address that it connected to.
+    /// </summary>
     public Stream* Adopt(System.Net.IPEndPoint client, System.Net.IPEndPoint front)
     {
-        // As the kernel chooses: the address itself before a wildcard.
+        // Like the kernel, prefer a listener on the exact address to a wildcard.
         nint found = _made.Where(p => At(p) is { } at
                 && new SpliceEntry(WireAddress.Of(at.Address), at.Port).Accepts(Endpoint.Of(front)))
             .OrderBy(p => !front.Equals(At(p))).FirstOrDefault();
@@ -379,7 +399,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         StopWaiting(l);
         l->IsPaused = true;
 
-        // Who takes nothing is not watched: it would be told of what waits again and again.
+        // A paused listener is not polled, because the poller would report its waiting clients again and again.
         _wire.Unwatch(&l->Link);
         _wheel.FileNoLaterThan(&l->Link, _shard.Now + milliseconds);
     }
@@ -394,7 +414,9 @@ internal sealed unsafe class Acceptor<TPoller>(
         }
     }
 
-    /// <summary>A listener's pause is over, or the second in which a rate was reached.</summary>
+    /// <summary>
+    /// Called when a listener's pause is over, or the second in which it reached a rate limit has ended.
+    /// </summary>
     public void OnTimer(Listener* l)
     {
         if (l->IsPaused)
@@ -408,7 +430,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         }
     }
 
-    /// <summary>Places were reserved, or a limit has changed.</summary>
+    /// <summary>Called when connection slots were reserved, or a limit has changed.</summary>
     public void Resume()
     {
         foreach (var (listener, _) in _backlogs)
@@ -420,7 +442,9 @@ internal sealed unsafe class Acceptor<TPoller>(
         }
     }
 
-    /// <summary>A client left: its place goes to the one that has waited longest, on any shard.</summary>
+    /// <summary>
+    /// Called when a client has left. Its connection slot goes to the client that has waited longest, on any shard.
+    /// </summary>
     public void Leave(Stream* c)
     {
         c->FrontendCounters[(int)Counter.SessionsCurrent]--;
@@ -459,7 +483,7 @@ internal sealed unsafe class Acceptor<TPoller>(
             }
             else
             {
-                // Linux ends listening at shutdown and takes it up again at listen, the address stays bound.
+                // On Linux, shutdown(2) stops listening and listen(2) resumes it. The address stays bound in between.
                 l->IsDisabled = true;
                 StopWaiting(l);
                 _wire.Unwatch(&l->Link);
@@ -472,14 +496,15 @@ internal sealed unsafe class Acceptor<TPoller>(
     }
 
     /// <summary>
-    /// Listeners that may take what the kernel has already accepted for us, so that closing resets nobody.
+    /// Prepares and returns the listeners for accepting the connections that the kernel has already completed, so that
+    /// closing them resets no client.
     /// </summary>
     public List<nint> Drain()
     {
         _isDraining = true;
         foreach (nint p in _listeners)
         {
-            // All shards do this at once, and large claims would take each other's room.
+            // All shards do this at once, and large claims would take connection slots away from each other.
             ((Listener*)p)->Batch = 1;
             ((Listener*)p)->IsPaused = false;
             ((Listener*)p)->Link.Flags |= LinkFlags.ReadReady;
@@ -488,8 +513,8 @@ internal sealed unsafe class Acceptor<TPoller>(
         return _listeners;
     }
 
-    /// <summary>Those that the shards share are closed by the data plane.</summary>
-    /// <param name="watched">The shard runs.</param>
+    /// <summary>Closes the listeners. The sockets that all shards share are closed by the data plane.</summary>
+    /// <param name="watched">Whether the shard is running, and so polls the listeners.</param>
     public void Close(bool watched)
     {
         foreach (nint p in _listeners)

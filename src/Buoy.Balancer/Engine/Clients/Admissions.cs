@@ -10,10 +10,12 @@ internal sealed class Backlog(int shard, int bind)
 
     public int Bind { get; } = bind;
 
-    /// <summary>For each client without a place: its position among all arrivals.</summary>
+    /// <summary>For each client without a connection slot, its sequence number among all arrivals.</summary>
     public Queue<long> Arrivals { get; } = new();
 
-    /// <summary>Places that are reserved for the clients before those.</summary>
+    /// <summary>
+    /// The connection slots that are reserved for the clients ahead of those in <see cref="Arrivals"/>.
+    /// </summary>
     public int Granted { get; set; }
 
     public int Count => Arrivals.Count + Granted;
@@ -48,7 +50,9 @@ internal sealed class Admissions(Plane plane)
     private long _arrivals;
     private int _backlogCount;
 
-    /// <summary>Places at one bind that are promised, and not counted as clients yet.</summary>
+    /// <summary>
+    /// The connection slots that are promised but not yet counted as clients, for each limit that applies to one bind.
+    /// </summary>
     private struct ReservedSlots
     {
         public int All, Tls, Frontend, Bind;
@@ -57,15 +61,17 @@ internal sealed class Admissions(Plane plane)
     private static bool HasTls(BindConfig bind) => bind.Tls is { IsOn: true };
 
     /// <summary>
-    /// Claims places for new clients that no waiting one can use. The shard then calls <see cref="Keep"/> after each
-    /// client that it has counted, and <see cref="Release"/> at the end, also if it got none.
+    /// Claims, for new clients, connection slots that no waiting client can use. The shard then calls
+    /// <see cref="Keep"/> after each client that it has counted, and <see cref="Release"/> at the end, even if it got
+    /// no slot.
     /// </summary>
     public int Claim(int shard, int bind, int max, long now)
     {
         Keep(shard, bind, max);
         if (!IsAnyWaiting())
         {
-            // Far from a limit there is room whatever the others have claimed, so their cells need not be read.
+            // Far from a limit, enough slots remain whatever the other shards have claimed, so their claims need not be
+            // read.
             int worst = (_shards - 1) * MaxClaim;
             if (Remaining(
                 bind, new ReservedSlots { All = worst, Tls = worst, Frontend = worst, Bind = worst }, now) >= max)
@@ -86,21 +92,21 @@ internal sealed class Admissions(Plane plane)
         }
     }
 
-    /// <summary>Sets the shard's claim, and gives it.</summary>
+    /// <summary>Sets the shard's claim to this number of slots, and returns the number.</summary>
     public int Keep(int shard, int bind, int places)
     {
         Volatile.Write(ref plane.ClaimOf(shard), places == 0 ? 0 : ((long)bind << 32) | (uint)places);
         return places;
     }
 
-    /// <summary>The shard has accepted all that it will in this turn.</summary>
+    /// <summary>Called when the shard has finished accepting for this turn.</summary>
     public void Release(int shard, long now)
     {
         Keep(shard, 0, 0);
         Offer(now);
     }
 
-    /// <summary>Whether a limit is not reached yet. It reserves nothing.</summary>
+    /// <summary>Returns true if no limit is reached yet. It reserves nothing.</summary>
     public bool HasCapacity(int bind, long now) => Remaining(bind, default, now) > 0;
 
     /// <inheritdoc cref="State.IDataPlane.ReachedLimit"/>
@@ -123,7 +129,7 @@ internal sealed class Admissions(Plane plane)
         return isBindFull ? $"maxconn {bind.MaxConn} of a bind line of {name}" : null;
     }
 
-    /// <summary>There may be more room: it goes to those who wait.</summary>
+    /// <summary>Called when slots may have become free. It grants them to waiting clients.</summary>
     public void Offer(long now)
     {
         if (IsAnyWaiting())
@@ -136,8 +142,8 @@ internal sealed class Admissions(Plane plane)
     }
 
     /// <summary>
-    /// Numbers the new arrivals in a backlog of that length, and claims the places that were reserved for it. False:
-    /// none of its clients waits any more.
+    /// Numbers the new arrivals in a backlog of the given length, and claims the slots that were reserved for it.
+    /// Returns false if none of its clients waits any more.
     /// </summary>
     public bool Wait(Backlog backlog, int length, int max, long now, out int places)
     {
@@ -166,7 +172,9 @@ internal sealed class Admissions(Plane plane)
         }
     }
 
-    /// <summary>Nobody waits there after all, or its socket takes no clients for now.</summary>
+    /// <summary>
+    /// Removes a backlog that has turned out to be empty, or whose socket accepts no clients for the moment.
+    /// </summary>
     public void Withdraw(Backlog backlog, long now)
     {
         lock (_lock)
@@ -185,14 +193,18 @@ internal sealed class Admissions(Plane plane)
         return wasListed;
     }
 
-    /// <summary>By the barrier, a backlog that is not seen here sees what the caller has written.</summary>
+    /// <summary>
+    /// The barrier ensures that a shard whose backlog is not seen here yet will see what the caller has written.
+    /// </summary>
     private bool IsAnyWaiting()
     {
         Interlocked.MemoryBarrier();
         return Volatile.Read(ref _backlogCount) > 0;
     }
 
-    /// <summary>Reserves free places for those who wait. Who waits at a full bind holds up nobody else.</summary>
+    /// <summary>
+    /// Reserves free slots for waiting clients. A client that waits at a full bind does not hold up other binds.
+    /// </summary>
     private void Grant(long now, Backlog? awake = null)
     {
         _full.Clear();
@@ -238,15 +250,19 @@ internal sealed class Admissions(Plane plane)
     }
 
     /// <summary>
-    /// It grows with each turn of another frontend, so none starves. It grows faster for one with few clients: the
-    /// inner frontend of a chain must catch up, since the outer one's clients hold their places until it serves them.
+    /// A frontend's urgency grows with each turn of another frontend, so none starves. It grows faster for a frontend
+    /// with few clients. The inner frontend of a chain must catch up, since the outer one's clients hold their slots
+    /// until it serves them.
     /// </summary>
     private double Urgency(int frontend) =>
         (_turns - _lastTurns[frontend] + 1.0) / (plane.Clients.OfFrontend(frontend) + 1);
 
     private int FrontendOf(Backlog backlog) => _config.Binds[backlog.Bind].Proxy;
 
-    /// <summary>To be read before the counts: a place that moves from here to there is then never missed.</summary>
+    /// <summary>
+    /// Adds up the shards' claims. Read them before the client counts, so that a claim that turns into a client is
+    /// never missed.
+    /// </summary>
     private ReservedSlots Claimed(int bind, int except)
     {
         SharedAccessCounter.Count(SharedAccess.ThreadRead, _shards - 1);
@@ -262,7 +278,7 @@ internal sealed class Admissions(Plane plane)
         return promised;
     }
 
-    /// <summary>Claims and grants. It needs the lock.</summary>
+    /// <summary>Adds up the shards' claims and the slots granted to backlogs. The caller must hold the lock.</summary>
     private ReservedSlots Reserved(int bind, int except)
     {
         var promised = Claimed(bind, except);

@@ -13,15 +13,15 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
     /// <summary>A transparent bind can have any number of destinations.</summary>
     private const int MaxDestinations = 4096;
 
-    /// <summary>A client that leaves sooner has not waited for a response, as a port check does not.</summary>
+    /// <summary>A client that leaves sooner than this, such as a port check, was not waiting for a response.</summary>
     private const int WaitedMs = 900;
 
     private readonly Dictionary<(int Bind, ushort Port, UInt128 Address, bool IsProbe), nint> _entrances = [];
 
-    /// <summary>For the clients that are not counted.</summary>
+    /// <summary>A dummy tally for the clients that are not counted.</summary>
     public ClientTally* Uncounted { get; } = tallies.Add(null);
 
-    /// <summary>A request or a TCP stream ends.</summary>
+    /// <summary>Called when a request or a TCP stream ends.</summary>
     public static void End(Stream* c, BalancerConfig config, long now)
     {
         bool hasWaited = now - c->Begin >= WaitedMs, isClients = (char)c->EndCause is '\0' or 'C' or 'c';
@@ -44,7 +44,10 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         }
     }
 
-    /// <summary>A connection fails before its first request. One that is only closed is a port check.</summary>
+    /// <summary>
+    /// Called when a connection fails before its first request. One that is merely closed is a port check, and is not
+    /// counted.
+    /// </summary>
     public static void Refuse(Stream* c, ConnectionError error)
     {
         if (error is >= ConnectionError.TlsAuthority or ConnectionError.ProxyNotHeader)
@@ -53,7 +56,7 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         }
     }
 
-    /// <summary>The balancer itself responds to a request.</summary>
+    /// <summary>Called when the balancer itself responds to a request.</summary>
     public static void RespondItself(Stream* c, int status)
     {
         bool hasNoBackend = status == 503 && c->EndCause == 'S' && c->Server < 0
@@ -68,14 +71,14 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         }
     }
 
-    /// <summary>A request gets its response, or a TCP stream its first byte.</summary>
+    /// <summary>Called when a request gets its response, or a TCP stream gets its first byte.</summary>
     public static void Serve(Stream* c)
     {
         c->ListenerContext->Tally->Served++;
         c->ListenerContext->Tally->LastServed = ClientOf(c);
     }
 
-    /// <summary>Counts an accepted client, and gives it the entrance of its destination.</summary>
+    /// <summary>Counts an accepted client, and gives it the listener context of its destination address.</summary>
     public void Accept(Stream* c)
     {
         SocketAddressBytes local;

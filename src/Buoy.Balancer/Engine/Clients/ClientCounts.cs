@@ -4,8 +4,9 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The connected clients of the process, of each frontend and of each bind. They change only with a connection, so
-/// limits and log lines read one cell instead of a counter of each shard, whose cache line every request writes.
+/// Counts the connected clients of the process, of each frontend and of each bind. The counts change only when a
+/// connection opens or closes. So limits and log lines read one shared value, instead of one counter per shard whose
+/// cache line every request writes.
 /// </summary>
 internal sealed class ClientCounts(BalancerConfig config)
 {

@@ -2,7 +2,9 @@ using System.Net;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Where clients went to, where a PROXY header or a rule says so; empty where none does.</summary>
+/// <summary>
+/// Stores the destination addresses that a PROXY header or a rule has set for clients. It stays empty if none does.
+/// </summary>
 internal sealed unsafe class ClientDestinations(ShardContext shard)
 {
     private readonly LinkSlab _clients = shard.Clients;
@@ -18,7 +20,9 @@ internal sealed unsafe class ClientDestinations(ShardContext shard)
         _kept[c->Client.Index] = destination;
     }
 
-    /// <summary>A new connection, or a new request; all zero = ask its socket.</summary>
+    /// <summary>
+    /// Called for a new connection or a new request. An all-zero destination means that the socket's address applies.
+    /// </summary>
     public void Reset(Stream* c, in SocketAddressBytes destination = default)
     {
         if (c->Client.Index < _kept.Length)
@@ -27,7 +31,9 @@ internal sealed unsafe class ClientDestinations(ShardContext shard)
         }
     }
 
-    /// <summary>As a PROXY header or a rule has it; all zero = ask its socket.</summary>
+    /// <summary>
+    /// Returns the destination that a PROXY header or a rule has set, or all zeros if the socket's address applies.
+    /// </summary>
     public SocketAddressBytes Kept(Stream* c) => c->Client.Index < _kept.Length ? _kept[c->Client.Index] : default;
 
     /// <summary>Where the client connected to: by its PROXY header or a rule, else by its socket.</summary>

@@ -13,7 +13,7 @@ internal sealed class ClientSpread(Plane plane, int shard)
 {
     private const int ChoicesPerSecond = 16;
 
-    /// <summary>A shard may exceed another by one in so many of its clients.</summary>
+    /// <summary>A shard may have more clients than another, by up to one in this many.</summary>
     private const int Tolerance = 16;
     private long _second;
     private int _choices;

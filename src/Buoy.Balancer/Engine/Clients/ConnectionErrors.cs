@@ -1,6 +1,8 @@
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Why a connection came to nothing before its stream, by the numbers of fc_err (manual 7.3.3).</summary>
+/// <summary>
+/// The reason why a connection failed before its stream began. The numbers are those of fc_err (manual 7.3.3).
+/// </summary>
 internal enum ConnectionError
 {
     None = 0,

@@ -4,16 +4,16 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Lets HTTP/1 clients leave without a close that crosses a request: each connection ends with its next response. That
-/// applies to the clients of floating IPs that have moved to another node (design/pair.md, "A drain"), and to all
-/// clients in a soft stop. Once other rules are in effect the clients are dismissed, and idle connections end too.
-/// Tunnels and TCP streams stay.
+/// Lets HTTP/1 clients leave without a close that races with a request, by closing each connection after its next
+/// response. That applies to the clients of floating IPs that have moved to another node (design/pair.md, "A drain"),
+/// and to all clients in a soft stop. Once a different configuration is in effect the clients are dismissed, which
+/// means that idle connections are closed too. Tunnels and TCP streams stay.
 /// </summary>
 internal sealed unsafe class DrainingClients(ShardContext shard)
 {
     /// <summary>
-    /// A dismissed client may be idle for so long. At exactly a second, the close would cross the next request of every
-    /// client that polls once a second.
+    /// How long a dismissed client may stay idle. At exactly one second, the close would race with the next request of
+    /// every client that polls once a second.
     /// </summary>
     public const int MaxIdleMs = 1250;
 
@@ -22,7 +22,9 @@ internal sealed unsafe class DrainingClients(ShardContext shard)
 
     public bool HasMoved(IPAddress local) => _moved.Contains(Sockets.Unmapped(local));
 
-    /// <summary>The client has its own TCP connection to such an address. Outside a drain this costs no system call.
+    /// <summary>
+    /// Whether the client has its own TCP connection to an address that has moved. Outside a drain this costs no system
+    /// call.
     /// </summary>
     public bool Contains(Stream* c) => _moved.Count > 0 && !c->Client.Has(LinkFlags.Stream)
         && shard.Config.Binds[c->Bind].Quic is null && Sockets.Local(c->Client.Fd) is { } at && HasMoved(at.Address);
@@ -47,7 +49,7 @@ internal sealed unsafe class DrainingClients(ShardContext shard)
         }
     }
 
-    /// <summary>True: this HTTP/2 connection is to get its GOAWAY.</summary>
+    /// <summary>Returns true if this HTTP/2 connection must be sent a GOAWAY.</summary>
     public bool OnMultiplexed(Stream* c)
     {
         if (!Contains(c))
@@ -59,7 +61,7 @@ internal sealed unsafe class DrainingClients(ShardContext shard)
         return true;
     }
 
-    /// <summary>An HTTP/1 request is under way.</summary>
+    /// <summary>Called when an HTTP/1 request is in progress.</summary>
     public void OnRequest(Stream* c)
     {
         if (!Contains(c) || MayBeTunnel(c))
@@ -71,7 +73,9 @@ internal sealed unsafe class DrainingClients(ShardContext shard)
         CloseAfterResponse(c);
     }
 
-    /// <summary>Its response has ended and the connection stays, so <c>drain_idle</c> may close it.</summary>
+    /// <summary>
+    /// Called when a response is complete and the connection stays open, so that <c>drain_idle</c> may close it.
+    /// </summary>
     public void OnIdle(Stream* c)
     {
         if (Contains(c))
@@ -87,7 +91,9 @@ internal sealed unsafe class DrainingClients(ShardContext shard)
 
     public void BeginDismissal() => _dismisses = true;
 
-    /// <summary>Asks a client that was there before the dismissal to leave. True: its deadline has changed.</summary>
+    /// <summary>
+    /// Asks a client that connected before the dismissal to leave. Returns true if its deadline has changed.
+    /// </summary>
     public bool Dismiss(Stream* c)
     {
         if (c->State == StreamState.Carrier || !IsDismissed(c))
@@ -145,7 +151,10 @@ internal sealed unsafe class DrainingClients(ShardContext shard)
     private static bool MayBeTunnel(Stream* c) =>
         c->Has(StreamFlags.Tunnel | StreamFlags.UpgradeRequest | StreamFlags.ConnectRequest);
 
-    /// <summary>Headers that were sent have promised to keep the connection, so it must stay for now.</summary>
+    /// <summary>
+    /// If the response headers were already sent, they have promised keep-alive, so the connection must stay open for
+    /// the moment.
+    /// </summary>
     private static void CloseAfterResponse(Stream* c)
     {
         if (!c->Has(StreamFlags.Answered))
@@ -155,8 +164,8 @@ internal sealed unsafe class DrainingClients(ShardContext shard)
     }
 
     /// <summary>
-    /// <see cref="Deadlines"/> reads the flag. A connection that has had no request stays, because no client repeats
-    /// its first one.
+    /// Sets the flag from which <see cref="Deadlines"/> derives a short idle timeout. A connection that has had no
+    /// request stays open, because no client retries its first request.
     /// </summary>
     private void LimitIdleTime(Stream* c)
     {
@@ -167,8 +176,8 @@ internal sealed unsafe class DrainingClients(ShardContext shard)
     }
 
     /// <summary>
-    /// No server can be reached for a kept connection, which may be why the address has moved. If the connection closes
-    /// without a response, the client repeats its request on the active node.
+    /// Whether no server could be reached for a keep-alive connection to a moved address, which may be why the address
+    /// has moved. If the connection closes without a response, the client retries its request on the active node.
     /// </summary>
     public bool RepeatsElsewhere(Stream* c, int status) =>
         status == 503 && c->EndPhase == 'C' && c->Has(StreamFlags.NotFirst) && Contains(c);

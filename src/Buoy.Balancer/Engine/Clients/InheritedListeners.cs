@@ -33,7 +33,7 @@ internal sealed class InheritedListeners
         }
     }
 
-    /// <summary>All sockets for a bind line, ready to accept and no longer here.</summary>
+    /// <summary>Removes and returns all sockets for a bind line, ready to accept.</summary>
     public List<int> Take(BalancerConfig config, BindConfig bind)
     {
         string? wanted = bind.EndPoint is { } end ? Name(end) : bind.UnixPath;
@@ -58,7 +58,7 @@ internal sealed class InheritedListeners
         return found;
     }
 
-    /// <summary>All UDP sockets of an address, which are then no longer here.</summary>
+    /// <summary>Removes and returns all UDP sockets of an address.</summary>
     public int[] TakeDatagrams(IPEndPoint end, string? device)
     {
         var found = _sockets.FindAll(s => s.Address == Udp + Name(end) && s.Interface == (device ?? ""));
@@ -76,7 +76,8 @@ internal sealed class InheritedListeners
     private static string Name(IPEndPoint end) => $"{end.Address}:{end.Port}";
 
     /// <summary>
-    /// A socket address as the configuration means it: Unix paths without the ".PID.tmp" they were bound with.
+    /// Formats a socket address as the configuration writes it. A Unix path loses the ".PID.tmp" that it was bound
+    /// with.
     /// </summary>
     private static string Name(byte[] address)
     {

@@ -19,14 +19,16 @@ internal static unsafe class ListenerFactory
         return bind.Backlog ?? Math.Max(n, 64);
     }
 
-    /// <summary>May each shard have a socket of its own? Not for Unix sockets and inherited ones.</summary>
+    /// <summary>
+    /// Whether each shard may have its own socket. That is not possible for Unix sockets and inherited descriptors.
+    /// </summary>
     public static bool PerShard(BalancerConfig config, BindConfig bind) =>
         bind.EndPoint is not null && SharesPorts(config);
 
     /// <summary>Without <c>noreuseport</c> other processes of this user may bind the same port.</summary>
     public static bool SharesPorts(BalancerConfig config) => !config.Global.Kept.ContainsKey("noreuseport");
 
-    /// <summary>The listening descriptor, or -1 and the message.</summary>
+    /// <summary>Returns the listening descriptor, or -1 and an error message.</summary>
     public static int Open(BalancerConfig config, BindConfig bind, out string error)
     {
         int fd = ListenerSocket.Open(
@@ -42,7 +44,8 @@ internal static unsafe class ListenerFactory
     }
 
     /// <summary>
-    /// Makes a socket that was handed over as one that <see cref="Open"/> returns. False: it cannot be used.
+    /// Configures a socket that was handed over like one that <see cref="Open"/> returns. Returns false if it cannot be
+    /// used.
     /// </summary>
     public static bool Refresh(int fd, BalancerConfig config, BindConfig bind)
     {
@@ -72,7 +75,7 @@ internal static unsafe class ListenerFactory
         }
     }
 
-    /// <summary>option clitcpka or srvtcpka with its times.</summary>
+    /// <summary>Applies <c>option clitcpka</c> or <c>option srvtcpka</c> and its timings.</summary>
     public static void KeepAlive(int fd, bool on, KeepAliveConfig? times)
     {
         Set(fd, SOL_SOCKET, SO_KEEPALIVE, on ? 1 : 0);
@@ -86,7 +89,7 @@ internal static unsafe class ListenerFactory
         SetIf(fd, IPPROTO_TCP, TCP_KEEPINTVL, times.Interval);
     }
 
-    /// <summary>tune.rcvbuf and tune.sndbuf; before a connection begins.</summary>
+    /// <summary>Applies tune.rcvbuf and tune.sndbuf. It must be called before the connection is established.</summary>
     public static void Buffers(int fd, int receive, int send)
     {
         SetIf(fd, SOL_SOCKET, SO_RCVBUF, receive);
@@ -101,10 +104,12 @@ internal static unsafe class ListenerFactory
         }
     }
 
-    /// <summary>option nolinger, which accepted sockets inherit: closed by a reset.</summary>
+    /// <summary>
+    /// Applies <c>option nolinger</c>, which makes a close send a reset. Accepted sockets inherit it.
+    /// </summary>
     private static void Linger(int fd, bool reset)
     {
-        long linger = reset ? 1 : 0; // struct linger: on or off, for no time
+        long linger = reset ? 1 : 0; // This is a struct linger: on or off, with a time of 0.
         _ = setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(long));
     }
 
@@ -123,10 +128,10 @@ internal static unsafe class ListenerFactory
         }
     }
 
-    /// <summary>A socket of <c>dgram-bind</c>, or -1 and the message.</summary>
+    /// <summary>Opens a socket for <c>dgram-bind</c>. Returns its descriptor, or -1 and an error message.</summary>
     public static int OpenUdp(BalancerConfig config, BindConfig bind, out string error)
     {
-        // The kernel's usual buffer holds 270 queries, which is a pause of a few ms.
+        // The kernel's default buffer holds 270 queries, which covers a pause of only a few ms.
         const int ForceBuffer = 33, UsualBuffer = 2 << 20;
         int buffer = config.Global.Tuning.ClientReceive is > 0 and var given ? given : UsualBuffer;
         int opened = ListenerSocket.Open(bind, backlog: null, out error, SharesPorts(config), fd =>

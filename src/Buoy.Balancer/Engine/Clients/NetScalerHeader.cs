@@ -4,14 +4,17 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Reads the header that a NetScaler puts before a connection's bytes (accept-netscaler-cip): a magic number, lengths,
-/// and the client's own IP and TCP headers; the older form, and the newer with a type. Pure; bounded by what is given.
+/// Parses the header that a NetScaler sends before a connection's data (accept-netscaler-cip): a magic number, lengths,
+/// and the client's own IP and TCP headers. It handles the older format and the newer one with a type field. It has no
+/// side effects, and reads only the given bytes.
 /// </summary>
 internal static unsafe class NetScalerHeader
 {
     private const int PortsSize = 4;
 
-    /// <summary>None = good: <paramref name="length"/> is its length.</summary>
+    /// <summary>
+    /// Returns <see cref="ConnectionError.None"/> if the header is valid. <paramref name="length"/> is then its length.
+    /// </summary>
     public static ConnectionError Read(
         ReadOnlySpan<byte> data, uint magic, out int length, out SocketAddressBytes source,
         out SocketAddressBytes destination)

@@ -11,7 +11,8 @@ internal sealed class PerSecondCounter
     /// </summary>
     public int Remaining(long now, int perSecond)
     {
-        // A shard's clock stands still during its turn. One that is behind must not begin its second anew.
+        // A shard's clock does not advance during its turn. A shard that is behind must not reset the counter to an
+        // earlier second.
         long second = now / 1000, seen;
         while ((seen = Volatile.Read(ref _state)) >> 32 < second)
         {
@@ -21,6 +22,6 @@ internal sealed class PerSecondCounter
         return perSecond - (int)seen;
     }
 
-    /// <summary>It happened.</summary>
+    /// <summary>Counts one event.</summary>
     public void Count() => Interlocked.Increment(ref _state);
 }

@@ -9,7 +9,8 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// What stands before a client's first byte: rules on its connection, a PROXY header, rules on its session.
+/// Handles what comes before a client's first byte of data: the connection rules, a PROXY header, and the session
+/// rules.
 /// </summary>
 internal sealed unsafe class SessionStart<TPoller>(
     ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams streams,
@@ -30,7 +31,7 @@ internal sealed unsafe class SessionStart<TPoller>(
     private readonly RunQueue _runQueue = runQueue;
     private readonly TcpRules<TPoller> _rules = rules;
 
-    /// <summary>A client's connection was accepted.</summary>
+    /// <summary>Called when a client's connection has been accepted.</summary>
     public Outcome Begin(Stream* c)
     {
         if (_streams.Begin(c) is { } st && _config.Proxies[c->Frontend].Rules is { } rules
@@ -53,7 +54,7 @@ internal sealed unsafe class SessionStart<TPoller>(
 
         if (c->Client.Has(LinkFlags.Channeled))
         {
-            // A transport's connection has its handshake behind it, and no PROXY header can come.
+            // A transport's connection has already completed its handshake, so no PROXY header can come.
             if (_streams.Of(c) is { ExpectsProxy: true } or { ExpectsNetScaler: > 0 })
             {
                 return Refuse(c, ConnectionError.ProxyError);
@@ -78,11 +79,11 @@ internal sealed unsafe class SessionStart<TPoller>(
         return BeginStream(c, 0);
     }
 
-    /// <summary>A client that has to say something before its first byte did so, or a part of it.</summary>
+    /// <summary>Called when more of a client's handshake or PROXY header has arrived.</summary>
     public Outcome GoOn(Stream* c) => c->Client.Has(LinkFlags.Channeled) ? OpenChannel(c) : ReadHeader(c);
 
     /// <summary>
-    /// The client's channel opens. What both ends agreed on is known when the stream begins
+    /// Continues the handshake of the client's channel. The negotiated protocol is known when the stream begins
     /// (<see cref="Wire{TPoller}.ProtocolOf"/>).
     /// </summary>
     private Outcome OpenChannel(Stream* c)
@@ -120,15 +121,15 @@ internal sealed unsafe class SessionStart<TPoller>(
         c->HandshakeMs += _shard.Now - c->Begin;
         c->IdleFrom = c->Begin = c->StateSince = _shard.Now;
 
-        // Its first bytes may be in the channel, of which the socket will not tell.
+        // The client's first bytes may already be buffered in the channel, and the socket will not signal those.
         c->Client.Flags |= LinkFlags.ReadReady;
         _runQueue.Add(&c->Client);
         return BeginStream(c, 0);
     }
 
     /// <summary>
-    /// The connection is the client's own from here on; so many TCP bytes it sent with its header are in the scratch
-    /// buffer.
+    /// Starts the stream after the handshakes. In TCP mode, the scratch buffer holds the <paramref name="length"/>
+    /// bytes that the client sent right after its header.
     /// </summary>
     private Outcome BeginStream(Stream* c, int length)
     {
@@ -168,7 +169,9 @@ internal sealed unsafe class SessionStart<TPoller>(
         return _rules.Begin(c, length);
     }
 
-    /// <summary>The session begins, after a PROXY header where one is awaited. False where they refuse it.</summary>
+    /// <summary>
+    /// Runs the session rules, after the PROXY header if one is expected. Returns false if they reject the session.
+    /// </summary>
     private bool BeginSession(Stream* c, StreamRules st)
     {
         bool lives = _config.Proxies[c->Frontend].Rules is not { } rules
@@ -184,7 +187,7 @@ internal sealed unsafe class SessionStart<TPoller>(
     }
 
     /// <summary>
-    /// Rules on a connection or session, before any byte of it is looked at. False where they refuse it.
+    /// Runs the connection or session rules, before any data is inspected. Returns false if they reject the client.
     /// </summary>
     private bool MayBegin(Stream* c, StreamRules st, RuleList rules, Counter denied)
     {
@@ -217,7 +220,7 @@ internal sealed unsafe class SessionStart<TPoller>(
         return false;
     }
 
-    /// <summary>The first bytes of a client that has to say who it is. The header must come in one piece.</summary>
+    /// <summary>Reads a client's PROXY or NetScaler header. The header must arrive in one piece.</summary>
     private Outcome ReadHeader(Stream* c)
     {
         if (!c->Client.Has(LinkFlags.ReadReady))
@@ -260,7 +263,7 @@ internal sealed unsafe class SessionStart<TPoller>(
             st.ProxyUniqueId = ProxyProtocol.Value(header[..length], ProxyProtocol.UniqueId);
         }
 
-        // What follows it is the client's own.
+        // The bytes after the header are the client's own data.
         c->HandshakeMs = _shard.Now - c->Begin;
         c->IdleFrom = c->Begin = c->StateSince = _shard.Now;
         int rest = (int)r - length;
@@ -280,7 +283,7 @@ internal sealed unsafe class SessionStart<TPoller>(
         return BeginStream(c, rest);
     }
 
-    /// <summary>No header came in time, or no end of a handshake.</summary>
+    /// <summary>Called when the header has not arrived, or the handshake has not finished, in time.</summary>
     public Outcome TimedOut(Stream* c)
     {
         if (c->Client.Has(LinkFlags.Channeled))

@@ -21,7 +21,9 @@ internal sealed unsafe class SharedListeners(BalancerConfig config)
         }
     }
 
-    /// <summary>Before the shards accept again. False: an address is taken by now, and stays so.</summary>
+    /// <summary>
+    /// Called before the shards accept again. Returns false if something else has bound one of the addresses meanwhile.
+    /// </summary>
     public bool Resume(int proxy)
     {
         lock (_lock)
@@ -30,7 +32,9 @@ internal sealed unsafe class SharedListeners(BalancerConfig config)
         }
     }
 
-    /// <summary>After the shards stopped accepting; not where the proxy was resumed meanwhile.</summary>
+    /// <summary>
+    /// Called after the shards have stopped accepting. It does nothing if the proxy was resumed meanwhile.
+    /// </summary>
     public void Pause(int proxy)
     {
         lock (_lock)
@@ -57,7 +61,7 @@ internal sealed unsafe class SharedListeners(BalancerConfig config)
         }
     }
 
-    /// <summary>The proxy is about to be paused.</summary>
+    /// <summary>Records that the proxy is about to be paused.</summary>
     public void Announce(int proxy)
     {
         lock (_lock)

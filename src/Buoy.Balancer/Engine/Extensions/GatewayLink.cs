@@ -14,7 +14,7 @@ internal sealed unsafe class GatewayLink(ShardServices shard, Link* link, IUnder
 
     public nint Send(byte* data, nint length) => inner?.Send(data, length, false) ?? socket.Send(data, length, false);
 
-    /// <summary>In place of a socket's event: the channel may have bytes, or room.</summary>
+    /// <summary>Stands in for a socket event, to signal that the channel may be readable or writable.</summary>
     public void Wake()
     {
         link->Flags |= LinkFlags.ReadReady | LinkFlags.WriteReady;

@@ -4,8 +4,8 @@ using Buoy.Balancer.Rules;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Stands between the engine and a server that does not speak HTTP, or is the server itself. The engine sends HTTP/1.1
-/// to its channels and reads HTTP/1.1 from them, so queues, retries, rules and logs need not know it.
+/// Translates between the engine and a server that does not speak HTTP, or is the server itself. The engine sends
+/// HTTP/1.1 to its channels and reads HTTP/1.1 from them, so queues, retries, rules and logs need not know about it.
 /// </summary>
 internal interface IGateway : IExtension
 {
@@ -13,7 +13,7 @@ internal interface IGateway : IExtension
     IGatewayChannel Open(GatewayLink link, ServerConfig server);
 }
 
-/// <summary>It serves one request, and is never kept for another.</summary>
+/// <summary>A gateway's channel. It serves one request, and is never reused for another.</summary>
 internal interface IGatewayChannel : IChannel
 {
     bool IChannel.MaySplice => false;

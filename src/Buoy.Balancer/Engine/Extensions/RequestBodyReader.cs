@@ -18,7 +18,7 @@ internal struct RequestBodyReader
 
     public readonly bool IsComplete => _isChunked ? _chunks.Done : _left == 0;
 
-    /// <summary>Takes some of the bytes, and gives the content among them.</summary>
+    /// <summary>Consumes some of the bytes, and returns the body content among them.</summary>
     public ReadOnlySpan<byte> Read(scoped ref ReadOnlySpan<byte> bytes)
     {
         var content = bytes[..(int)Math.Min(_left, bytes.Length)];

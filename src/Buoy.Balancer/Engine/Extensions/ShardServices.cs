@@ -8,11 +8,14 @@ namespace Buoy.Balancer.Engine;
 /// <summary>An extension with work of its own on each shard.</summary>
 internal interface IShardExtension : IExtension
 {
-    /// <summary>On the shard's thread, before its first client.</summary>
+    /// <summary>Called on the shard's thread, before its first client.</summary>
     void Start(ShardServices shard);
 }
 
-/// <summary>What a shard offers to extensions. But for <see cref="Post"/>, only on its own thread.</summary>
+/// <summary>
+/// The services that a shard offers to extensions. Except for <see cref="Post"/>, they may be used only on the shard's
+/// thread.
+/// </summary>
 internal abstract unsafe class ShardServices(
     ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue, ServerChooser chooser,
     ServerQueue queue)
@@ -35,7 +38,8 @@ internal abstract unsafe class ShardServices(
         context.Plane.Mailboxes[context.Id].Post(new Command(CommandKind.Ping, Payload: work));
 
     /// <summary>
-    /// A server with room, by the backend's algorithm and other than <c>avoid</c> if possible; or negative.
+    /// Picks a server with a free slot by the backend's algorithm, avoiding <c>avoid</c> if possible. Returns a
+    /// negative number if there is none.
     /// </summary>
     public int PickServer(int backend, int avoid, uint? hash)
     {
@@ -61,21 +65,24 @@ internal abstract unsafe class ShardServices(
 
         queue.Join(request, server >= ServerPicker.None ? -1 : ServerPicker.WaitFor(server));
 
-        // Another shard may have freed a place before it could see this request.
+        // Another shard may have freed a connection slot before it could see this request.
         ServeQueue(request.Backend);
     }
 
     /// <summary>Takes the request out of the queue, if it is there.</summary>
     public void Withdraw(SideRequest request) => queue.Leave(request);
 
-    /// <summary>A request gives its place at that server back.</summary>
+    /// <summary>Gives back a request's connection slot at that server.</summary>
     public void Release(ServerConfig server)
     {
         context.Plane.RemoveConnection(server.Index);
         ServeQueue(server.Proxy);
     }
 
-    /// <summary>By mail also on this shard: the caller may be in the middle of a stream's rules.</summary>
+    /// <summary>
+    /// Always goes through the mailbox, even on this shard, because the caller may be in the middle of a stream's
+    /// rules.
+    /// </summary>
     private void ServeQueue(int backend)
     {
         if (context.Plane.Queues.Next(backend, 0) is >= 0 and var next)
@@ -91,13 +98,19 @@ internal abstract unsafe class ShardServices(
         Connect(owner, context.Servers.AddressOf(server.Index), context.Servers[server.Index].Port, server.UnixPath);
     }
 
-    /// <summary>Begins to connect to an address or a Unix socket. The owner gets a turn with the result.</summary>
+    /// <summary>
+    /// Begins to connect to an address or a Unix socket. The owner's <see cref="SideLink.OnTurn"/> is called with the
+    /// result.
+    /// </summary>
     public abstract void Connect(SideLink owner, IPAddress? address, int port, string? path);
 
-    /// <summary>Takes over a datagram socket. The owner gets a turn while it is readable, and reads it.</summary>
+    /// <summary>
+    /// Takes over a datagram socket. The owner's <see cref="SideLink.OnTurn"/> is called while it is readable, and must
+    /// read it.
+    /// </summary>
     public abstract bool WatchDatagrams(SideLink owner, int fd);
 
-    /// <summary>The socket stays open for sending.</summary>
+    /// <summary>Stops polling the owner's socket. It stays open for sending.</summary>
     public abstract void Unwatch(SideLink owner);
 
     public abstract Link* LinkOf(SideLink owner);

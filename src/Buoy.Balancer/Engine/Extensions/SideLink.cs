@@ -10,10 +10,10 @@ internal abstract unsafe class SideLink(ShardServices shard)
 {
     public ShardServices Shard => shard;
 
-    /// <summary>What has arrived. Reading pauses at <see cref="InputLimit"/>, until the next turn.</summary>
+    /// <summary>The received bytes. Reading pauses at <see cref="InputLimit"/>, until the next turn.</summary>
     public ByteQueue Input { get; } = new(shard.Spare);
 
-    /// <summary>What is sent in its next turn, once it is connected.</summary>
+    /// <summary>The bytes to send in the link's next turn, once it is connected.</summary>
     public ByteQueue Output { get; } = new(shard.Spare);
 
     public int InputLimit { get; init; } = 65536;
@@ -24,7 +24,9 @@ internal abstract unsafe class SideLink(ShardServices shard)
 
     public bool WasConnected { get; set; }
 
-    /// <summary>The queues are not used: the owner reads and sends by itself.</summary>
+    /// <summary>
+    /// Whether the socket is a datagram socket. The queues are then unused, and the owner reads and sends by itself.
+    /// </summary>
     public bool HasDatagrams { get; set; }
 
     /// <summary>The connection failed, or the peer has closed it. The owner is to call <see cref="Close"/>.</summary>
@@ -33,7 +35,9 @@ internal abstract unsafe class SideLink(ShardServices shard)
     /// <summary>When the peer closes its direction, the owner can still send.</summary>
     public bool AllowsHalfClose { get; init; }
 
-    /// <summary>The peer is an HTTP server, so the connection ends as <see cref="ServerClose"/> says.</summary>
+    /// <summary>
+    /// Whether the peer is an HTTP server, so that the connection is closed as <see cref="ServerClose"/> decides.
+    /// </summary>
     public bool SpeaksHttp { get; init; }
 
     /// <summary>The peer has closed its direction, and nothing more arrives.</summary>
@@ -42,16 +46,21 @@ internal abstract unsafe class SideLink(ShardServices shard)
     /// <summary>Makes the channel, for TLS, once the socket is connected.</summary>
     public Func<IUnderlyingSocket, IChannel?>? Secure { get; set; }
 
-    /// <summary>The engine's. Null before the first use and after the close.</summary>
+    /// <summary>The engine's link behind this object. It is null before the first use and after the close.</summary>
     public Link* Link { get; set; }
 
     /// <summary>The time that <see cref="WakeAt"/> was last given, until it has come.</summary>
     public long Due { get; set; } = long.MaxValue;
 
-    /// <summary>Something may have changed: bytes, room, the connection's state or the time.</summary>
+    /// <summary>
+    /// Called when something may have changed: received bytes, send space, the connection's state or the time.
+    /// </summary>
     public abstract void OnTurn();
 
-    /// <summary>Its turn threw an exception, and it is closed. Whoever waits for it must not just time out.</summary>
+    /// <summary>
+    /// Called after <see cref="OnTurn"/> has thrown and the link was closed, so that anything waiting for the link can
+    /// fail instead of timing out.
+    /// </summary>
     public virtual void OnFault()
     {
     }

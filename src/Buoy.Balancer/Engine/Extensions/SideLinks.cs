@@ -3,7 +3,7 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Moves the bytes of a shard's side links, and gives their owners their turns.</summary>
+/// <summary>Reads and writes for a shard's side links, and calls their owners' <see cref="SideLink.OnTurn"/>.</summary>
 internal sealed unsafe class SideLinks<TPoller>(
     ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue, Workspace work, Wire<TPoller> wire,
     ServerChooser chooser, ServerQueue queue)
@@ -55,7 +55,7 @@ internal sealed unsafe class SideLinks<TPoller>(
 
     public override void Close(SideLink owner)
     {
-        // A shard that ends frees its links in any order.
+        // A shard that is stopping frees its links in any order.
         if (owner.Link != null && owner.Link->Kind != LinkKind.Free)
         {
             if (owner.HasDatagrams)
@@ -74,8 +74,8 @@ internal sealed unsafe class SideLinks<TPoller>(
         owner.Due = long.MaxValue;
     }
 
-    /// <summary>An event, a timer or a turn.</summary>
-    /// <param name="failed">Bytes that were posted could not be sent.</param>
+    /// <summary>Handles an event, a timer or a run-queue turn of a side link.</summary>
+    /// <param name="failed">Whether output that was queued in the outbox could not be sent.</param>
     public void Serve(Link* link, bool failed)
     {
         var owner = _owners[link->Index];

@@ -1,8 +1,11 @@
 namespace Buoy.Balancer.Engine;
 
-/// <summary>An extension's request for a place at a server. It waits in the backend's queue like a stream.</summary>
+/// <summary>
+/// An extension's request for a connection slot at a server. It waits in the backend's queue like a stream.
+/// </summary>
 /// <param name="assign">
-/// Gets the server at which it has a place until <see cref="ShardServices.Release"/>; negative if no server is up.
+/// Called with the server at which the request holds a slot until <see cref="ShardServices.Release"/>, or with a
+/// negative number if no server is up.
 /// </param>
 internal sealed class SideRequest(Action<int> assign)
 {
@@ -14,7 +17,9 @@ internal sealed class SideRequest(Action<int> assign)
     /// <summary>A server that has just failed, or -1.</summary>
     public int Avoid { get; set; }
 
-    /// <summary>The queue's: when it joined, and the only server that will do or -1.</summary>
+    /// <summary>
+    /// Set by the queue: when the request joined, and the only server that it can use, or -1 for any.
+    /// </summary>
     public (long Order, int WaitsFor) Wait { get; set; }
 
     public LinkedListNode<SideRequest> Entry => field ??= new(this);

@@ -4,36 +4,43 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>The channels of a shard's links. Few links have one: a flag says so.</summary>
+/// <summary>
+/// The channels of a shard's links. Only the few links flagged <see cref="LinkFlags.Channeled"/> have one.
+/// </summary>
 internal sealed unsafe class ChannelTable
 {
-    /// <summary>A store into an array of references would check the type.</summary>
+    /// <summary>A struct, because storing into an array of references would cost a type check.</summary>
     private struct Slot
     {
         public IChannel? Channel;
         public IUnderlyingSocket? Socket;
     }
 
-    /// <summary>By link of clients, of servers that may be kept, and of others.</summary>
+    /// <summary>
+    /// The slots by link index: for clients, for reusable server connections, and for the other server connections.
+    /// </summary>
     private Slot[] _clients = [], _servers = [], _plain = [];
 
-    /// <summary>The link's channel. It has one.</summary>
+    /// <summary>The channel of a link, which must have one.</summary>
     public IChannel this[Link* link] => TableOf(link)[link->Index].Channel!;
 
     /// <summary>The channel of a link flagged as a stream. The flag saves the cost of a checked cast.</summary>
     public IMessageChannel StreamOf(Link* link) => Unsafe.As<IMessageChannel>(this[link]);
 
-    /// <summary>Client and server part: a reset of either stream is passed on with its reason.</summary>
+    /// <summary>
+    /// Called when a client stream and a server stream separate, so that a reset of either is forwarded with its
+    /// reason.
+    /// </summary>
     public void PassReset(Link* client, Link* server)
     {
         StreamOf(client).TakeReasonOf(StreamOf(server));
         StreamOf(server).TakeReasonOf(StreamOf(client));
     }
 
-    /// <summary>What tells the end of the body that a link sends.</summary>
+    /// <summary>Returns how the end of the body that a link sends is determined.</summary>
     public Framing FramingOf(Link* link) => link->Has(LinkFlags.Stream) ? StreamOf(link).Framing : Framing.Fields;
 
-    /// <summary>What is known of a link's TLS; null = its bytes are clear, or there is no link.</summary>
+    /// <summary>Returns a link's TLS connection, or null if it is plaintext or there is no link.</summary>
     public TlsConnection? TlsOf(Link* link)
     {
         if (link != null && link->Has(LinkFlags.Channeled) && this[link].Tls is { IsClosed: false } tls)
@@ -50,7 +57,9 @@ internal sealed unsafe class ChannelTable
         link->Flags |= LinkFlags.Channeled;
     }
 
-    /// <summary>It stays for the next link in this place, so that a new connection allocates none.</summary>
+    /// <summary>
+    /// The socket wrapper stays for the next link with this index, so that a new connection allocates none.
+    /// </summary>
     public ref IUnderlyingSocket? SocketOf(Link* link) => ref SlotOf(link).Socket;
 
     private ref Slot SlotOf(Link* link)
@@ -64,7 +73,7 @@ internal sealed unsafe class ChannelTable
         return ref table[link->Index];
     }
 
-    /// <summary>The link is closed.</summary>
+    /// <summary>Closes and removes the channel of a link that is being closed.</summary>
     public void Close(Link* link)
     {
         ref var channel = ref TableOf(link)[link->Index].Channel;

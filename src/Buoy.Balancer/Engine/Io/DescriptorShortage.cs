@@ -2,13 +2,14 @@ namespace Buoy.Balancer.Engine;
 
 /// <summary>
 /// Takes descriptors back from pipes and idle connections when clients need them. The kernel hands out the lowest free
-/// number, so nothing is counted: a socket whose number reaches <see cref="Threshold"/> shows that so many are open.
-/// Every shard then closes what is optional, and opens none of it for a second. New connections wait until all have
-/// done so, which keeps the numbers above the mark for health checks and the rest of the control thread.
+/// number, so nothing has to be counted: a socket whose number reaches <see cref="Threshold"/> shows that this many are
+/// open. Every shard then closes its optional descriptors, and opens no new ones for a second. New connections wait
+/// until all shards have done so, which keeps the numbers above the threshold free for health checks and the rest of
+/// the control thread.
 /// </summary>
 internal sealed class DescriptorShortage(Plane plane)
 {
-    /// <summary>For so long a shard keeps nothing optional after it was told, ms.</summary>
+    /// <summary>How long a shard keeps no optional descriptor after a shortage was reported to it, in ms.</summary>
     public const int Lasts = 1000;
 
     private readonly Lock _lock = new();
@@ -20,7 +21,9 @@ internal sealed class DescriptorShortage(Plane plane)
     /// <summary>The lowest number that shows a shortage.</summary>
     public int Threshold { get; } = plane.State.Config.Global.TrafficDescriptors;
 
-    /// <summary>A shard got a number from the mark on, or none at all.</summary>
+    /// <summary>
+    /// Called when a shard got a descriptor number at or above the threshold, or got no descriptor at all.
+    /// </summary>
     public void Report(long now)
     {
         if (now - Volatile.Read(ref _reportedAt) < Lasts / 2)
@@ -35,7 +38,8 @@ internal sealed class DescriptorShortage(Plane plane)
                 return;
             }
 
-            // While one shortage goes on, nobody has anything to give back, so nobody waits for that.
+            // While the same shortage continues, no shard has anything more to free, so new connections do not wait
+            // again.
             Volatile.Write(ref _beganAt, now - _reportedAt < Lasts ? _beganAt : now);
             Interlocked.Add(ref _unanswered, plane.Mailboxes.Length);
             Volatile.Write(ref _reportedAt, now);
@@ -47,9 +51,9 @@ internal sealed class DescriptorShortage(Plane plane)
         }
     }
 
-    /// <summary>A shard has closed what it could.</summary>
+    /// <summary>Called when a shard has closed what it could.</summary>
     public void Acknowledge() => Interlocked.Decrement(ref _unanswered);
 
-    /// <summary>Descriptors are about to come free. A shard that hangs is not awaited for long.</summary>
+    /// <summary>Whether shards are about to free descriptors. A shard that hangs is not waited for long.</summary>
     public bool IsFreeing(long now) => Volatile.Read(ref _unanswered) > 0 && now - Volatile.Read(ref _beganAt) < Lasts;
 }

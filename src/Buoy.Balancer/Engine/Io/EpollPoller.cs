@@ -60,8 +60,8 @@ internal unsafe struct EpollPoller : IPoller
 
     public readonly void CloseDescriptor(int fd)
     {
-        // While another process has the socket too (an external check before its exec, the daemon that ends an idle
-        // connection) it would stay in the set, and its events would go to whoever has its key next.
+        // Another process may have the socket too: an external check before its exec, or the daemon that closes an idle
+        // connection. It would then stay in the epoll set, and its events would go to the next link with the same key.
         Unwatch(fd);
         _ = close(fd);
     }

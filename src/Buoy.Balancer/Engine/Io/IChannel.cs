@@ -3,8 +3,8 @@ using Buoy.Balancer.Configuration;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// What carries a link's bytes where that is not its socket alone: a TLS session, or one stream of an HTTP/2
-/// connection. Calls come from the shard's thread only.
+/// A layer between a link and its socket: a TLS session, or one stream of an HTTP/2 connection. It is called only from
+/// the shard's thread.
 /// </summary>
 internal unsafe interface IChannel
 {
@@ -12,62 +12,63 @@ internal unsafe interface IChannel
     bool MaySplice { get; }
 
     /// <summary>
-    /// What both ends agreed to speak (ALPN), known once it is open: <c>h2</c>, <c>http/1.1</c>; null = they said
-    /// nothing of it.
+    /// The protocol negotiated by ALPN (<c>h2</c> or <c>http/1.1</c>), or null if there is none. It is known once the
+    /// channel is open.
     /// </summary>
     string? Protocol { get; }
 
-    /// <summary>Its TLS, for rules and logs; null = there is none.</summary>
+    /// <summary>The channel's TLS connection, for rules and logs, or null if it has none.</summary>
     Buoy.Tls.TlsConnection? Tls { get; }
 
-    /// <summary>Why it did not open.</summary>
+    /// <summary>The reason why the channel failed to open.</summary>
     ConnectionError Failure { get; }
 
     /// <summary>It has given up on a peer that sent too many records without content.</summary>
     bool IsFlooded => false;
 
     /// <summary>
-    /// Since its last payload it has met a protocol error, or sent bytes of its own such as a TLS alert. Those draw a
-    /// reset from a peer that has closed in good order, so TCP no longer tells whether the payload was read.
+    /// Whether, since its last payload, the channel has met a protocol error or sent bytes of its own, such as a TLS
+    /// alert. Those provoke a reset from a peer that has closed cleanly, so TCP no longer shows whether the payload was
+    /// read.
     /// </summary>
     bool HidesPeersClose => false;
 
     /// <summary>
-    /// After a short read: the channel itself still holds bytes, an end or an error. This says nothing of its socket,
-    /// which <see cref="Wire{TPoller}"/> keeps track of.
+    /// Whether, after a short read, the channel itself still holds bytes, an end of file or an error. This does not
+    /// cover its socket, which <see cref="Wire{TPoller}"/> keeps track of.
     /// </summary>
     bool HasMore { get; }
 
     /// <summary>
-    /// Goes on with what both ends say before the first byte, as in a TLS handshake: 0 once that is done, -EAGAIN while
-    /// the other end has to speak, another negative errno where it failed.
+    /// Continues the handshake, such as that of TLS. Returns 0 once it is done, -EAGAIN while it waits for the peer, or
+    /// another negative errno if it failed.
     /// </summary>
     nint Open();
 
     /// <summary>
-    /// As recv(2) on a socket that does not block: the number of bytes, 0 for the end, or a negative errno. A channel
-    /// with a socket returns -EAGAIN only after it has read that socket in the same call.
+    /// Works like a non-blocking recv(2). Returns the number of bytes, 0 at the end of file, or a negative errno. A
+    /// channel with a socket returns -EAGAIN only after it has read that socket in the same call.
     /// </summary>
     nint Receive(byte* into, nint length);
 
     /// <summary>
-    /// As send(2) on a socket that does not block: how many bytes are on their way, or a negative errno. Less than was
-    /// offered says that there is no more room: the rest is offered again, the same bytes first, when the link is
-    /// writable. The channel may have begun with them.
+    /// Works like a non-blocking send(2). Returns the number of bytes accepted, or a negative errno. A short count
+    /// means that the send buffer is full. The caller must offer the rest again, starting with the same bytes, when the
+    /// link is writable, because the channel may already have begun to process them.
     /// </summary>
     /// <param name="data">The bytes.</param>
-    /// <param name="length">Of them.</param>
-    /// <param name="more">The end, or more bytes, follow at once.</param>
+    /// <param name="length">The number of bytes.</param>
+    /// <param name="more">Whether more bytes, or the end of the output, follow at once.</param>
     nint Send(byte* data, nint length, bool more);
 
-    /// <summary>No more will be sent.</summary>
+    /// <summary>Ends the channel's output. Nothing more will be sent.</summary>
     void End();
 
-    /// <summary>The link is closed, its socket right after.</summary>
+    /// <summary>Called when the link is closed. Its socket is closed right afterwards.</summary>
     void Close();
 }
 
-/// <summary>The socket beneath a channel; as <see cref="IPoller"/> has it.</summary>
+/// <summary>The socket beneath a channel. Its methods behave like those of <see cref="IPoller"/>.</summary>
 internal unsafe interface IUnderlyingSocket
 {
     nint Receive(byte* into, nint length);
@@ -78,19 +79,21 @@ internal unsafe interface IUnderlyingSocket
     void End();
 }
 
-/// <summary>Makes the channels of a data plane; one for all shards, called by each of them.</summary>
+/// <summary>Creates the channels of a data plane. All shards call the same instance.</summary>
 internal interface IChannelFactory
 {
-    /// <summary>A client's connection begins; null = its socket alone carries it.</summary>
-    /// <param name="bind">Where it came in.</param>
+    /// <summary>Returns the channel for a new client connection, or null if it is a plain socket.</summary>
+    /// <param name="bind">The bind line that accepted the client.</param>
     /// <param name="below">Its socket.</param>
-    /// <param name="first">Bytes of it that came with its PROXY header.</param>
+    /// <param name="first">The connection's first bytes, which arrived together with its PROXY header.</param>
     IChannel? Accept(BindConfig bind, IUnderlyingSocket below, ReadOnlySpan<byte> first);
 
-    /// <summary>A connection to a server was begun; likewise.</summary>
+    /// <summary>Returns the channel for a new server connection, or null if it is a plain socket.</summary>
     /// <param name="server">The server.</param>
     /// <param name="below">Its socket.</param>
-    /// <param name="name">The name that it is asked for (SNI); null = none.</param>
-    /// <param name="isRetry">An attempt has failed, perhaps over the session that it resumed.</param>
+    /// <param name="name">The server name to send (SNI), or null for none.</param>
+    /// <param name="isRetry">
+    /// Whether an earlier attempt has failed, perhaps because of the TLS session that it resumed.
+    /// </param>
     IChannel? Connect(ServerConfig server, IUnderlyingSocket below, string? name, bool isRetry = false);
 }

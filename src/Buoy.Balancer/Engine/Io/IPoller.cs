@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Engine;
 
-/// <summary>What a poller says of one registered object: its key, and the epoll bits that hold.</summary>
+/// <summary>A poller's event for one registered object: its key, and the epoll bits that are set.</summary>
 internal struct Readiness
 {
     public nint Key;
@@ -15,30 +15,30 @@ internal struct Readiness
 internal unsafe interface IPoller
 {
     /// <summary>
-    /// Opens the kernel object, on any thread and while the process has all its rights. Throws
+    /// Opens the kernel object, on any thread and before the process drops its privileges. Throws
     /// <see cref="Linux.LinuxException"/>.
     /// </summary>
     void Open();
 
-    /// <summary>The calling thread is the one that uses it from here on.</summary>
+    /// <summary>Makes the calling thread the one that uses this poller.</summary>
     void Begin();
 
     void Close();
 
-    /// <summary>Registers a connection once, edge-triggered, both ways. 0 or -errno.</summary>
-    /// <param name="connecting">Its connect is on the way: writable will mean connected.</param>
+    /// <summary>Registers a connection once, edge-triggered, for reading and writing. Returns 0 or -errno.</summary>
+    /// <param name="connecting">Whether a connect is in progress, so that writable will mean connected.</param>
     int Watch(int fd, nint key, bool connecting);
 
     /// <summary>
-    /// Registers a listener or an eventfd; each wait tells again of one that was not emptied. 0 or -errno.
+    /// Registers a listener or an eventfd. Each wait reports it again until it is drained. Returns 0 or -errno.
     /// </summary>
     int WatchReadable(int fd, nint key, WakeMode wakes);
 
     void Unwatch(int fd);
 
     /// <summary>
-    /// Lets go of a watched connection so that another thread may have it. False where bytes of it, or its end, are
-    /// here already: then it stays.
+    /// Unregisters a connection so that another thread can take it. Returns false, and keeps it, if the poller has
+    /// already received its data or its end of file.
     /// </summary>
     bool Release(int fd);
 
@@ -46,8 +46,8 @@ internal unsafe interface IPoller
     static virtual bool ReleasesWhileWaiting => false;
 
     /// <summary>
-    /// All that came on a watched connection was handed out, and what comes from now on stays in its socket. False: not
-    /// yet, ask again after the next <see cref="Wait"/>.
+    /// Returns true if all data received on a connection has been handed out, and further data will stay in its socket.
+    /// After false, call it again after the next <see cref="Wait"/>.
     /// </summary>
     bool Settle(int fd);
 
@@ -59,24 +59,27 @@ internal unsafe interface IPoller
 
     nint Receive(int fd, byte* buffer, nint length);
 
-    /// <param name="more">The end of the sending side follows at once: it travels with these bytes.</param>
+    /// <param name="more">
+    /// Whether the sending side is shut down right afterwards, so that the FIN can go with these bytes.
+    /// </param>
     nint Send(int fd, byte* buffer, nint length, bool more = false);
 
-    /// <summary>Can the messages of a turn be handed over together with the next wait?</summary>
+    /// <summary>Whether the sends of a turn can be submitted together with the next wait.</summary>
     static abstract bool SendsTogether { get; }
 
-    /// <summary>Sends with the next <see cref="Wait"/>. The bytes must stand until that returns.</summary>
+    /// <summary>Sends with the next <see cref="Wait"/>. The bytes must stay valid until that returns.</summary>
     void SendLater(int fd, byte* data, int length, int number);
 
     /// <summary>
-    /// After a wait: one of those that were not sent whole, with what <see cref="Send"/> would have said.
+    /// After a wait, returns one of the deferred sends that did not complete, with the result that <see cref="Send"/>
+    /// would have returned.
     /// </summary>
     bool TakeUnsent(out int number, out nint result);
 
     nint Splice(int from, int to, nint length);
 }
 
-/// <summary>Whom a readable listener wakes, and when. The values are epoll's flags.</summary>
+/// <summary>Which shards a readable listener wakes, and when. The values are epoll's flags.</summary>
 internal enum WakeMode : uint
 {
     /// <summary>Every shard that watches it, until it is emptied.</summary>

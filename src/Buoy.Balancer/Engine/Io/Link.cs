@@ -22,13 +22,13 @@ internal enum LinkKind : byte
     Transport,
 }
 
-/// <summary>How bytes received on a connection are taken.</summary>
+/// <summary>How the bytes received on a connection are handled.</summary>
 internal enum InMode : byte
 {
     /// <summary>TCP, or HTTP after an upgrade: all bytes go to the peer.</summary>
     Raw,
 
-    /// <summary>A message head is awaited.</summary>
+    /// <summary>The headers of a message are expected.</summary>
     Head,
 
     /// <summary>A message body of <see cref="Stream.BodyOf"/> goes to the peer.</summary>
@@ -37,18 +37,21 @@ internal enum InMode : byte
     /// <summary>The message is complete; what follows stays in the kernel for now.</summary>
     Done,
 
-    /// <summary>Read and thrown away until the end, so that a close does not reset what we sent.</summary>
+    /// <summary>
+    /// Bytes are read and discarded until the end of file, so that closing causes no reset, which could destroy the
+    /// data already sent.
+    /// </summary>
     Drain,
 
-    /// <summary>The body is collected for a local answer.</summary>
+    /// <summary>The body is collected for a request that the balancer answers itself.</summary>
     Collect,
 
     /// <summary>
-    /// Server, TCP: what it sends is looked at by tcp-response content rules before any of it goes on.
+    /// For a server in TCP mode: <c>tcp-response content</c> rules inspect its data before any is forwarded.
     /// </summary>
     Inspect,
 
-    /// <summary>Server: a SOCKS4 proxy on the way to it is asked.</summary>
+    /// <summary>For a server: the handshake with a SOCKS4 proxy in front of it is in progress.</summary>
     Socks,
 }
 
@@ -57,14 +60,14 @@ internal enum LinkFlags : uint
 {
     None = 0,
 
-    /// <summary>An edge said readable, and EAGAIN was not met since.</summary>
+    /// <summary>The poller has reported the socket readable, and no read has returned EAGAIN since.</summary>
     ReadReady = 1,
     WriteReady = 2,
 
-    /// <summary>The peer announced its end: a short read does not mean "no more".</summary>
+    /// <summary>The poller has reported the peer's close, so reading must continue after a short read.</summary>
     ReadHangUp = 4,
 
-    /// <summary>The end was read.</summary>
+    /// <summary>The end of file was read.</summary>
     InEnd = 8,
 
     /// <summary>shutdown(WR) was done, or writing failed for good.</summary>
@@ -77,10 +80,10 @@ internal enum LinkFlags : uint
     /// <summary>EPOLLERR was seen.</summary>
     Error = 0x80,
 
-    /// <summary>Bytes in <see cref="Link.In"/> were not looked at yet (pipelining).</summary>
+    /// <summary>The bytes in <see cref="Link.In"/> have not been parsed yet (pipelining).</summary>
     InFresh = 0x100,
 
-    /// <summary>Client: the connection is to end after this response. Server: it must not be used again.</summary>
+    /// <summary>For a client, the connection closes after this response. For a server, it must not be reused.</summary>
     CloseAfter = 0x200,
 
     /// <summary>
@@ -89,26 +92,28 @@ internal enum LinkFlags : uint
     Channeled = 0x100000,
 
     /// <summary>
-    /// It is a stream of a connection that carries many: its descriptor is the connection's, which closes it.
+    /// The link is one stream of a multiplexed connection. Its descriptor belongs to that connection, which closes it.
     /// </summary>
     Stream = 0x200000,
 
-    /// <summary>It speaks HTTP/2: it carries the streams of others and has none itself.</summary>
+    /// <summary>
+    /// The link is a multiplexed (HTTP/2) connection. Its streams are other links, and it has no request of its own.
+    /// </summary>
     Carrier = 0x400000,
 
     /// <summary>A stream whose body has no length. An HTTP/1.1 receiver gets it in chunks.</summary>
     Unsized = 0x1000000,
 
-    /// <summary>A client's: what its rules wait for may have happened.</summary>
+    /// <summary>For a client: the event that its rules wait for may have happened.</summary>
     Woken = 0x2000000,
 
     /// <summary>It belongs to a <see cref="SideLink"/>, and to no stream.</summary>
     Side = 0x4000000,
 
-    /// <summary>A server's: its channel is an <see cref="IGatewayChannel"/>.</summary>
+    /// <summary>For a server: its channel is an <see cref="IGatewayChannel"/>.</summary>
     Gateway = 0x8000000,
 
-    // The others are a server's.
+    // The remaining flags are for server links.
 
     /// <summary>The connection is established.</summary>
     Connected = 0x400,
@@ -123,26 +128,28 @@ internal enum LinkFlags : uint
     Filtered = 0x2000,
 
     /// <summary>
-    /// The client gets no body with this answer. What the server sends of one is read and thrown away. On a client's
-    /// link: likewise the rest of a request that has its response.
+    /// The client gets no body with this response, so any body that the server sends is read and discarded. On a
+    /// client's link, the same applies to the rest of a request that already has its response.
     /// </summary>
     Unwanted = 0x4000,
 
     /// <summary>
-    /// Its last answer was a long one. Of the next only the head is read, so that all of the body can be spliced.
+    /// The last response was long. Of the next one only the headers are read, so that the whole body can be spliced.
     /// </summary>
     Bulky = 0x8000,
 
     /// <summary>Something was sent on it.</summary>
     Spoke = 0x10000,
 
-    /// <summary>Small messages do not wait for acknowledgements (TCP_NODELAY).</summary>
+    /// <summary>TCP_NODELAY is set, so small messages do not wait for acknowledgements.</summary>
     Hurries = 0x20000,
 
-    /// <summary>It was dead before a byte of the request went out.</summary>
+    /// <summary>The connection turned out to be dead before any byte of the request was sent.</summary>
     Unheard = 0x40000,
 
-    /// <summary>Of a TCP stream. It is never kept and has no memory for what that takes.</summary>
+    /// <summary>
+    /// The link belongs to a TCP stream. It is never reused, and its struct lacks the fields that reuse needs.
+    /// </summary>
     Plain = 0x80000,
 
     /// <summary>It may carry a login, so it is kept for as long as its client stays.</summary>
@@ -162,10 +169,10 @@ internal enum LinkFlags : uint
 }
 
 /// <summary>
-/// One socket with its readiness and the bytes that wait on either side of it: a client's, a server's, a listener. Its
-/// address never changes; it is the poller's key. Of streams and requests it knows nothing. A connection that only
-/// passes bytes to a server ends before <see cref="TimerNext"/> (<see cref="LinkSlab"/>): thousands of idle connections
-/// are what memory goes to.
+/// One socket (of a client, a server or a listener), with its readiness and its buffered input and output. Its address
+/// never changes, and is the poller's key. It knows nothing of streams and requests. For a server connection that only
+/// relays bytes, the struct is cut off before <see cref="TimerNext"/> (<see cref="LinkSlab"/>), because most memory
+/// goes to thousands of idle connections.
 /// </summary>
 internal unsafe struct Link
 {
@@ -173,35 +180,38 @@ internal unsafe struct Link
     public InMode Mode;
     private byte _fullReads;
 
-    /// <summary>Its owner's: the state of a client's stream.</summary>
+    /// <summary>Reserved for the link's owner. For a client it holds the stream's state.</summary>
     public byte OwnerState;
     public int Fd;
 
     /// <summary>Position in the slab.</summary>
     public int Index;
 
-    /// <summary>Grows with each use, so that late answers to an earlier user are noticed.</summary>
+    /// <summary>
+    /// Incremented each time the slot is reused, so that late messages for an earlier connection are recognised.
+    /// </summary>
     public int Generation;
     public LinkFlags Flags;
 
-    /// <summary>Its owner's: the flags of a client's stream.</summary>
+    /// <summary>Reserved for the link's owner. For a client it holds the stream's flags.</summary>
     public uint OwnerFlags;
 
     /// <summary>The other side: null for a client without server, an idle server, a listener.</summary>
     public Link* Peer;
 
-    /// <summary>Last byte received or sent, ms.</summary>
+    /// <summary>When the last byte was received or sent, in ms.</summary>
     public long LastActivity;
 
-    /// <summary>Block with bytes that could not be sent on this connection yet, null = none.</summary>
+    /// <summary>The buffer with the bytes that could not be sent yet, or null if there are none.</summary>
     public byte* Out;
 
     /// <summary>
-    /// Block with bytes received and kept: an incomplete head, a pipelined request, a body for a local answer.
+    /// The buffer with received bytes that are kept: incomplete headers, a pipelined request, or the body of a request
+    /// that the balancer answers itself.
     /// </summary>
     public byte* In;
 
-    /// <summary>List of idle servers, queue of a backend, or those that are free.</summary>
+    /// <summary>The next link in a list of idle server connections, a backend's queue, or the free list.</summary>
     public Link* ListNext;
 
     /// <summary>Pipe with bytes from this connection to its peer, -1 = none.</summary>
@@ -209,31 +219,32 @@ internal unsafe struct Link
     public int PipeBytes;
 
     /// <summary>
-    /// The server it goes to, by its index in the configuration; a client's: where its stream goes. -1 = none yet.
+    /// The server's index in the configuration, or -1 if there is none yet. For a client it is the server of its
+    /// stream.
     /// </summary>
     public int Server;
     private ushort _parcel;
 
-    /// <summary>Its slot in the wheel, -1 = not filed.</summary>
+    /// <summary>The link's slot in the timer wheel, or -1 if no timer is set.</summary>
     public short TimerSlot;
 
-    // From here on: not for servers of TCP streams.
+    // The fields below do not exist for the server connections of TCP streams.
     public Link* TimerNext;
     public Link* TimerPrevious;
     public Link* ListPrevious;
 
     /// <summary>
-    /// A server's: how often the connection was used again. A client's: the number of its stream's request.
+    /// For a server, how often the connection was reused. For a client, the number of its stream's request.
     /// </summary>
     public int Uses;
 
     /// <summary>
-    /// Idle server that is one client's own (http-reuse never): that client's index plus one, else 0. A client's: its
-    /// stream's backend.
+    /// For an idle server connection that is private to one client (http-reuse never), that client's index plus one,
+    /// else 0. For a client, its stream's backend.
     /// </summary>
     public int Owner;
 
-    /// <summary>Bytes of a server's connection that is never kept.</summary>
+    /// <summary>The size of the struct for a server connection that is never reused.</summary>
     public static int PlainSize
     {
         get
@@ -244,7 +255,8 @@ internal unsafe struct Link
     }
 
     /// <summary>
-    /// Reads in a row that filled the buffer: three switch to splice. Listener: turns that took all they might.
+    /// The number of reads in a row that filled the buffer. Three switch to splicing. For a listener, it is the number
+    /// of full accept batches in a row.
     /// </summary>
     public int FullReads
     {
@@ -252,7 +264,10 @@ internal unsafe struct Link
         set => _fullReads = (byte)Math.Min(value, byte.MaxValue);
     }
 
-    /// <summary>Its message in the outbox of this turn, counted from 1; 0 = none. Nothing is pending then.</summary>
+    /// <summary>
+    /// The position of the link's message in this turn's outbox, counted from 1, or 0 for none. While it has one,
+    /// <see cref="Out"/> is empty.
+    /// </summary>
     public int Parcel
     {
         readonly get => _parcel;
@@ -263,7 +278,7 @@ internal unsafe struct Link
 
     public readonly int InLength => BufferPool.Length(In);
 
-    /// <summary>Of a client. Only HTTP/3 has streams without a descriptor.</summary>
+    /// <summary>A client's major HTTP version. Only HTTP/3 has streams without a descriptor.</summary>
     public readonly int HttpMajor
     {
         get

@@ -5,11 +5,12 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Connections in unmanaged blocks that never move; freed ones are used again first. A slab has only as much of each
-/// <see cref="Stream"/> as its connections need: idle ones are what memory goes to.
+/// Allocates connections in unmanaged blocks that never move. Freed ones are reused first. A slab stores only as much
+/// of each <see cref="Stream"/> as its connections need, because most memory goes to idle connections.
 /// </summary>
 /// <param name="size">
-/// Bytes of each: a <see cref="Stream"/>, a <see cref="Link"/>, or <see cref="Link.PlainSize"/>.
+/// The size of each connection: that of a <see cref="Stream"/> or a <see cref="Link"/>, or
+/// <see cref="Link.PlainSize"/>.
 /// </param>
 internal sealed unsafe class LinkSlab(int size) : IDisposable
 {
@@ -19,12 +20,13 @@ internal sealed unsafe class LinkSlab(int size) : IDisposable
     private readonly int _size = size;
 
     /// <summary>
-    /// From one to the next. With guard pages, what its connections must not touch is there and watched.
+    /// The distance between two connections. With guard pages it includes the fields that these connections must not
+    /// touch, which are then checked.
     /// </summary>
     private readonly int _stride = GuardPages.IsOn ? sizeof(Stream) : size;
     private Link* _free;
 
-    /// <summary>Stands where a connection has no memory: as a pointer it is none.</summary>
+    /// <summary>Fills the fields that a connection must not touch. Read as a pointer, it is invalid.</summary>
     private const byte Forbidden = 0xA5;
 
     /// <summary>Connections in use.</summary>

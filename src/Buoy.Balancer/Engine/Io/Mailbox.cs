@@ -5,7 +5,7 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>What other threads ask of a shard, and the descriptor that wakes it.</summary>
+/// <summary>The commands that other threads send to a shard, and the descriptor that wakes it.</summary>
 internal sealed unsafe class Mailbox : IMailbox, IDisposable
 {
     private readonly ConcurrentQueue<Command> _mail = new();
@@ -37,7 +37,7 @@ internal sealed unsafe class Mailbox : IMailbox, IDisposable
         Wake();
     }
 
-    /// <summary>The shard reads its mail in its next turn.</summary>
+    /// <summary>Makes the shard read its mailbox in its next turn.</summary>
     public void Wake()
     {
         if (Interlocked.Exchange(ref _wakePending, 1) != 0)
@@ -55,7 +55,7 @@ internal sealed unsafe class Mailbox : IMailbox, IDisposable
         }
     }
 
-    /// <summary>Before the mail is read: who posts from here on wakes the shard again.</summary>
+    /// <summary>Called before the mailbox is read. Any later post wakes the shard again.</summary>
     public void Open()
     {
         ulong count;

@@ -14,11 +14,12 @@ public enum PollerKind
 public static class Pollers
 {
     /// <summary>
-    /// Forces a poller: <c>epoll</c> or <c>io_uring</c>; anything else, or nothing, leaves the choice to us.
+    /// The environment variable that forces a poller: <c>epoll</c> or <c>io_uring</c>. With any other value, or none,
+    /// Buoy chooses.
     /// </summary>
     public const string Variable = "BUOY_POLLER";
 
-    /// <summary>What <see cref="Variable"/> forces, null = nothing.</summary>
+    /// <summary>The poller that <see cref="Variable"/> forces, or null if it forces none.</summary>
     public static PollerKind? Forced => Environment.GetEnvironmentVariable(Variable) switch
     {
         "epoll" => PollerKind.Epoll,
@@ -27,13 +28,14 @@ public static class Pollers
     };
 
     /// <summary>
-    /// What is used where nothing else is asked for: io_uring, where the kernel allows it and is Linux 6.15 or later.
+    /// The default poller, unless one is forced: io_uring if the kernel allows it and is Linux 6.15 or later, else
+    /// epoll.
     /// </summary>
     public static PollerKind Usual => Forced ?? (IoUring.IsAllowed(idly: true) ? PollerKind.IoUring : PollerKind.Epoll);
 
     /// <summary>
-    /// What is forced, else the usual one; <c>noepoll</c> asks for io_uring on an old kernel, too. Throws
-    /// <see cref="LinuxException"/> where io_uring is forced and the kernel refuses it.
+    /// Returns the forced poller, or else the default. <c>noepoll</c> selects io_uring on an older kernel too. Throws
+    /// <see cref="LinuxException"/> if io_uring is forced and the kernel refuses it.
     /// </summary>
     public static PollerKind Choose(GlobalConfig global)
     {

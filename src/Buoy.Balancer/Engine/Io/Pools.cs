@@ -5,18 +5,19 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Blocks for unsent rests and incomplete heads, in a few sizes; one shard's own. Kept blocks are bounded. A block is
-/// where its first byte is; how many it has stands before it, so that who has none pays one pointer.
+/// One shard's buffers for unsent bytes and incomplete headers, in a few sizes. Only a limited number of free blocks is
+/// kept. A block is a pointer to its first byte, with its length stored in front, so that a connection without a block
+/// pays only for one pointer.
 /// </summary>
 internal sealed unsafe class BufferPool : IDisposable
 {
     private const int KeepPerSize = 64;
 
-    /// <summary>The small ones are for heads of requests that wait in a queue, by the thousand.</summary>
+    /// <summary>The small sizes are for the headers of queued requests, of which there may be thousands.</summary>
     private static readonly int[] Sizes = [128, 256, 512, 1024, 2048, 4096, 16384, 65536, 262144];
     private readonly Stack<nint>[] _free = Array.ConvertAll(Sizes, static _ => new Stack<nint>(KeepPerSize));
 
-    /// <summary>Before the bytes of a block, which begin at <see cref="Start"/>.</summary>
+    /// <summary>Stored in front of a block's bytes, which begin at <see cref="Start"/>.</summary>
     private struct Header
     {
         public byte* Start;
@@ -24,10 +25,10 @@ internal sealed unsafe class BufferPool : IDisposable
         public int Length;
     }
 
-    /// <summary>In the blocks that are larger than all pooled ones.</summary>
+    /// <summary>The total size of the blocks in use that are larger than all pooled sizes.</summary>
     public long LargeBytes { get; private set; }
 
-    /// <summary>Bytes in a block; null has none.</summary>
+    /// <summary>Returns the number of bytes in a block, or 0 for null.</summary>
     public static int Length(byte* block) => block == null ? 0 : Of(block)->Length;
 
     /// <summary>The first byte that is left in a block.</summary>
@@ -40,7 +41,9 @@ internal sealed unsafe class BufferPool : IDisposable
         Of(block)->Length -= count;
     }
 
-    /// <summary>The block (null = none yet) with the given bytes instead of its own, or another one.</summary>
+    /// <summary>
+    /// Replaces the content of a block, which may be null. Returns that block, or a new one if the bytes do not fit.
+    /// </summary>
     public byte* Fill(byte* block, byte* data, int length)
     {
         if (block != null && Of(block)->Capacity < length)
@@ -60,7 +63,9 @@ internal sealed unsafe class BufferPool : IDisposable
         return block;
     }
 
-    /// <summary>The block (null = none yet) with more bytes at its end, or another one.</summary>
+    /// <summary>
+    /// Appends bytes to a block, which may be null. Returns that block, or a new one if the bytes do not fit.
+    /// </summary>
     public byte* Append(byte* block, byte* data, int length)
     {
         int have = Length(block);
@@ -143,7 +148,7 @@ internal sealed unsafe class BufferPool : IDisposable
 internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
 {
     /// <summary>
-    /// A quarter of 1 MB costs the same and locks less memory; the 64 KB default is slower than HAProxy.
+    /// 256 KB performs like 1 MB and locks less memory. With the 64 KB default, Buoy is slower than HAProxy.
     /// </summary>
     public const int PipeSize = 256 * 1024;
     private readonly List<Pipe> _pipes = [];
@@ -162,17 +167,19 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
     {
         public int Read, Write;
 
-        /// <summary>Whose bytes it takes; null while it is free.</summary>
+        /// <summary>The link whose bytes the pipe carries, or null while the pipe is free.</summary>
         public Link* Source;
     }
 
-    /// <summary>The configuration allows them.</summary>
+    /// <summary>Whether the configuration allows splicing through pipes.</summary>
     public bool IsOn { get; } = !shard.Config.Global.Kept.Keys.Any(
         static k => k is "nosplice" or "tune.disable-fast-forward" or "tune.disable-zero-copy-forwarding");
 
     private ref Pipe this[int pipe] => ref CollectionsMarshal.AsSpan(_pipes)[pipe];
 
-    /// <summary>A pipe's number, or -1 where no descriptors or pipe memory are spare: then one copies.</summary>
+    /// <summary>
+    /// Returns a pipe's number, or -1 if no descriptors or pipe memory can be spared. The caller then copies the bytes.
+    /// </summary>
     public int Rent(Link* source)
     {
         if (!_free.TryPop(out int pipe) && (pipe = Open()) < 0)
@@ -246,7 +253,7 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
         {
             var source = this[pipe].Source;
 
-            // A message in the outbox must leave first, and nothing may be pending beside it.
+            // A message in the outbox must be sent first, and a link that has one must have no other pending output.
             if (source == null || source->Peer == null || source->Peer->Parcel != 0)
             {
                 continue;

@@ -20,7 +20,9 @@ internal sealed unsafe class RunQueue
         _waiting.Add((nint)c);
     }
 
-    /// <summary>All that wait now. Who still has work after this waits for the next turn.</summary>
+    /// <summary>
+    /// Takes all waiting connections. One that is added again while they run waits for the next turn.
+    /// </summary>
     public List<nint> TakeAll()
     {
         (_waiting, _running) = (_running, _waiting);
@@ -28,7 +30,7 @@ internal sealed unsafe class RunQueue
         return _running;
     }
 
-    /// <summary>Its memory is about to be used again.</summary>
+    /// <summary>Removes a connection whose memory is about to be reused.</summary>
     public void Forget(Link* c)
     {
         if (c->Has(LinkFlags.InRunQueue))

@@ -19,12 +19,14 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal static unsafe class ServerClose
 {
-    /// <summary>A server that says that it closes does so right after its response, or much later.</summary>
+    /// <summary>
+    /// How long to wait for a server that has announced its close. It closes right after its response, or much later.
+    /// </summary>
     public const int MaxWaitMs = 50;
 
     private const int TCP_LINGER2 = 8;
 
-    /// <summary>Step 4, for a connection whose stream is over.</summary>
+    /// <summary>Whether to wait for the server's close (step 4 above) on a connection whose stream is over.</summary>
     public static bool AwaitsServer(Link* server)
     {
         bool isFinished = server->Mode == InMode.Done && server->OutLength == 0 && server->Parcel == 0;
@@ -32,7 +34,9 @@ internal static unsafe class ServerClose
         return server->Has(LinkFlags.SaidClose) && server->Has(LinkFlags.MayHaveUnreadBody) && isFinished && isOpen;
     }
 
-    /// <summary>To be called after the last bytes of HTTP, and before a close_notify. True: it is reset at once.
+    /// <summary>
+    /// Must be called after the last bytes of HTTP, and before a close_notify. Returns true if the close will be an
+    /// immediate reset.
     /// </summary>
     public static bool Prepare(Link* link)
     {
@@ -54,12 +58,14 @@ internal static unsafe class ServerClose
         return false;
     }
 
-    /// <summary>A close_notify waits to travel with the FIN, and a reset would discard it.</summary>
+    /// <summary>
+    /// Flushes a close_notify before a reset. It is held back to be sent with the FIN, and a reset would discard it.
+    /// </summary>
     public static void SendCloseNotify(Link* link, bool isReset)
     {
         if (isReset)
         {
-            // Setting this option sends what waits.
+            // Setting this option flushes the pending output.
             int on = 1;
             _ = setsockopt(link->Fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(int));
         }

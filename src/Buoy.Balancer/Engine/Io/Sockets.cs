@@ -6,7 +6,8 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Addresses as the kernel has them, written and read, and what is asked of sockets in more than one place.
+/// Converts socket addresses to and from the kernel's format, and holds the socket operations that several classes
+/// need.
 /// </summary>
 internal static unsafe class Sockets
 {
@@ -48,7 +49,7 @@ internal static unsafe class Sockets
     }
 
     /// <summary>
-    /// The endpoint; an IPv4 client of an IPv6 socket has an address of IPv6. Null for a Unix socket.
+    /// Returns the endpoint, or null for a Unix socket. An IPv4 client of an IPv6 socket has an IPv4-mapped address.
     /// </summary>
     public static IPEndPoint? Read(SocketAddressBytes* address)
     {
@@ -68,7 +69,7 @@ internal static unsafe class Sockets
     /// <summary>Is there an address at all?</summary>
     public static bool IsSet(in SocketAddressBytes address) => address[0] != 0;
 
-    /// <summary>The address of the protocol that its packets have.</summary>
+    /// <summary>Converts an IPv4-mapped IPv6 address to IPv4, the protocol that its packets really use.</summary>
     public static IPAddress Unmapped(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
     /// <summary>The local end of a socket.</summary>
@@ -117,7 +118,7 @@ internal static unsafe class Sockets
         };
     }
 
-    /// <summary>Is its connect without an answer yet?</summary>
+    /// <summary>Returns true if the socket's SYN has not been answered yet.</summary>
     public static bool IsConnecting(int fd)
     {
         const byte SynSent = 2; // tcp_info begins with the state
@@ -126,10 +127,10 @@ internal static unsafe class Sockets
         return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &state, &length) == 0 && state == SynSent;
     }
 
-    /// <summary>Its close is a reset: an end would look like that of a complete transfer.</summary>
+    /// <summary>Makes the socket's close send a reset. A FIN would look like the end of a complete transfer.</summary>
     public static void ResetAtClose(int fd)
     {
-        long reset = 1; // struct linger: on, for no time
+        long reset = 1; // This is a struct linger: on, with a time of 0.
         _ = setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(long));
     }
 
@@ -151,8 +152,8 @@ internal static unsafe class Sockets
     }
 
     /// <summary>
-    /// The close that follows sends nothing: the socket is put into repair mode; without the privilege its packets get
-    /// a time to live that does not reach the client.
+    /// Makes the following close invisible to the client, by putting the socket into repair mode. Without the privilege
+    /// for that, its packets get a TTL too low to reach the client.
     /// </summary>
     public static void DropSilently(int fd)
     {
@@ -170,7 +171,8 @@ internal static unsafe class Sockets
     }
 
     /// <summary>
-    /// As connect(2): a path, or an abstract name behind a NUL, filled up with zeros as the original does.
+    /// Works like connect(2) for a path, or for an abstract name that starts with NUL. Like HAProxy, it pads an
+    /// abstract name with zeros.
     /// </summary>
     public static int ConnectUnix(int fd, string path)
     {

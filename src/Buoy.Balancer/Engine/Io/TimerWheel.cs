@@ -3,10 +3,10 @@ using System.Numerics;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Hashed timer wheel over <see cref="Link"/>: O(1) to file and to remove. It is lazy: an entry's time is the earliest
-/// at which someone should look; whoever is called files it again when its true deadline has moved. Entries beyond the
-/// horizon fire at the horizon and are filed again likewise. Never early: an entry due at t fires at the first
-/// <see cref="Expire"/> with now ≥ t, and at most one tick late.
+/// A hashed timer wheel of <see cref="Link"/>s, with O(1) insertion and removal. It is lazy: an entry's time is the
+/// earliest at which the link needs attention, and the handler sets the timer again if the real deadline has moved.
+/// Entries beyond the wheel's range fire at its end, and are set again in the same way. An entry due at t never fires
+/// early. It fires at the first <see cref="Expire"/> with now ≥ t, and at most one tick late.
 /// </summary>
 internal sealed unsafe class TimerWheel
 {
@@ -20,11 +20,11 @@ internal sealed unsafe class TimerWheel
 
     public TimerWheel(long now) => _tick = now / Tick;
 
-    /// <summary>Entries filed.</summary>
+    /// <summary>The number of entries in the wheel.</summary>
     public int Count { get; private set; }
 
     /// <summary>
-    /// Sees to it that the entry fires at <paramref name="due"/> or before: an earlier filing stands.
+    /// Makes the entry fire at <paramref name="due"/> or before. A timer that is already set earlier stays as it is.
     /// </summary>
     public void FileNoLaterThan(Link* c, long due)
     {
@@ -56,7 +56,7 @@ internal sealed unsafe class TimerWheel
         Count++;
     }
 
-    /// <summary>Takes an entry out; nothing happens where it is not filed.</summary>
+    /// <summary>Removes an entry. It does nothing if the entry is not in the wheel.</summary>
     public void Remove(Link* c)
     {
         int slot = c->TimerSlot;

@@ -28,22 +28,25 @@ internal unsafe struct UringPoller : IPoller
     private const int BufferCount = 128;
     private const int BufferSize = 8192;
 
-    /// <summary>Buffers one connection may hold before its receive is taken back.</summary>
+    /// <summary>The most buffers that one connection may hold before its receive is cancelled.</summary>
     private const int HeldLimit = 4;
 
     /// <summary>
-    /// The kernel interrupts a receive that has left bytes in the socket more often than this, in its whole life. It
-    /// may then miss a reset that follows the last byte. So it is taken back, and the socket is read directly once.
+    /// The kernel interrupts a receive that has left bytes in the socket more often than this over its whole life. It
+    /// may then miss a reset that follows the last byte. So the receive is cancelled at this count, and the socket is
+    /// read directly once.
     /// </summary>
     private const int MaxRepeats = 32;
 
-    /// <summary>So many buffers at once end the receives for good: the connection is polled.</summary>
+    /// <summary>
+    /// A connection that holds this many buffers at once gets no more receives, and is polled instead.
+    /// </summary>
     private const int Burst = 16;
 
-    /// <summary>Listeners that are told of in one turn.</summary>
+    /// <summary>The most listeners that are reported in one turn.</summary>
     private const int MaxListeners = 32;
 
-    /// <summary>Stands for their epoll, where others have the address of their connection.</summary>
+    /// <summary>The key of the listeners' epoll. All other keys are addresses of connections.</summary>
     private const nint ListenersKey = 1;
 
     private const ulong KindReceive = 1;
@@ -65,11 +68,14 @@ internal unsafe struct UringPoller : IPoller
     private int* _loose;
     private int _looseCount;
 
-    /// <summary>Sends handed over with the next wait; and those of the last that did not go through whole.</summary>
+    /// <summary>
+    /// The number of sends to submit with the next wait. The next field holds those of the last wait that did not
+    /// complete.
+    /// </summary>
     private int _sends;
     private Queue<(int Number, nint Result)>? _unsent;
 
-    /// <summary>The epoll of listeners and of the shard's eventfd, and whether it has something to tell.</summary>
+    /// <summary>The epoll of the listeners and of the shard's eventfd, and whether it has events.</summary>
     private int _listeners;
     private bool _listenersReady;
 
@@ -82,10 +88,10 @@ internal unsafe struct UringPoller : IPoller
         /// <summary>A multishot receive fills buffers.</summary>
         Receive = 1,
 
-        /// <summary>A multishot poll tells of each arrival.</summary>
+        /// <summary>A multishot poll reports each arrival of data.</summary>
         Poll = 2,
 
-        /// <summary>A poll tells once when it is writable.</summary>
+        /// <summary>A one-shot poll reports when the socket is writable.</summary>
         Out = 4,
 
         /// <summary>A cancel of the receive is on its way.</summary>
@@ -98,7 +104,8 @@ internal unsafe struct UringPoller : IPoller
         Loose = 32,
 
         /// <summary>
-        /// The listeners' epoll: polled once, and again before each wait, so that what is left is told again.
+        /// For the listeners' epoll: a one-shot poll that is armed again before each wait, so that remaining events are
+        /// reported again.
         /// </summary>
         Level = 64,
 
@@ -106,7 +113,7 @@ internal unsafe struct UringPoller : IPoller
         Settling = 128,
     }
 
-    /// <summary>One for each descriptor: two for an idle connection, so they are small.</summary>
+    /// <summary>The state of one descriptor. It is kept small, because each idle connection has two.</summary>
     private struct Entry
     {
         public nint Key;
@@ -158,7 +165,8 @@ internal unsafe struct UringPoller : IPoller
 
         if (_errno != null)
         {
-            // Once to hand over what is queued, once for what that ends: only then are the sockets closed.
+            // The first call submits the queued requests, and the second lets the cancelled ones finish. Only then are
+            // the sockets closed.
             _ring.Submit();
             _ring.Wait(0);
         }
@@ -204,7 +212,7 @@ internal unsafe struct UringPoller : IPoller
             return false;
         }
 
-        // Cancelled when the call returns: what comes from now on stays in the socket.
+        // The receive is cancelled when Submit returns, so later data stays in the socket.
         Forget(fd);
         _ring!.Submit();
         return true;
@@ -218,7 +226,8 @@ internal unsafe struct UringPoller : IPoller
             return e->First < 0;
         }
 
-        // Its buffers may have bytes that nobody has heard of yet: they come with the end of the receive.
+        // The receive may have filled buffers whose completions have not been seen yet. They arrive before its final
+        // completion.
         e->Armed |= Armed.Settling;
         CancelReceive(fd, e);
         return false;
@@ -273,8 +282,8 @@ internal unsafe struct UringPoller : IPoller
     }
 
     /// <summary>
-    /// Those with something to accept, before the others: who came first counts first. For whom there is no room, the
-    /// poll tells again.
+    /// Inserts the listeners' events before the others, so that the clients that came first are counted first.
+    /// Listeners that do not fit are reported by the next poll.
     /// </summary>
     private int TakeListeners(Readiness* into, int others, int room)
     {
@@ -338,7 +347,7 @@ internal unsafe struct UringPoller : IPoller
             return taken > 0 ? taken : -EAGAIN;
         }
 
-        // Bytes first, their end at the next call.
+        // Return the bytes first, and the end of file or the error at the next call.
         e->Error = (short)errno;
         e->Armed |= Armed.End;
         if (taken == 0)
@@ -396,8 +405,8 @@ internal unsafe struct UringPoller : IPoller
     }
 
     /// <summary>
-    /// The kernel had no memory for all requests of a turn. The bytes of a send stand only until the wait returns, so
-    /// those that are left over are taken out of the queue and count as not sent.
+    /// Called when the kernel had no memory for all requests of a turn. A send's bytes are valid only until the wait
+    /// returns, so the unsubmitted sends are removed from the queue and count as not sent.
     /// </summary>
     private void TakeBackSends()
     {
@@ -407,15 +416,15 @@ internal unsafe struct UringPoller : IPoller
             if (sqe->UserData >> 60 == KindSend)
             {
                 (_unsent ??= new()).Enqueue(((int)(uint)sqe->UserData, -EAGAIN));
-                *sqe = default; // a request that does nothing, and whose completion means nothing
+                *sqe = default; // A no-op request, whose completion is ignored.
                 _sends--;
             }
         }
     }
 
     /// <summary>
-    /// Sends never wait, so all of them are complete when the call that handed them over returns; their completions may
-    /// stand behind others that are not taken yet, or wait for room in the ring.
+    /// Collects the completions of all sends. Sends never block, so all are complete when the call that submitted them
+    /// returns. But their completions may be behind others that have not been taken yet, or wait for space in the ring.
     /// </summary>
     private void FinishSends()
     {
@@ -473,7 +482,8 @@ internal unsafe struct UringPoller : IPoller
     }
 
     /// <summary>
-    /// What was received already goes first, and the armed receive must be gone, before bytes may be spliced.
+    /// Before bytes can be spliced, the data already received must be written and the armed receive must be gone.
+    /// Returns true if this has produced the call's result.
     /// </summary>
     private bool BeforeSplice(int from, int to, nint length, out nint done)
     {
@@ -523,7 +533,7 @@ internal unsafe struct UringPoller : IPoller
 
     private void Grow(int capacity)
     {
-        // Not in place: pages that nobody uses yet are not touched.
+        // Allocate zeroed memory instead of reallocating, so that unused pages are not touched.
         var larger = (Entry*)NativeMemory.AllocZeroed((nuint)capacity, (nuint)sizeof(Entry));
         NativeMemory.Copy(_entries, larger, (nuint)(_capacity * sizeof(Entry)));
         NativeMemory.Free(_entries);
@@ -532,7 +542,8 @@ internal unsafe struct UringPoller : IPoller
     }
 
     /// <summary>
-    /// Takes back whatever is armed; completions that are on their way no longer find their generation.
+    /// Cancels everything that is armed for a descriptor. Completions still in flight are ignored, because the
+    /// generation changes.
     /// </summary>
     private void Forget(int fd)
     {
@@ -601,7 +612,7 @@ internal unsafe struct UringPoller : IPoller
     {
         if ((e->Armed & Armed.Poll) == 0)
         {
-            // Whose end is known is watched for a reset only, which any poll tells.
+            // After the end of file only a reset matters, and any poll reports that.
             e->Armed |= Armed.Poll;
             uint events = (e->Armed & Armed.End) != 0 ? 0 : EPOLLIN | EPOLLRDHUP;
             var sqe = Poll(fd, Name(KindPoll, e->Generation, fd), events);
@@ -629,7 +640,10 @@ internal unsafe struct UringPoller : IPoller
         return sqe;
     }
 
-    /// <summary>Before waiting: whoever took nothing of what came is no longer received from but polled.</summary>
+    /// <summary>
+    /// Called before waiting. Polls the connections that have lost their receive, and cancels the receive of those that
+    /// hold too many buffers.
+    /// </summary>
     private void WatchLoose()
     {
         for (int i = 0; i < _looseCount; i++)
@@ -736,7 +750,7 @@ internal unsafe struct UringPoller : IPoller
                 e->Armed |= Armed.End;
                 return EPOLLIN | EPOLLRDHUP;
             case ENOBUFS or ECANCELED or EINTR or EAGAIN:
-                // Not the connection's doing: whoever wants bytes reads directly, and is armed again by that.
+                // These are not errors of the connection. The next read goes to the socket directly, and arms it again.
                 return EPOLLIN;
             default:
                 e->Error = (short)-cqe.Result;
@@ -751,13 +765,14 @@ internal unsafe struct UringPoller : IPoller
             e->Armed &= ~what;
             if (what == Armed.Poll)
             {
-                // One of a listener, or the kernel ended it: it is armed again, which tells what there is by then.
+                // This is the listeners' one-shot poll, or the kernel has ended it. Arming it again reports whatever is
+                // ready by then.
                 Loosen(fd, e);
             }
             else if (cqe.Result >= 0 && (cqe.Result & (EPOLLOUT | EPOLLHUP | EPOLLERR)) == 0)
             {
-                // The kernel ends any poll at once where the peer ended its side. One that stays armed tells of room,
-                // too.
+                // The kernel ends any one-shot poll at once if the peer has shut down its side. A multishot poll stays
+                // armed, and still reports free send space.
                 ArmOut(fd, e, stays: true);
             }
         }

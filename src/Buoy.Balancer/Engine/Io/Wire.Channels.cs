@@ -5,10 +5,10 @@ namespace Buoy.Balancer.Engine;
 
 internal enum SocketRead : byte
 {
-    /// <summary>It was not read, it filled the buffer, or it has an end to report.</summary>
+    /// <summary>The socket was not read, filled the whole buffer, or has an end of file to report.</summary>
     MayHaveMore,
 
-    /// <summary>It had no more bytes, but its end may follow them.</summary>
+    /// <summary>The socket had no more bytes, but an end of file may follow them.</summary>
     Short,
     WouldBlock,
 }
@@ -19,12 +19,12 @@ internal enum SocketRead : byte
 /// </content>
 internal sealed unsafe partial class Wire<TPoller>
 {
-    /// <summary>Steps of handshakes in one turn.</summary>
+    /// <summary>The most handshake steps in one turn.</summary>
     private const int MaxOpened = 8;
     private readonly ChannelTable _channels = shard.Channels;
     private int _opened;
 
-    /// <summary>What the socket last gave during the latest <see cref="Receive"/> from a channel.</summary>
+    /// <summary>The result of the last socket read during the latest <see cref="Receive"/> from a channel.</summary>
     private SocketRead _lastRead;
 
     private sealed class UnderlyingSocket(Wire<TPoller> wire, int fd) : IUnderlyingSocket
@@ -45,8 +45,8 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     /// <summary>
-    /// A client's connection begins: its bind may have a channel for it, which takes the first bytes and is to be
-    /// opened (<see cref="Open(Link*)"/>).
+    /// Gives a new client connection a channel, if its bind needs one, and returns true in that case. The channel takes
+    /// the first bytes, and must then be opened (<see cref="Open(Link*)"/>).
     /// </summary>
     public bool Accept(Link* c, BindConfig bind, ReadOnlySpan<byte> first) =>
         _shard.Plane.Channels is { } channels && Attach(c, channels.Accept(bind, ReusedSocket(c), first));
@@ -58,17 +58,22 @@ internal sealed unsafe partial class Wire<TPoller>
         return socket;
     }
 
-    /// <summary>Likewise a connection to a server.</summary>
+    /// <summary>
+    /// Gives a new server connection a channel, if its server needs one, and returns true in that case.
+    /// </summary>
     public bool Connect(Link* s, ServerConfig server, string? name, bool isRetry) =>
         _shard.Plane.Channels is { } channels
         && Attach(s, channels.Connect(server, ReusedSocket(s), name, isRetry));
 
     public IUnderlyingSocket SocketOf(Link* link) => new UnderlyingSocket(this, link->Fd);
 
-    /// <summary>Sends a few bytes past a channel that is not yet open. False where they do not go.</summary>
+    /// <summary>
+    /// Sends a few bytes directly on the socket, bypassing a channel that is not open yet. Returns false if not all
+    /// were sent.
+    /// </summary>
     public bool SendBelow(Link* s, byte* data, int length) => _poller.Send(s->Fd, data, length) == length;
 
-    /// <summary>A link without a socket of its own gets what carries its bytes.</summary>
+    /// <summary>Attaches a channel to a link, for example to one that has no socket of its own.</summary>
     public void Carry(Link* c, IChannel channel) => _ = Attach(c, channel);
 
     private bool Attach(Link* link, IChannel? channel)
@@ -83,8 +88,9 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     /// <summary>
-    /// As <see cref="IChannel.Open"/>. A handshake takes a good part of a millisecond, so a client that comes late in a
-    /// turn waits for the next. A server does not, or a rush of new clients would use up its <c>timeout connect</c>.
+    /// Calls <see cref="IChannel.Open"/>. A handshake takes a good part of a millisecond, so a client that comes late
+    /// in a turn waits for the next turn. A server does not, or a rush of new clients would use up its <c>timeout
+    /// connect</c>.
     /// </summary>
     public nint Open(Link* link)
     {
@@ -97,7 +103,7 @@ internal sealed unsafe partial class Wire<TPoller>
 
         nint result = _channels[link].Open();
 
-        // Of an end that was announced with the last bytes the socket does not tell again.
+        // If the peer's close was reported together with the last bytes, the poller does not report it again.
         if (result == -EAGAIN && link->Has(LinkFlags.ReadHangUp))
         {
             return _channels[link].Open();
@@ -117,8 +123,8 @@ internal sealed unsafe partial class Wire<TPoller>
         || ((_lastRead != SocketRead.MayHaveMore || c->Has(LinkFlags.Stream)) && !_channels[c].HasMore));
 
     /// <summary>
-    /// How much is worth reading for a link: what a stream of HTTP/2 cannot pass on now would only lie here. A little
-    /// more than it can, so that its turn to take is seen.
+    /// Limits a read to what the receiver can take. Bytes that an HTTP/2 stream cannot send yet would only be buffered
+    /// here. The limit is a little higher, so that the stream has pending output and its becoming writable is noticed.
     /// </summary>
     public nint Bounded(Link* to, nint want)
     {
@@ -150,7 +156,7 @@ internal sealed unsafe partial class Wire<TPoller>
             _lastRead = SocketRead.MayHaveMore;
             nint read = _channels[c].Receive(into, want);
 
-            // An end that was announced together with a part of a record gets no second event.
+            // A close that was reported together with a partial record gets no second event.
             if (read != -EAGAIN || _lastRead != SocketRead.Short || !c->Has(LinkFlags.ReadHangUp))
             {
                 return read;
@@ -169,7 +175,7 @@ internal sealed unsafe partial class Wire<TPoller>
         return _poller.Send(to->Fd, data, length, more);
     }
 
-    /// <summary>Says that no more will come.</summary>
+    /// <summary>Shuts down the sending side of a link.</summary>
     public void EndSending(Link* dst)
     {
         if (dst->Has(LinkFlags.Channeled))

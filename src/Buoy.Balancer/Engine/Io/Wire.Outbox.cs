@@ -18,12 +18,15 @@ internal sealed unsafe partial class Wire<TPoller>
 
     private struct QueuedSend
     {
-        /// <summary>Null once it is on its way.</summary>
+        /// <summary>The receiving link, or null once the message has been sent.</summary>
         public Link* To;
         public int Offset;
         public int Length;
 
-        /// <summary>A whole request for a kept connection: if that turns out to be dead, another may have it.</summary>
+        /// <summary>
+        /// Whether this is a whole request on a reused connection. If that connection turns out to be dead, another one
+        /// can send the request.
+        /// </summary>
         public bool IsRequest;
     }
 
@@ -36,11 +39,12 @@ internal sealed unsafe partial class Wire<TPoller>
     private int _next;
 
     /// <summary>
-    /// Parcels that went with the last wait while some were not sent whole; 0 = all were, as far as is known.
+    /// The number of messages submitted with the last wait, if some were not sent completely. It is 0 if all were, as
+    /// far as is known.
     /// </summary>
     private int _delivered;
 
-    /// <summary>Takes a message for the end of the turn. False where it must go at once.</summary>
+    /// <summary>Queues a message for the end of the turn. Returns false if it must be sent at once.</summary>
     private bool Post(Link* to, byte* data, int length)
     {
         if (length > PostLimit || length > OutboxSize - _outboxUsed)
@@ -82,11 +86,12 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     /// <summary>
-    /// Sends what is posted to a connection; what does not fit is pending afterwards. False when the connection failed.
+    /// Sends the connection's message from the outbox. What does not fit becomes pending output. Returns false if the
+    /// connection failed.
     /// </summary>
     /// <param name="to">The connection.</param>
     /// <param name="last">
-    /// What follows is here already and goes out next, with these bytes: a splice, or the end.
+    /// Whether a splice or the end of the output follows at once, and should be sent together with these bytes.
     /// </param>
     public bool Deliver(Link* to, bool last = false)
     {
@@ -102,7 +107,9 @@ internal sealed unsafe partial class Wire<TPoller>
         return r == parcel->Length || IsPending(to, *parcel, r);
     }
 
-    /// <summary>A message did not go through whole. False when the connection failed.</summary>
+    /// <summary>
+    /// Keeps the rest of a message that was not sent completely. Returns false if the connection failed.
+    /// </summary>
     private bool IsPending(Link* to, in QueuedSend parcel, nint result)
     {
         byte* data = _outbox + parcel.Offset;
@@ -110,7 +117,7 @@ internal sealed unsafe partial class Wire<TPoller>
         {
             if (parcel.IsRequest && to->Peer != null)
             {
-                // Dead before a byte of the request went out: the stream has it again.
+                // The connection was dead before any byte of the request was sent, so the stream gets the request back.
                 Hold((Stream*)to->Peer, data, parcel.Length);
                 to->Flags |= LinkFlags.Unheard;
             }
@@ -123,7 +130,7 @@ internal sealed unsafe partial class Wire<TPoller>
         to->Flags &= ~LinkFlags.WriteReady;
         Append(to, data + sent, parcel.Length - sent);
 
-        // A send that was handed over with others has nobody tell when there is room again: this one has.
+        // A deferred send arms no poll for writability. The direct send in Flush does.
         return !TPoller.SendsTogether || Flush(to) != SendResult.Gone;
     }
 
@@ -137,8 +144,8 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     /// <summary>
-    /// The end of the turn. Gives the next connection that turns out to be gone; to be called until there is none.
-    /// Answers to what fails here are posted behind and go out as well.
+    /// Sends the outbox at the end of the turn. Returns the next connection that turns out to have failed, and must be
+    /// called until it returns null. Error responses queued because of such failures are sent as well.
     /// </summary>
     public Link* DeliverAll()
     {
@@ -161,7 +168,10 @@ internal sealed unsafe partial class Wire<TPoller>
         return null;
     }
 
-    /// <summary>Leaves the rest to the next wait. Once in a turn, after all other sends and closes.</summary>
+    /// <summary>
+    /// Leaves the remaining messages to be sent with the next wait. Call it once per turn, after all other sends and
+    /// closes.
+    /// </summary>
     public void HandOver()
     {
         for (int i = 0; TPoller.SendsTogether && i < _parcelCount; i++)
@@ -174,7 +184,10 @@ internal sealed unsafe partial class Wire<TPoller>
         }
     }
 
-    /// <summary>After the wait that took the messages along; as <see cref="DeliverAll"/>.</summary>
+    /// <summary>
+    /// Called after the wait that submitted the messages. Like <see cref="DeliverAll"/>, it returns the next failed
+    /// connection, or null.
+    /// </summary>
     public Link* Delivered()
     {
         if (!TPoller.SendsTogether)
@@ -203,7 +216,7 @@ internal sealed unsafe partial class Wire<TPoller>
             return null;
         }
 
-        // What that led to may have posted more, behind them.
+        // Handling the failures may have queued more messages after these, so the outbox cannot be reset.
         for (int i = 0; i < _delivered; i++)
         {
             _parcels[i].To = null;

@@ -8,7 +8,7 @@ internal enum SendResult : byte
     /// <summary>All of them are on their way.</summary>
     Sent,
 
-    /// <summary>The rest waits for room.</summary>
+    /// <summary>The rest is buffered until the socket is writable.</summary>
     Later,
 
     /// <summary>The connection failed. What that means for its stream is the caller's matter.</summary>
@@ -16,15 +16,15 @@ internal enum SendResult : byte
 }
 
 /// <summary>
-/// A shard's connections and their bytes: reads, sends now or at the end of the turn, keeps what does not fit, closes.
-/// It alone talks to the poller, and knows nothing of streams: who sends is told what became of it, and nobody is ended
-/// here.
+/// The I/O of a shard's connections. It reads, sends at once or at the end of the turn, buffers what does not fit, and
+/// closes. Only this class talks to the poller. It knows nothing of streams: it reports the result of a send to the
+/// caller, and never ends a stream itself.
 /// </summary>
 internal sealed unsafe partial class Wire<TPoller>(
     ShardContext shard, Workspace work, TimerWheel wheel, RunQueue runQueue) : IDisposable
     where TPoller : struct, IPoller
 {
-    /// <summary>Reads per connection and turn; who has more to read waits for the others (run queue).</summary>
+    /// <summary>The most reads per connection and turn. A connection with more data waits in the run queue.</summary>
     public const int FairReads = 16;
 
     private readonly ShardContext _shard = shard;
@@ -33,7 +33,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     private readonly byte* _scratch = work.Scratch;
     private readonly int _scratchSize = work.ScratchSize;
 
-    /// <summary>Connections to servers that may be kept.</summary>
+    /// <summary>The server connections that may be reused.</summary>
     private readonly LinkSlab _servers = new(sizeof(Link));
 
     /// <summary>Connections to servers of TCP streams.</summary>
@@ -43,7 +43,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     private TPoller _poller = new();
     private Link* _dead;
 
-    /// <summary>Highest index of a server's connection that may be kept, plus one.</summary>
+    /// <summary>The highest index of a reusable server connection, plus one.</summary>
     public int Capacity => _servers.Capacity;
 
     /// <inheritdoc cref="BufferPool.LargeBytes"/>
@@ -55,7 +55,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// <inheritdoc cref="IPoller.Begin"/>
     public void Begin() => _poller.Begin();
 
-    /// <summary>The shard ends, or never began.</summary>
+    /// <summary>Closes the poller when the shard stops, or if it never started.</summary>
     public void End() => _poller.Close();
 
     /// <inheritdoc cref="IPoller.Wait"/>
@@ -66,17 +66,17 @@ internal sealed unsafe partial class Wire<TPoller>(
 
     public void Unwatch(Link* c) => _poller.Unwatch(c->Fd);
 
-    /// <summary>Registers a connection. False where the kernel refuses.</summary>
+    /// <summary>Registers a connection with the poller. Returns false if the kernel refuses.</summary>
     public bool Watch(Link* c, bool connecting = false) => _poller.Watch(c->Fd, (nint)c, connecting) >= 0;
 
-    /// <summary>Lets go of a connection so that another shard may have it; false where it must stay.</summary>
+    /// <summary>Unregisters a connection so that another shard can take it. Returns false if it must stay.</summary>
     public bool Release(Link* c) => !c->Has(LinkFlags.Channeled) && _poller.Release(c->Fd);
 
     /// <inheritdoc cref="IPoller.Settle"/>
     public bool Settle(Link* c) => !c->Has(LinkFlags.Channeled) && _poller.Settle(c->Fd);
 
     /// <param name="fd">Its descriptor.</param>
-    /// <param name="server">Where it goes to.</param>
+    /// <param name="server">The index of the server that it connects to.</param>
     /// <param name="kept">May it serve more than one stream?</param>
     public Link* TakeServer(int fd, int server, bool kept)
     {
@@ -87,10 +87,11 @@ internal sealed unsafe partial class Wire<TPoller>(
         return s;
     }
 
-    // Bytes that come.
+    // Receiving.
 
     /// <summary>
-    /// Reads as <see cref="IPoller.Receive"/>, and notes on the connection what a short read or none says.
+    /// Reads like <see cref="IPoller.Receive"/>, and clears <see cref="LinkFlags.ReadReady"/> if the read shows that
+    /// the connection is drained.
     /// </summary>
     public nint Read(Link* c, byte* into, nint want)
     {
@@ -111,7 +112,7 @@ internal sealed unsafe partial class Wire<TPoller>(
         return r;
     }
 
-    /// <summary>Takes note of a read without bytes.</summary>
+    /// <summary>Updates a link's flags after a read that returned no bytes.</summary>
     public static void NoteEnd(Link* src, nint result)
     {
         if (result == -EAGAIN)
@@ -124,13 +125,16 @@ internal sealed unsafe partial class Wire<TPoller>(
         }
         else if (result != -EINTR)
         {
-            // Reset: nothing comes any more, and nothing can be sent there; what is in hand still goes to the other
-            // side.
+            // After a reset, nothing more can be received or sent on this link. Bytes already received still go to the
+            // other side.
             src->Flags |= LinkFlags.InEnd | LinkFlags.OutEnd | LinkFlags.Error;
         }
     }
 
-    /// <summary>Before a close: bytes that nobody read would make the kernel reset the connection instead.</summary>
+    /// <summary>
+    /// Discards unread input before a close, because it would make the kernel send a reset. Returns the number of bytes
+    /// discarded.
+    /// </summary>
     public nint TakeUnread(Link* c)
     {
         nint taken = 0;
@@ -145,7 +149,10 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// <summary>Keeps received bytes for later.</summary>
     public void SaveIn(Link* c, byte* data, int length) => c->In = _buffers.Fill(c->In, data, length);
 
-    /// <summary>Bytes behind a message: a client's next request, or a server's nonsense.</summary>
+    /// <summary>
+    /// Handles bytes after the end of a message. A client's are kept as its next request. A server's are garbage, so
+    /// its connection is not reused.
+    /// </summary>
     public void KeepBeyond(Link* src, byte* data, int length)
     {
         if (src->Kind == LinkKind.Client)
@@ -159,7 +166,7 @@ internal sealed unsafe partial class Wire<TPoller>(
         }
     }
 
-    /// <summary>Keeps what a stream has for its server until there is one.</summary>
+    /// <summary>Buffers a stream's data until it has a server connection.</summary>
     public void Hold(Stream* c, byte* payload, int length)
     {
         if (length > 0)
@@ -198,10 +205,11 @@ internal sealed unsafe partial class Wire<TPoller>(
         }
     }
 
-    // Bytes that go.
+    // Sending.
 
     /// <summary>
-    /// Sends now or at the end of the turn what can be sent, keeps the rest. False when the connection failed.
+    /// Sends what it can, at once or at the end of the turn, and buffers the rest. Returns false if the connection
+    /// failed.
     /// </summary>
     public bool Send(Link* dst, byte* data, int length)
     {
@@ -214,7 +222,8 @@ internal sealed unsafe partial class Wire<TPoller>(
         int sent = 0;
         if (dst->OutLength == 0)
         {
-            // What a stream says waits for the end of the turn in its connection.
+            // A multiplexed stream needs no outbox, because its connection already collects output until the end of the
+            // turn.
             if (!dst->Has(LinkFlags.Stream) && Post(dst, data, length))
             {
                 return true;
@@ -228,7 +237,7 @@ internal sealed unsafe partial class Wire<TPoller>(
 
         if (dst->OutLength == 0)
         {
-            // Also if it takes nothing: its time to take these bytes starts now.
+            // The timeout for taking these bytes starts here, even if the socket accepts none of them.
             dst->LastActivity = _shard.Now;
             nint r = Put(dst, data, length);
             if (r == length)
@@ -254,14 +263,15 @@ internal sealed unsafe partial class Wire<TPoller>(
     }
 
     /// <summary>
-    /// Sends a request on a kept connection. False where that turns out to be dead before a byte was sent: another one
-    /// may have it.
+    /// Sends a request on a reused connection. Returns false if the connection turns out to be dead before any byte was
+    /// sent, so that another one can send the request.
     /// </summary>
     /// <param name="s">The connection.</param>
     /// <param name="request">The request.</param>
-    /// <param name="length">Of that.</param>
+    /// <param name="length">The length of the request.</param>
     /// <param name="whole">
-    /// It is here to the end, so that it can still be sent elsewhere when nobody listens any more.
+    /// Whether the request is complete, so that it can still be sent elsewhere if the connection later turns out to be
+    /// dead.
     /// </param>
     public bool SendFirst(Link* s, byte* request, int length, bool whole)
     {
@@ -283,8 +293,8 @@ internal sealed unsafe partial class Wire<TPoller>(
     }
 
     /// <summary>
-    /// Before something is sent. The first message to a server waits for nothing; from the second on it would for the
-    /// first one's acknowledgement. Clients have TCP_NODELAY from their listener.
+    /// Sets TCP_NODELAY before the second send to a server. The first message is never delayed, but later ones would
+    /// wait for its acknowledgement. Clients inherit TCP_NODELAY from their listener.
     /// </summary>
     private static void Hurry(Link* dst)
     {
@@ -307,7 +317,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     public void Append(Link* dst, byte* data, int length) => dst->Out = _buffers.Append(dst->Out, data, length);
 
     /// <summary>Sends pending bytes.</summary>
-    /// <param name="keep">So many at their end stay.</param>
+    /// <param name="keep">How many bytes at the end to leave unsent.</param>
     public SendResult Flush(Link* dst, int keep = 0)
     {
         while (dst->OutLength > keep)
@@ -338,7 +348,7 @@ internal sealed unsafe partial class Wire<TPoller>(
         return SendResult.Sent;
     }
 
-    /// <summary>A connection cannot be written to any more. What it sent before can still be read.</summary>
+    /// <summary>Marks a connection as no longer writable. What it sent before can still be read.</summary>
     private SendResult Break(Link* dst)
     {
         ReleaseOut(dst);
@@ -347,10 +357,11 @@ internal sealed unsafe partial class Wire<TPoller>(
         return SendResult.Gone;
     }
 
-    // Bytes that go from socket to socket by way of a pipe.
+    // Splicing from socket to socket through a pipe.
 
     /// <summary>
-    /// A pipe for what a connection sends to its peer; false where there is none, or bytes must not go that way.
+    /// Gets a pipe for the bytes that a connection sends to its peer. Returns false if there is none, or the bytes must
+    /// not be spliced.
     /// </summary>
     public bool TakePipe(Link* src)
     {
@@ -362,7 +373,7 @@ internal sealed unsafe partial class Wire<TPoller>(
         return src->Pipe >= 0;
     }
 
-    /// <summary>Socket to pipe; as <see cref="Receive"/>.</summary>
+    /// <summary>Splices from the socket into its pipe. It returns the same results as <see cref="Receive"/>.</summary>
     public nint FillPipe(Link* src, nint want)
     {
         nint r = _poller.Splice(src->Fd, _pipes.WriteEnd(src->Pipe), want);
@@ -375,7 +386,7 @@ internal sealed unsafe partial class Wire<TPoller>(
         return r;
     }
 
-    /// <summary>Pipe to socket.</summary>
+    /// <summary>Splices from the source's pipe into the destination's socket.</summary>
     public SendResult EmptyPipe(Link* src, Link* dst)
     {
         if (dst->Parcel != 0)
@@ -437,7 +448,7 @@ internal sealed unsafe partial class Wire<TPoller>(
 
     public void ClosePipes() => _pipes.CloseAll(_buffers, _scratch, _scratchSize);
 
-    // The end.
+    // Closing.
 
     /// <summary>Closes the socket and frees what it holds; the struct lives to the end of the turn.</summary>
     public void Close(Link* c)
@@ -449,7 +460,7 @@ internal sealed unsafe partial class Wire<TPoller>(
 
         if (c->Parcel != 0)
         {
-            // Its last words, whether they arrive or not; the end travels with them.
+            // Try to send the last queued message, and ignore a failure. The FIN goes out together with it.
             var parcel = _parcels + c->Parcel - 1;
             _ = Put(c, _outbox + parcel->Offset, parcel->Length, more: true);
         }
@@ -458,7 +469,9 @@ internal sealed unsafe partial class Wire<TPoller>(
         Bury(c);
     }
 
-    /// <summary>The connection has no socket any more, and nothing that belonged to it; its owner stays.</summary>
+    /// <summary>
+    /// Detaches a link from its socket, and drops its timer and buffers. The link and its owner stay.
+    /// </summary>
     public void Forget(Link* c)
     {
         _wheel.Remove(c);
@@ -466,7 +479,10 @@ internal sealed unsafe partial class Wire<TPoller>(
         c->Fd = -1;
     }
 
-    /// <summary>What is left of a connection whose descriptor is closed, or another shard's by now.</summary>
+    /// <summary>
+    /// Marks a link as dead, to be freed at the end of the turn. Its descriptor is already closed, or belongs to
+    /// another shard.
+    /// </summary>
     public void Bury(Link* c)
     {
         _wheel.Remove(c);
@@ -489,7 +505,9 @@ internal sealed unsafe partial class Wire<TPoller>(
         ReturnPipe(c);
     }
 
-    /// <summary>The end of the turn: no event of the batch can name them any more.</summary>
+    /// <summary>
+    /// Frees the dead links at the end of the turn, when no event of the batch can refer to them any more.
+    /// </summary>
     public void FreeDead()
     {
         _opened = 0;
@@ -505,7 +523,7 @@ internal sealed unsafe partial class Wire<TPoller>(
         }
     }
 
-    /// <summary>The shard ends: so do all connections.</summary>
+    /// <summary>Closes all connections when the shard stops.</summary>
     public void CloseAll()
     {
         CloseAll(_shard.Clients);

@@ -39,8 +39,8 @@ internal static class ErrorReplies
     }
 
     /// <summary>
-    /// What goes out where the request could not be read at all: the original writes these as they stand, without
-    /// making a message of them.
+    /// Returns the response to a request that could not be parsed at all. HAProxy sends these bytes as they are,
+    /// without parsing them as a message.
     /// </summary>
     public static byte[] Unread(ProxyConfig proxy, int status)
     {
@@ -89,16 +89,19 @@ internal static class ErrorReplies
     }
 }
 
-/// <summary>A response to an error as it is sent: lower-case field names, nothing about the connection.</summary>
-/// <param name="Head">Up to the last field's end; the empty line is still to come.</param>
-/// <param name="Closes">The connection ends with it: the page says so, or the end is its only length.</param>
+/// <summary>An error response as it is sent, with lower-case field names and no Connection header.</summary>
+/// <param name="Head">The status line and headers, without the final empty line.</param>
+/// <param name="Closes">
+/// Whether the connection closes after it, because the page asks for that or only the close delimits its body.
+/// </param>
 internal sealed record ErrorPage(byte[] Head, byte[] Body, bool Closes)
 {
-    /// <summary>A page of HTTP/1.0 does not say that it closes.</summary>
+    /// <summary>Whether the page is HTTP/1.0, which closes without a Connection header.</summary>
     public bool Old { get; private init; }
 
     /// <summary>
-    /// Reads a complete response; one that is none (which the configuration refuses) is sent as it is.
+    /// Parses a complete response. Content that is not a valid response (which the configuration refuses) is sent as it
+    /// is.
     /// </summary>
     public static unsafe ErrorPage Read(byte[] content)
     {

@@ -7,7 +7,8 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Heads as they go on: what the balancer adds to a request and to an answer, and the letters of field names.
+/// Writes the headers of forwarded requests and responses, with the fields that the balancer adds and the case of the
+/// field names adjusted.
 /// </summary>
 internal sealed unsafe class ForwardedHeaders(
     ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams streams,
@@ -29,8 +30,9 @@ internal sealed unsafe class ForwardedHeaders(
         s.Protocol == "h2" || (s.Tls.IsOn && s.Tls.TrafficProtocols.Contains("h2"))))];
 
     /// <summary>
-    /// The server's version is not known yet. A request from HTTP/2 stays packed where it is likely to go on in HTTP/2;
-    /// a connection of either version takes either form (<see cref="ForServer"/>).
+    /// Writes a request's headers before the server's HTTP version is known. A request from HTTP/2 stays packed if it
+    /// is likely to be forwarded in HTTP/2. A connection of either version accepts either form
+    /// (<see cref="ForServer"/>).
     /// </summary>
     public int WriteRequest(Stream* c, ProxyConfig frontend, ProxyConfig backend)
     {
@@ -55,13 +57,13 @@ internal sealed unsafe class ForwardedHeaders(
 
         if (_head.Close && _streams.Of(c) is not null)
         {
-            // A rule wrote it.
+            // A rule has set "Connection: close".
             w.Field("connection"u8, "close"u8);
         }
         else if (c->Has(StreamFlags.UpgradeRequest))
         {
-            // Its Connection field says "upgrade"; with "close" beside it servers refuse. The options count if the
-            // server does.
+            // The Connection header has "upgrade", and servers refuse that together with "close". The close options
+            // apply if the server refuses the upgrade.
         }
         else if (!backend.PretendKeepAlive && (frontend.HttpConnection == HttpConnectionMode.ServerClose
             || backend.HttpConnection != HttpConnectionMode.KeepAlive))
@@ -80,7 +82,9 @@ internal sealed unsafe class ForwardedHeaders(
         return w.Length;
     }
 
-    /// <summary>What an HTTP/2 client has sent of its request so far, as a server's connection takes it.</summary>
+    /// <summary>
+    /// Converts what an HTTP/2 client has sent of its request so far into the form that the server's connection takes.
+    /// </summary>
     public byte* ForServer(Stream* c, Link* s, byte* request, ref int length)
     {
         var all = new ReadOnlySpan<byte>(request, length);
@@ -104,7 +108,7 @@ internal sealed unsafe class ForwardedHeaders(
         return _headOut;
     }
 
-    /// <summary>HTTP/1.0 means it without saying it.</summary>
+    /// <summary>Writes "connection: close", except for HTTP/1.0, where closing is the default.</summary>
     private static void WriteClose(ref HeaderWriter w, bool http10)
     {
         if (!http10)
@@ -121,10 +125,12 @@ internal sealed unsafe class ForwardedHeaders(
         }
     }
 
-    /// <param name="w">The head.</param>
+    /// <param name="w">The writer of the headers.</param>
     /// <param name="forward">The backend's option, else the frontend's.</param>
-    /// <param name="first">The frontend's: its exception applies too, and if-none holds where both say so.</param>
-    /// <param name="address">What is told.</param>
+    /// <param name="first">
+    /// The frontend's option. Its exception applies too, and if-none applies only if both options have it.
+    /// </param>
+    /// <param name="address">The address to write into the header.</param>
     private void WriteAddress(
         ref HeaderWriter w, ForwardForConfig forward, ForwardForConfig? first, ReadOnlySpan<byte> address)
     {
@@ -163,7 +169,7 @@ internal sealed unsafe class ForwardedHeaders(
         return w;
     }
 
-    /// <summary>By status.</summary>
+    /// <summary>The cached reason phrases, by status code.</summary>
     private readonly Dictionary<int, byte[]> _reasons = [];
 
     private byte[] ReasonOf(int status)
@@ -233,11 +239,13 @@ internal sealed unsafe class ForwardedHeaders(
         }
     }
 
-    /// <summary>h1-case-adjust; null = no names.</summary>
+    /// <summary>Applies <c>h1-case-adjust</c>. It is null if no header names are configured.</summary>
     private readonly HeaderCase? _headerCase = shard.Config.Global.HeaderCase.Count > 0
         ? new HeaderCase(shard.Config.Global.HeaderCase) : null;
 
-    /// <summary>A head for a client stands in <see cref="_headOut"/>.</summary>
+    /// <summary>
+    /// Adjusts the case of the field names in <see cref="_headOut"/>, which holds headers for a client.
+    /// </summary>
     public void AdjustCase(Stream* c, int length) =>
         AdjustCase(_headerCase is not null && _config.Proxies[c->Frontend].AdjustsClientCase, length);
 
@@ -250,9 +258,9 @@ internal sealed unsafe class ForwardedHeaders(
     }
 
     /// <summary>
-    /// Puts the field with the chosen server's name at the end of the head of a request, in the place of all that have
-    /// that name; the result stands in <see cref="Workspace.HeadOut"/>, that long. Done at every choice, so that a
-    /// redispatched request names its new server. -1 where the head becomes too long.
+    /// Adds the header with the chosen server's name at the end of a request's headers, replacing all headers of that
+    /// name. The result is in <see cref="Workspace.HeadOut"/>. Returns its length, or -1 if the headers become too
+    /// long. This is done at every choice of a server, so that a redispatched request names its new server.
     /// </summary>
     public int AddServerName(Stream* c, string field, byte* data, int length)
     {

@@ -7,14 +7,19 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Reads, checks and passes on the headers of messages in either version, and says where bodies end.</summary>
+/// <summary>
+/// Reads, validates and forwards message headers, whether they come from HTTP/1 or a multiplexed stream, and determines
+/// where bodies end.
+/// </summary>
 internal sealed unsafe class Http1<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, PersistenceCookies cookies,
     ServerChooser chooser,
     Deadlines deadlines, ForwardedHeaders heads, Wire<TPoller> wire, Relay<TPoller> relay)
     where TPoller : struct, IPoller
 {
-    /// <summary>Room for the head of most responses, read alone where a long body is expected.</summary>
+    /// <summary>
+    /// Enough bytes for the headers of most responses. Only this much is read at first if a long body is expected.
+    /// </summary>
     private const int UsualHead = 2048;
 
     private readonly ShardContext _shard = shard;
@@ -36,12 +41,14 @@ internal sealed unsafe class Http1<TPoller>(
 
     // Requests.
 
-    /// <summary>Reads until a request's head is complete, with the body where that is asked for.</summary>
+    /// <summary>
+    /// Reads until a request's headers are complete, and also its body if the configuration waits for that.
+    /// </summary>
     public Outcome ReadRequest(Stream* c)
     {
         if (c->Client.OutLength > 0)
         {
-            // Who does not take its answers is not asked for more.
+            // Read no further request from a client that is not taking its responses.
             return Next.Wait;
         }
 
@@ -135,7 +142,10 @@ internal sealed unsafe class Http1<TPoller>(
         }
     }
 
-    /// <summary>For <c>show errors</c>, which shows bytes as they came: as in HAProxy, none of HTTP/2.</summary>
+    /// <summary>
+    /// Records a malformed message for <c>show errors</c>, which shows the bytes as they arrived. As in HAProxy, HTTP/2
+    /// messages are not recorded.
+    /// </summary>
     private void NoteError(Stream* c, bool request, int have)
     {
         if (!_head.IsPacked)
@@ -146,7 +156,9 @@ internal sealed unsafe class Http1<TPoller>(
         }
     }
 
-    /// <summary>A read ended without a request: the client left, or its HTTP/2 headers were no good.</summary>
+    /// <summary>
+    /// Handles a read that ended without a request, because the client left or its HTTP/2 headers were invalid.
+    /// </summary>
     private Outcome NoRequest(Stream* c, int have, nint result)
     {
         if (result is not (-EPROTO or -EMSGSIZE))
@@ -154,14 +166,15 @@ internal sealed unsafe class Http1<TPoller>(
             return new Outcome(Next.ClientLeft, have, silent: result < 0);
         }
 
-        // A malformed one was reset, so there is nobody to respond to.
+        // The stream of a malformed request has already been reset, so it cannot get a response.
         BeginRequest(c);
         c->Flags |= result == -EPROTO ? StreamFlags.Refused : StreamFlags.None;
         return new Outcome(Next.BadRequest, status: result == -EPROTO ? 0 : 400);
     }
 
     /// <summary>
-    /// A connection that begins with the first bytes of HTTP/2, or all of them: its client knows that we speak it.
+    /// Whether the connection begins with the HTTP/2 preface or a prefix of it, so that its client uses HTTP/2 with
+    /// prior knowledge.
     /// </summary>
     private bool MayBeHttp2(Stream* c, int have) =>
         !c->Has(StreamFlags.NotFirst) && !c->Client.Has(LinkFlags.Stream)
@@ -171,8 +184,8 @@ internal sealed unsafe class Http1<TPoller>(
             new ReadOnlySpan<byte>(_scratch, Math.Min(have, Http2Connection.Preface.Length)));
 
     /// <summary>
-    /// Whose body is awaited here is told here to go on, and the server is not asked any more (RFC 9110, 10.1.1): the
-    /// field is taken out. False when the client's connection failed.
+    /// Sends "100 Continue" to a client whose body the balancer waits for, and removes the Expect header so that the
+    /// server is not asked again (RFC 9110, 10.1.1). Returns false if the client's connection failed.
     /// </summary>
     private bool RespondToExpect(Stream* c, ref int have)
     {
@@ -196,7 +209,9 @@ internal sealed unsafe class Http1<TPoller>(
         return true;
     }
 
-    /// <summary>A request never became whole. The log has its line if only its body was missing.</summary>
+    /// <summary>
+    /// Called for a request that never became complete. The log gets its request line if only the body was missing.
+    /// </summary>
     public void KeepUnfinishedLine(Stream* c)
     {
         int have = c->Client.InLength;
@@ -234,7 +249,9 @@ internal sealed unsafe class Http1<TPoller>(
         _streams.Of(c)?.Line.Forget();
     }
 
-    /// <summary>A new request's head stands in the scratch buffer: what it says of the exchange.</summary>
+    /// <summary>
+    /// Counts a new request, whose headers are in the scratch buffer, and sets the stream's flags from them.
+    /// </summary>
     public void TakeRequest(Stream* c)
     {
         c->RequestAt = _shard.Now;
@@ -264,8 +281,8 @@ internal sealed unsafe class Http1<TPoller>(
     }
 
     /// <summary>
-    /// Writes a request's head for its backend (-1: there is none) in front of what is here of the body. Gives the
-    /// length of both from <paramref name="start"/> on, -1 where the body's framing is broken.
+    /// Writes a request's headers for its backend (-1 for none) in front of the part of the body that has arrived.
+    /// Returns the length of both from <paramref name="start"/> on, or -1 if the body's framing is broken.
     /// </summary>
     public int PassRequest(Stream* c, int have, int backend, out byte* start)
     {
@@ -286,7 +303,8 @@ internal sealed unsafe class Http1<TPoller>(
             CountTrailers(&c->Client, c, c->RequestBody.Done ? _channels.StreamOf(&c->Client).Trailers : default);
         }
 
-        // Rewritten first: what is behind the body is saved from where it stands.
+        // Rewrite the headers and save the bytes after the body first, while everything is still in its original
+        // position.
         int written = _heads.WriteRequest(c, _config.Proxies[c->Frontend], _config.Proxies[named]);
         if (headLength + body < have)
         {
@@ -301,7 +319,7 @@ internal sealed unsafe class Http1<TPoller>(
 
     // Responses.
 
-    /// <summary>Reads until a response's head is complete; interim ones are passed on.</summary>
+    /// <summary>Reads until the final response's headers are complete. Interim responses are forwarded.</summary>
     public Outcome ReadResponse(Stream* c, Link* s)
     {
         while (true)
@@ -319,7 +337,7 @@ internal sealed unsafe class Http1<TPoller>(
                     return Next.Wait;
                 }
 
-                // Rules may make the head longer: what came behind it must still fit then.
+                // Rules may make the headers longer, and the bytes after them must still fit then.
                 nint want = _work.ScratchSize - have - (_streams.Of(c) is null ? 0 : _work.HeadLimit);
                 if (s->Has(LinkFlags.Bulky))
                 {
@@ -391,8 +409,9 @@ internal sealed unsafe class Http1<TPoller>(
     }
 
     /// <summary>
-    /// An HTTP/2 client takes any 2xx for the upgrade that it asked for (RFC 8441, 5), while in HTTP/1.1 that is a
-    /// page. Nor can it check the response to a WebSocket key that was made here (RFC 6455, 4.1).
+    /// Whether an HTTP/2 client would wrongly take this response for a successful upgrade. Such a client takes any 2xx
+    /// for the upgrade that it asked for (RFC 8441, 5), while in HTTP/1.1 a 2xx is an ordinary response. It also cannot
+    /// check the response to a WebSocket key that was generated here (RFC 6455, 4.1).
     /// </summary>
     private bool IsFalseUpgrade(Stream* c)
     {
@@ -417,7 +436,9 @@ internal sealed unsafe class Http1<TPoller>(
         return true;
     }
 
-    /// <summary>1xx: passed on; the response proper follows. False when the client's connection failed.</summary>
+    /// <summary>
+    /// Forwards a 1xx response, which the final response will follow. Returns false if the client's connection failed.
+    /// </summary>
     private bool ForwardInterim(Stream* c, Link* s, int have)
     {
         int length = _head.Length;
@@ -442,20 +463,21 @@ internal sealed unsafe class Http1<TPoller>(
         return true;
     }
 
-    /// <summary>Do bytes follow a response as bytes: 101, or CONNECT accepted?</summary>
+    /// <summary>Whether the response starts a tunnel, because it is a 101 or accepts a CONNECT.</summary>
     public bool IsTunnel(Stream* c) =>
         (_head.Status == 101 && c->Has(StreamFlags.UpgradeRequest))
         || (c->Has(StreamFlags.ConnectRequest) && c->Has(StreamFlags.AskedConnect) && _head.Status is >= 200 and < 300);
 
-    /// <summary>Has a response no body, whatever it says of one?</summary>
+    /// <summary>Whether the response has no body, whatever its headers announce.</summary>
     public bool IsBodiless(Stream* c) => c->Has(StreamFlags.AskedHead) || _head.Status is 204 or 304;
 
     /// <summary>
-    /// A response's head stands in the scratch buffer: where its body ends, and which connections end with it.
+    /// Determines, from the response headers in the scratch buffer, where the body ends and which connections close
+    /// after it.
     /// </summary>
     /// <param name="c">The stream.</param>
     /// <param name="s">Its server's connection.</param>
-    /// <param name="held">It is looked at again, after rules waited for more of it.</param>
+    /// <param name="held">Whether the response is being processed again, after rules waited for more of it.</param>
     public void TakeResponse(Stream* c, Link* s, bool held)
     {
         c->Flags |= _head.AuthenticatesConnection ? StreamFlags.Authenticates : StreamFlags.None;
@@ -472,8 +494,8 @@ internal sealed unsafe class Http1<TPoller>(
 
         s->Set(LinkFlags.SaidClose, s->Has(LinkFlags.CloseAfter));
 
-        // A rule changed the method: one of the two sides may take what follows for a tunnel. And HTTP/1.0 knows no
-        // chunks: who is behind us may see another end (RFC 9112, 6.1).
+        // If a rule changed the method, one of the two sides may take what follows for a tunnel. And HTTP/1.0 has no
+        // chunks, so the next recipient may see the message end elsewhere (RFC 9112, 6.1).
         if (c->Has(StreamFlags.ConnectRequest) != c->Has(StreamFlags.AskedConnect)
             || (_head.Chunked && _head.Minor == 0))
         {
@@ -499,7 +521,7 @@ internal sealed unsafe class Http1<TPoller>(
         }
     }
 
-    /// <summary>Step 7: the response goes to the client, with what is here of its body.</summary>
+    /// <summary>Sends the response headers to the client, with the part of the body that has arrived.</summary>
     public Outcome PassResponse(Stream* c, Link* s, int have, bool tunnel)
     {
         int headLength = _head.Length;
@@ -573,7 +595,9 @@ internal sealed unsafe class Http1<TPoller>(
         return Next.Answering;
     }
 
-    /// <summary>An HTTP/1 client must be told where a body ends that only its stream delimits.</summary>
+    /// <summary>
+    /// Chooses the framing for an HTTP/1 client of a body that only the end of the server's stream delimits.
+    /// </summary>
     private void FrameForHttp1(Stream* c, Link* s)
     {
         if (_head.ContentLength >= 0 || _head.Chunked || c->Has(StreamFlags.HeadRequest)
@@ -596,7 +620,7 @@ internal sealed unsafe class Http1<TPoller>(
         }
     }
 
-    /// <summary>From here on bytes are bytes.</summary>
+    /// <summary>Turns the stream into a tunnel, which relays bytes without parsing them.</summary>
     private Outcome StartTunnel(Stream* c, Link* s, byte* data, int length)
     {
         c->Flags |= StreamFlags.Tunnel;

@@ -10,8 +10,8 @@ using static Buoy.Balancer.Engine.StreamCounters;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// A request with its response, or what came instead of either: each step of an exchange, and how the stream goes on
-/// after it.
+/// The steps of an HTTP exchange: a request and its response, or the failures that replace either. Each step returns
+/// how the stream continues.
 /// </summary>
 internal sealed unsafe class HttpExchange<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
@@ -33,7 +33,9 @@ internal sealed unsafe class HttpExchange<TPoller>(
     private readonly Http1<TPoller> _http = http;
     private readonly HttpRules<TPoller> _rules = rules;
 
-    /// <summary>Step 3: a complete head stands in the scratch buffer, perhaps with bytes behind it.</summary>
+    /// <summary>
+    /// Handles a request whose complete headers are in the scratch buffer, perhaps followed by more bytes.
+    /// </summary>
     public Outcome TakeRequest(Stream* c, int have)
     {
         var ruled = _streams.Of(c);
@@ -59,7 +61,10 @@ internal sealed unsafe class HttpExchange<TPoller>(
         return new Outcome(Next.Forward, have, backend);
     }
 
-    /// <summary>What is in the scratch buffer goes to a backend, -1 = there is none, which is answered.</summary>
+    /// <summary>
+    /// Forwards the content of the scratch buffer to a backend. With -1 there is no backend, which results in an error
+    /// response.
+    /// </summary>
     public Outcome Forward(Stream* c, int have, int backend)
     {
         if (!c->Has(StreamFlags.Http))
@@ -86,7 +91,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
         if (have == 0 && first && !reset)
         {
-            // A connection without a word counts and is logged as a bad request.
+            // A connection that sent nothing is counted and logged as a bad request.
             _http.BeginRequest(c);
             c->FrontendCounters[(int)Counter.Requests]++;
         }
@@ -103,7 +108,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
         if ((have > 0 || first) && !reset)
         {
-            // It may still read: half a request is answered.
+            // The client may still be reading, so an incomplete request gets a response.
             _http.KeepUnfinishedLine(c);
             return Outcome.Fail(400, _streams.Of(c) is { Upgraded: not null } ? 'P' : 'C', 'R');
         }
@@ -117,7 +122,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         return Next.Close;
     }
 
-    /// <summary>What is tracked counts a request that came badly or not at all.</summary>
+    /// <summary>Counts a malformed or missing request in the stick table entries that the stream tracks.</summary>
     private void CountBadRequest(Stream* c)
     {
         if (_streams.Of(c) is { } st)
@@ -152,7 +157,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         return Outcome.Fail(408, 'c', 'R');
     }
 
-    /// <summary>Step 7: a response's head stands in the scratch buffer.</summary>
+    /// <summary>Handles a response whose headers are in the scratch buffer.</summary>
     public Outcome TakeResponse(Stream* c, Link* s, int have)
     {
         int status = _head.Status;
@@ -196,7 +201,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
         if (c->ResponseBody.Kind == BodyKind.Length && _head.ContentLength < 0 && !_head.Chunked)
         {
-            // A rule took the length away: the client knows the end by the close only.
+            // A rule has removed the length, so only the close shows the client where the body ends.
             c->Client.Flags |= LinkFlags.CloseAfter;
         }
 
@@ -208,7 +213,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         return _http.PassResponse(c, s, have, tunnel);
     }
 
-    /// <summary>The server's connection ended before a complete response head.</summary>
+    /// <summary>Called when the server's connection has closed before the response headers were complete.</summary>
     public Outcome ServerLeft(Stream* c, int have)
     {
         var failure = have == 0 ? RetryOn.EmptyResponse : RetryOn.JunkResponse;
@@ -239,15 +244,16 @@ internal sealed unsafe class HttpExchange<TPoller>(
     }
 
     /// <summary>
-    /// A server may close an idle connection just as a request arrives. On a new connection it has died over the
-    /// request instead, and nobody may repeat that. Nor does an HTTP/1 client repeat its first request.
+    /// Whether the server may have closed an idle connection just as the request arrived. On a new connection, the
+    /// server has failed while handling the request instead, and that request must not be repeated. An HTTP/1 client
+    /// also does not repeat its first request.
     /// </summary>
     private bool MayHaveMetIdleClose(Stream* c)
     {
         var s = c->ServerLink;
         bool isStreamReset = s->Has(LinkFlags.Stream) && _shard.Channels.StreamOf(s).ResetCode is not null;
 
-        // An HTTP/2 connection that had other streams was not idle. It may have died over one of those.
+        // An HTTP/2 connection that had other streams was not idle. One of those may have made it fail.
         bool isBlameless = s->Has(LinkFlags.Reused) || (s->Uses > 0 && c->Has(StreamFlags.Repeatable));
         return isBlameless && !isStreamReset && c->Has(StreamFlags.NotFirst) && c->Retries == 0
             && (c->Has(StreamFlags.Repeatable) || HasCrossedClose(c, s));
@@ -267,7 +273,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         return IdleClose.HasCrossed(s->Fd, sent, connection->Has(LinkFlags.Error), hasStreams: session is not null);
     }
 
-    /// <summary>An operator, or the fall of its server, ends a stream.</summary>
+    /// <summary>Called when a stream is killed, by an operator or because its server went down.</summary>
     public static Outcome Killed(Stream* c, char cause)
     {
         // An operator wants the client's connection closed, and an error page would keep it alive.
@@ -300,7 +306,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
     public Outcome RefuseResponse(Stream* c, int have)
     {
         _plane.State.Observer?.OnNoResponse(c->Server, "Invalid http response (headers)");
-        CountOut(c, -have); // what is no answer counts no bytes
+        CountOut(c, -have); // The bytes of an invalid response are not counted.
         if (_path.Replay(c, RetryOn.JunkResponse, out var next))
         {
             return next;
@@ -317,7 +323,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         _streams.Of(c)?.Count(StickEvents.Failure, _shard.Now);
     }
 
-    /// <summary>Client or server was silent for too long while they were joined.</summary>
+    /// <summary>Called when the client or the server has timed out while the two were connected.</summary>
     public Outcome TimedOut(Stream* c, bool server)
     {
         bool http = c->Has(StreamFlags.Http) && !c->Has(StreamFlags.Tunnel);

@@ -6,8 +6,8 @@ internal sealed unsafe class LocalPages(ShardContext shard)
     private readonly Plane _plane = shard.Plane;
 
     /// <summary>
-    /// The section whose statistics page the request asks for, -1 = none: the frontend's, or that of the backend it
-    /// goes to. Other methods than the page's are for the servers.
+    /// Returns the proxy whose statistics page the request asks for (the frontend, or the backend that it goes to), or
+    /// -1 for none. Requests with methods that the page does not handle go to the servers.
     /// </summary>
     public int Asked(Stream* c, ReadOnlySpan<byte> method, ReadOnlySpan<byte> target, int backend)
     {
@@ -24,7 +24,10 @@ internal sealed unsafe class LocalPages(ShardContext shard)
         return -1;
     }
 
-    /// <summary>Likewise for one section, since rules may change the request on its way to the next.</summary>
+    /// <summary>
+    /// Whether the request asks for this proxy's statistics page. Proxies are checked one by one, since rules may
+    /// change the request on its way to the next.
+    /// </summary>
     public bool IsPage(int proxy, ReadOnlySpan<byte> method, ReadOnlySpan<byte> target) =>
         _plane.Local is { } local && local.Matches(proxy, target)
         && (method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("POST"u8));

@@ -9,7 +9,8 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Requests that the balancer answers itself: body collected, answered off the shard, reply by mailbox.
+/// Handles requests that the balancer answers itself. It collects the body, has the response built outside the shard's
+/// thread, and receives it through the mailbox.
 /// </summary>
 internal sealed unsafe class LocalResponder<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, Deadlines deadlines,
@@ -30,7 +31,7 @@ internal sealed unsafe class LocalResponder<TPoller>(
     private readonly ResponseFilterStage _filters = filters;
     private readonly Wire<TPoller> _wire = wire;
 
-    /// <summary>By connection.</summary>
+    /// <summary>The requests in progress, by the index of the client's connection.</summary>
     private readonly Dictionary<int, Pending> _pending = [];
 
     private sealed record Pending(LocalRequest Request)
@@ -38,10 +39,10 @@ internal sealed unsafe class LocalResponder<TPoller>(
         public int Filled { get; set; }
     }
 
-    /// <summary>A request's head stands in the scratch buffer.</summary>
+    /// <summary>Starts on a request whose headers are in the scratch buffer.</summary>
     /// <param name="c">The stream.</param>
-    /// <param name="have">Bytes there.</param>
-    /// <param name="proxy">Whose page it asks for.</param>
+    /// <param name="have">The number of bytes in the scratch buffer.</param>
+    /// <param name="proxy">The proxy whose page is requested.</param>
     public Outcome Begin(Stream* c, int have, int proxy)
     {
         if (proxy != c->Frontend)
@@ -154,7 +155,7 @@ internal sealed unsafe class LocalResponder<TPoller>(
             null);
     }
 
-    /// <summary>The stream that still waits for its answer; null = it is gone.</summary>
+    /// <summary>Returns the stream that still waits for its response, or null if it is gone.</summary>
     public Stream* Asker(int index, int generation)
     {
         var c = (Stream*)_shard.Clients[index];
@@ -203,7 +204,9 @@ internal sealed unsafe class LocalResponder<TPoller>(
         }
     }
 
-    /// <summary>A client that is not told of the close would send its next request into it.</summary>
+    /// <summary>
+    /// Adds "connection: close". Without it, the client would send its next request into the closing connection.
+    /// </summary>
     private static byte[] WithCloseField(byte[] reply)
     {
         int end = reply.AsSpan().IndexOf("\r\n\r\n"u8);
@@ -216,7 +219,7 @@ internal sealed unsafe class LocalResponder<TPoller>(
     }
 
     /// <summary>
-    /// http-after-response rules and compression apply to the built-in pages too. False where a rule fails.
+    /// Applies <c>http-after-response</c> rules and compression to a built-in page. Returns false if a rule fails.
     /// </summary>
     private bool RunAfter(Stream* c, StreamRules st, ref byte[] reply)
     {

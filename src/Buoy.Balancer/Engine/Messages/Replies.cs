@@ -8,8 +8,8 @@ using static Buoy.Balancer.Engine.StreamCounters;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Answers of the balancer's own: errors, what rules ask for, redirects. Each is written, counted, logged and sent
-/// here.
+/// The responses that the balancer generates itself: errors, replies of rules, and redirects. Each is written, counted,
+/// logged and sent here.
 /// </summary>
 internal sealed unsafe class Replies<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, ServerQueue queue,
@@ -31,8 +31,8 @@ internal sealed unsafe class Replies<TPoller>(
     private readonly Wire<TPoller> _wire = wire;
 
     /// <summary>
-    /// An error for a request that was read: the connection stays, unless its page, the client or what is left of the
-    /// request says otherwise.
+    /// Sends an error for a request that was parsed. The connection stays open, unless the error page, the client or an
+    /// unread rest of the request requires a close.
     /// </summary>
     public Outcome SendError(Stream* c, int status)
     {
@@ -68,8 +68,8 @@ internal sealed unsafe class Replies<TPoller>(
     }
 
     /// <summary>
-    /// An error for what was never a request. It counts no bytes, in the original it ends below the stream; nor does
-    /// the connection go on.
+    /// Sends an error for input that never became a request, and closes the connection. No bytes are counted, because
+    /// in HAProxy such input never reaches a stream.
     /// </summary>
     public Outcome SendUnread(Stream* c, int status)
     {
@@ -88,7 +88,7 @@ internal sealed unsafe class Replies<TPoller>(
     }
 
     /// <summary>
-    /// option abortonclose: the log tells of an answer that nobody waits for any more, as in the original.
+    /// For <c>option abortonclose</c>: as in HAProxy, the log shows a response that the client no longer waits for.
     /// </summary>
     public void NoteUnsent(Stream* c, int status)
     {
@@ -97,7 +97,10 @@ internal sealed unsafe class Replies<TPoller>(
         c->Status = (short)status;
     }
 
-    /// <summary>A server with <c>redir</c> has the stream, whose request is held: it is sent elsewhere.</summary>
+    /// <summary>
+    /// Redirects the client of a stream that was given a server with <c>redir</c>. The request is in the stream's hold
+    /// buffer.
+    /// </summary>
     public Outcome Redirect(Stream* c)
     {
         var path = new TargetParts(new StoredHeaders(new(c->Hold, c->HoldLength)).Second).OriginForm;
@@ -120,7 +123,9 @@ internal sealed unsafe class Replies<TPoller>(
         return Send(c, _headOut, w.Length);
     }
 
-    /// <summary>A failure of a ruled stream that is answered: its pages and its after-response rules apply.</summary>
+    /// <summary>
+    /// Sends the error response for a stream with rules, so that its error pages and after-response rules apply.
+    /// </summary>
     public Outcome SendRuledError(Stream* c, StreamRules st, int status)
     {
         var run = _streams.FillScope(c, st);
@@ -128,7 +133,7 @@ internal sealed unsafe class Replies<TPoller>(
         if (c->HoldLength > 0 && c->Has(StreamFlags.Http)
             && _head.ReadStoredRequest(c->Hold, c->HoldLength) == ParseResult.Complete)
         {
-            // The request was not sent yet: its page may speak of it.
+            // The request has not been sent yet, so the error page can use samples from it.
             run.Scope.Request.LoadRequest(_head, c->Hold);
         }
 
@@ -149,12 +154,12 @@ internal sealed unsafe class Replies<TPoller>(
         }
     }
 
-    /// <summary>The answer stands in the scope's response: after-response rules, then it is sent.</summary>
+    /// <summary>Runs the after-response rules on the response in the scope, and then sends it.</summary>
     /// <param name="c">The stream.</param>
     /// <param name="st">Its rules.</param>
-    /// <param name="cause">For the log, as <paramref name="phase"/>.</param>
-    /// <param name="phase">See there.</param>
-    /// <param name="silent">It is not logged.</param>
+    /// <param name="cause">The first letter of the log's termination state.</param>
+    /// <param name="phase">The second letter of the log's termination state.</param>
+    /// <param name="silent">Whether to leave the request out of the log.</param>
     public Outcome SendWithRules(Stream* c, StreamRules st, char cause, char phase, bool silent = false)
     {
         var run = _streams.Run!;
@@ -167,7 +172,8 @@ internal sealed unsafe class Replies<TPoller>(
             return Next.Close;
         }
 
-        // What was asked for is logged and counted, whatever the page says (an errorfile, a redirect by errorloc).
+        // The requested status is logged and counted, even if the page has another (an errorfile, or a redirect by
+        // errorloc).
         int status = run.ReplyStatus > 0 ? run.ReplyStatus : m.Status;
         if (!_stage.RunAfterResponse(c, run, st))
         {

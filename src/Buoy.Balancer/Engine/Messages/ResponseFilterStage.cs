@@ -8,8 +8,8 @@ using static Buoy.Balancer.Engine.StreamCounters;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Filters of answers (configuration manual 9): compression, what is kept for a cache, and answers out of one. Sections
-/// with such lines are ruled, so that the others pay one look at a flag.
+/// The response filters (configuration manual 9): compression, storing in a cache, and responses from a cache. Proxies
+/// with such settings are treated as having rules, so that all others pay only for one flag test.
 /// </summary>
 internal sealed unsafe class ResponseFilterStage(ShardContext shard, RuleStreams streams)
 {
@@ -18,10 +18,10 @@ internal sealed unsafe class ResponseFilterStage(ShardContext shard, RuleStreams
 
     private EncodedBytes Encoded => field ??= new();
 
-    /// <summary>For bodies that are there as a whole.</summary>
+    /// <summary>The filters for bodies that are completely in memory.</summary>
     private BodyFilters AtOnce => field ??= new();
 
-    /// <summary>Flags the links whose bytes have filters, so that the others need no look at the rules.</summary>
+    /// <summary>Flags the links whose bytes have filters, so that other links need no lookup of their rules.</summary>
     public static void MarkLinks(Stream* c, StreamRules st)
     {
         c->Client.Flags |= st.RequestFilters is { IsEmpty: false } ? LinkFlags.Filtered : LinkFlags.None;
@@ -49,7 +49,7 @@ internal sealed unsafe class ResponseFilterStage(ShardContext shard, RuleStreams
         MarkLinks(c, run.Stream);
     }
 
-    /// <summary>Chunks are written again to lose them.</summary>
+    /// <summary>Drops a body's trailers. A chunked body is encoded again to remove them.</summary>
     private void DropTrailers(BodyFilters filters, in BodyTracker body)
     {
         filters.DropsTrailers = body.Kind is BodyKind.Chunked or BodyKind.Frames;
@@ -59,7 +59,7 @@ internal sealed unsafe class ResponseFilterStage(ShardContext shard, RuleStreams
         }
     }
 
-    /// <summary>The request is ready for its server: how may the answer be compressed?</summary>
+    /// <summary>Chooses how the response may be compressed. Called when the request is ready for its server.</summary>
     public void ChooseCompression(Stream* c, StreamRules st, HttpMessage request, int backend)
     {
         st.CompressionOf = (backend < 0 ? null : _config.Proxies[backend].Compression)
@@ -72,7 +72,7 @@ internal sealed unsafe class ResponseFilterStage(ShardContext shard, RuleStreams
     }
 
     /// <summary>
-    /// A server's answer is about to be sent on: puts its body's filters in place and adapts its head.
+    /// Called before a server's response is forwarded. Sets up the filters for its body and adapts its headers.
     /// </summary>
     public void Start(Stream* c, RuleRun run, StreamRules st)
     {
@@ -123,7 +123,7 @@ internal sealed unsafe class ResponseFilterStage(ShardContext shard, RuleStreams
         return output;
     }
 
-    /// <summary>A body that ends with its connection is complete.</summary>
+    /// <summary>Called when a body that is delimited by its connection's close is complete.</summary>
     public void End(Link* s, Stream* c)
     {
         if (s->Has(LinkFlags.Filtered) && _streams.Of(c) is { ResponseFilters: { } filter })

@@ -5,23 +5,27 @@ using Buoy.Http;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Where a shard reads and writes messages, one at a time: what was received stands in <see cref="Scratch"/>, what is
-/// made of its head in <see cref="HeadOut"/>, and goes before the body from there.
+/// The buffers in which a shard reads and writes messages, one at a time. Received bytes are in <see cref="Scratch"/>.
+/// The rewritten headers are built in <see cref="HeadOut"/>, and then copied in front of the body.
 /// </summary>
 internal sealed unsafe class Workspace : IDisposable
 {
-    /// <summary>Room before the scratch buffer, so that a head that became longer fits before its body.</summary>
+    /// <summary>
+    /// The space before the scratch buffer, so that headers that became longer fit in front of their body.
+    /// </summary>
     public const int HeadRoom = 16384;
     private const int MinScratch = 65536;
 
-    /// <summary>More than a head of the usual number of fields can need beside its length on the wire, bytes.</summary>
+    /// <summary>
+    /// An upper bound, in bytes, on what headers with the usual number of fields need beyond their length on the wire.
+    /// </summary>
     private const int FarFromLimit = 1024;
     private readonly byte* _base;
 
-    /// <summary>What a head may need at most, as <see cref="HttpHead.StoredSize"/> counts it.</summary>
+    /// <summary>The maximum size of a message's headers, as <see cref="HttpHead.StoredSize"/> counts it.</summary>
     private readonly int _storedLimit;
 
-    /// <summary>Room for chunks that are written anew; null until some are.</summary>
+    /// <summary>The buffer for chunks that are rewritten. It is null until first needed.</summary>
     private byte* _rewritten;
 
     public Workspace(GlobalConfig global)
@@ -35,7 +39,7 @@ internal sealed unsafe class Workspace : IDisposable
         HeadOut = (byte*)NativeMemory.AlignedAlloc((nuint)(ScratchCapacity + HeadRoom), 4096);
     }
 
-    /// <summary>The head that was parsed last.</summary>
+    /// <summary>The headers that were parsed last.</summary>
     public HttpHead Head { get; }
 
     public byte* Scratch { get; }
@@ -43,20 +47,26 @@ internal sealed unsafe class Workspace : IDisposable
     public byte* HeadOut { get; }
 
     /// <summary>
-    /// Bytes read at once at most: 64 KB, or more to hold a full buffer (tune.bufsize) and a head that rules made.
+    /// The most bytes read at once: 64 KB, or more if needed to hold a full buffer (tune.bufsize) and headers that
+    /// rules have rewritten.
     /// </summary>
     public int ScratchSize { get; }
 
-    /// <summary>What the scratch buffer holds: chunks that are written anew may become longer.</summary>
+    /// <summary>The real size of the scratch buffer. It is larger because rewritten chunks may become longer.</summary>
     public int ScratchCapacity => BodyTracker.SpaceFor(ScratchSize);
 
-    /// <summary>Longest head, bytes.</summary>
+    /// <summary>The maximum length of a message's headers, in bytes.</summary>
     public int HeadLimit { get; }
 
-    /// <summary>Does the head leave no room for what rules may add (tune.maxrewrite)? Most are far from it.</summary>
+    /// <summary>
+    /// Whether the headers leave no space for what rules may add (tune.maxrewrite). Most are far below the limit.
+    /// </summary>
     public bool IsTooLong() => Head.Length > _storedLimit - FarFromLimit && Head.StoredSize > _storedLimit;
 
-    /// <summary>For a request in the scratch buffer that is too long: 414 if its first line alone is.</summary>
+    /// <summary>
+    /// Returns the status for a request in the scratch buffer that is too long. It is 414 if the request line alone is
+    /// too long.
+    /// </summary>
     public int TooLongStatus(int have)
     {
         if (Head.IsPacked)
@@ -73,8 +83,8 @@ internal sealed unsafe class Workspace : IDisposable
     }
 
     /// <summary>
-    /// How many bytes in the scratch buffer from <paramref name="at"/> on belong to the body; -1 = broken framing.
-    /// Chunks that others could read in another way stand there written anew afterwards.
+    /// Returns how many bytes in the scratch buffer from <paramref name="at"/> on belong to the body, or -1 if the
+    /// framing is broken. Chunks that another parser could read differently are rewritten in place.
     /// </summary>
     public int TakeBody(ref BodyTracker body, int at, ref int have)
     {
@@ -92,7 +102,8 @@ internal sealed unsafe class Workspace : IDisposable
     }
 
     /// <summary>
-    /// Reads on in a body that stays in the scratch buffer as it is; what it comes to is at <paramref name="data"/>.
+    /// Parses more of a body without changing the scratch buffer. The resulting bytes, which may have been rewritten,
+    /// are at <paramref name="data"/>.
     /// </summary>
     public int ReadBody(ref BodyTracker body, int at, int have, out byte* data, out int length)
     {

@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Carriers on sockets beside those of a transport, which have no descriptor. Shards without a transport do not pay
-/// for this step.
+/// Combines the multiplexed connections on sockets with those of a transport, which have no descriptor. Shards without
+/// a transport do not pay for this indirection.
 /// </summary>
 internal sealed unsafe class CompositeMultiplexer(IMultiplexer sockets) : IMultiplexer
 {

@@ -8,12 +8,14 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class FramedBodies(ChannelTable channels, Workspace work)
 {
-    /// <summary>Gives what is to be sent, at once, for a part of such a message.</summary>
+    /// <summary>
+    /// Frames a part of such a message for its receiver. Returns the bytes, which must be sent at once.
+    /// </summary>
     /// <param name="src">The stream that it came on.</param>
     /// <param name="dst">The receiver.</param>
     /// <param name="data">Headers, if this is the first part, and bytes of the body.</param>
-    /// <param name="headLength">Of the headers.</param>
-    /// <param name="length">Of both; then of the result.</param>
+    /// <param name="headLength">The length of the headers.</param>
+    /// <param name="length">On entry, the length of headers and body. On return, the length of the result.</param>
     /// <param name="last">The message ends with it.</param>
     public byte* Frame(Link* src, Link* dst, byte* data, int headLength, ref int length, bool last)
     {
@@ -42,7 +44,7 @@ internal sealed unsafe class FramedBodies(ChannelTable channels, Workspace work)
         return work.HeadOut;
     }
 
-    /// <summary>A part of such a body, as an HTTP/1.1 receiver takes it.</summary>
+    /// <summary>Writes a part of such a body in the form that an HTTP/1.1 receiver takes.</summary>
     public void WriteForHttp1(ref HeaderWriter w, Link* src, ReadOnlySpan<byte> body, bool last)
     {
         if (!src->Has(LinkFlags.Unsized))

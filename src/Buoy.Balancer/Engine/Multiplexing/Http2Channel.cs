@@ -6,8 +6,8 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// One stream of an HTTP/2 connection as the channel of a link. Headers and the plain body are read and sent as its
-/// bytes. What HTTP/1.1 has no bytes for is kept beside them: the end, the trailers, and the reason for a reset.
+/// One stream of an HTTP/2 connection, as the channel of a link. Headers and the unframed body are read and sent as its
+/// bytes. The end of the message, the trailers and the reason for a reset are kept separately.
 /// </summary>
 internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMessageChannel
 {
@@ -15,19 +15,19 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     private readonly ByteQueue _trailers = new(spare);
     private MessageWriter _writer;
 
-    /// <summary>The peer's message is whole, though perhaps not read yet.</summary>
+    /// <summary>Whether the peer's message has arrived completely, though it may not have been read yet.</summary>
     private bool _ended;
 
-    /// <summary>The errno for reads once nothing is left; 0 = none.</summary>
+    /// <summary>The errno that reads return once no data is left, or 0 for none.</summary>
     private int _error;
 
     /// <summary>The reason for its reset, and for that of the stream on the other side.</summary>
     private ErrorCode? _reason, _otherReason;
 
-    /// <summary>The connection that it is of.</summary>
+    /// <summary>The connection that this stream belongs to.</summary>
     public Http2Session Session { get; private set; } = null!;
 
-    /// <summary>Null once it is closed.</summary>
+    /// <summary>The stream's link, or null once it is closed.</summary>
     public Link* Link { get; private set; }
 
     public bool MaySplice => false;
@@ -42,26 +42,28 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
 
     public nint Open() => 0;
 
-    /// <summary>Bytes of a message that can go now.</summary>
+    /// <summary>The number of message bytes that can be sent at the moment.</summary>
     public int Room => Math.Min(Session.Room, Session.Connection.SpaceFor(this));
 
-    /// <summary>Of the peer's message, as far as it was read.</summary>
+    /// <summary>The framing of the peer's message, as far as it has been read.</summary>
     public Framing Framing { get; private set; }
 
-    /// <summary>Packed fields.</summary>
+    /// <summary>The trailers, as packed fields.</summary>
     public ReadOnlySpan<byte> Trailers => _trailers.Bytes;
 
     /// <summary>The server has not processed the request, so it may be sent again (RFC 9113, 8.7).</summary>
     public bool IsRefused => _reason == ErrorCode.RefusedStream && !HasResponse;
 
-    /// <summary>The request never left, or the server's GOAWAY has excluded it.</summary>
+    /// <summary>Whether the request was never sent, or the server's GOAWAY has excluded it.</summary>
     public bool IsUnread => Id == 0 || Id > Session.Connection.LastServed;
 
     /// <summary>The client has its whole response and still uploads, and no server has asked it to stop.</summary>
     public bool IsUploading =>
         LocalEnded && !_ended && !IsConnect && _error == 0 && _otherReason is null && !Session.HasEnded;
 
-    /// <summary>It waits for a window from a client that has closed, and so sends none.</summary>
+    /// <summary>
+    /// Whether the stream waits for a WINDOW_UPDATE from a client that has closed, and so will never send one.
+    /// </summary>
     public bool IsStuck =>
         Waits && Session.HasEnded && !Session.Connection.IsClient && Session.Connection.SpaceFor(this) <= 0;
 
@@ -71,7 +73,9 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
         Session = session;
     }
 
-    /// <summary>Headers, a part of the body, or trailers came. Gives what the link can do now.</summary>
+    /// <summary>
+    /// Takes headers, a part of the body, or trailers. Returns the readiness flags to set on the link.
+    /// </summary>
     public LinkFlags Take(in Http2Event met)
     {
         if (met.Kind == Http2EventKind.Request && met.Bytes.IsEmpty)
@@ -98,7 +102,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
             Framing = met.Ended || IsConnect ? Framing.Empty : Framing.Open;
         }
 
-        // The end of a tunnel is read, as that of a socket.
+        // The end of a tunnel is read as an end of file, like that of a socket.
         if (met.Ended && IsConnect)
         {
             return LinkFlags.ReadReady | LinkFlags.ReadHangUp;
@@ -107,7 +111,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
         return LinkFlags.ReadReady;
     }
 
-    /// <summary>What the peer sent is no message.</summary>
+    /// <summary>Called when the peer has sent a malformed message.</summary>
     public LinkFlags TakeMalformed()
     {
         _error = EPROTO;
@@ -115,10 +119,11 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     }
 
     /// <summary>
-    /// Nothing more comes, and nobody listens. What a server sent before is still read: a whole response stays whole
-    /// (RFC 9113, 8.1). A client wants nothing more done with its request.
+    /// Called when the stream is reset, so that nothing more can be received or sent. What a server sent before can
+    /// still be read, and a complete response stays complete (RFC 9113, 8.1). What a client sent is dropped, because it
+    /// has cancelled its request.
     /// </summary>
-    /// <param name="code">The peer's reason; null = the connection was lost.</param>
+    /// <param name="code">The peer's error code, or null if the connection was lost.</param>
     public LinkFlags Reset(ErrorCode? code)
     {
         if (_error is 0 or EMSGSIZE)
@@ -167,7 +172,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
             return _ended && IsConnect ? 0 : _error != 0 ? -_error : Session.HasEnded ? 0 : -EAGAIN;
         }
 
-        // Headers count in no window.
+        // Headers do not count against the flow-control window.
         int taken = Untaken - Math.Min(Untaken, _received.Length);
         if (taken > 0)
         {
@@ -185,7 +190,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     /// <summary>The next headers are followed by a plain body, which <see cref="EndAfter"/> ends.</summary>
     public void BeginPlainBody() => _writer.IsPlain = true;
 
-    /// <summary>The message ends after so many more bytes were sent.</summary>
+    /// <summary>Ends the message, with these trailers, once this many more bytes have been sent.</summary>
     public void EndAfter(int bytes, ReadOnlySpan<byte> trailers)
     {
         if (MaySend)
@@ -208,7 +213,8 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
         {
             if (taken < 0)
             {
-                // A WebSocket that the server cannot take. Another connection would not help: it is a bad response.
+                // The request is a WebSocket that the server cannot take. Another connection would not help, so this
+                // counts as a bad response.
                 Session.Wake(this, TakeMalformed());
                 return length;
             }

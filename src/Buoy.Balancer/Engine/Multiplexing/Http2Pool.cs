@@ -12,20 +12,20 @@ internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, Serve
 {
     private readonly BalancerConfig _config = shard.Config;
 
-    /// <summary>By server: those that any client may have, the last used last.</summary>
+    /// <summary>For each server, the connections that any client may use. The most recently used one is last.</summary>
     private readonly List<Http2Session>?[] _shared = new List<Http2Session>?[shard.Servers.Count];
 
-    /// <summary>By server and client connection: the newest of those reserved for it.</summary>
+    /// <summary>The newest reserved connection for each pair of server and client connection.</summary>
     private readonly Dictionary<long, Http2Session> _reserved = [];
 
-    /// <summary>No connection was ever added: most shards need not look.</summary>
+    /// <summary>Whether no connection was ever added. Most shards can then skip the lookup.</summary>
     public bool IsUnused { get; private set; } = true;
 
     private static long Key(int server, int client) => ((long)client << 32) | (uint)server;
 
     private HttpReuse ReuseOf(int server) => _config.Proxies[_config.Servers[server].Proxy].HttpReuse;
 
-    /// <summary>A connection was made for a stream, and may carry others.</summary>
+    /// <summary>Adds a connection that was opened for one stream and may carry others.</summary>
     public void Add(Http2Session session, Stream* c)
     {
         IsUnused = false;
@@ -40,7 +40,9 @@ internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, Serve
         }
     }
 
-    /// <summary>A connection with room for a stream whose server is known; null = there is none.</summary>
+    /// <summary>
+    /// Returns a connection to the stream's server that can take another stream, or null if there is none.
+    /// </summary>
     public Http2Session? Take(Stream* c)
     {
         if (_reserved.TryGetValue(Key(c->Server, ConnectionOf(c)->Client.Index), out var own) && Fits(own, c))
@@ -103,7 +105,9 @@ internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, Serve
         }
     }
 
-    /// <summary>A connection's last stream is over. False where it is not worth keeping.</summary>
+    /// <summary>
+    /// Called when a connection's last stream is over. Returns false if the connection is not worth keeping.
+    /// </summary>
     public bool Keep(Http2Session session)
     {
         int server = session.MuxLink->Server;
@@ -132,7 +136,7 @@ internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, Serve
         return ReuseOf(server) != HttpReuse.Never || IsNewestOfItsClient(session);
     }
 
-    /// <summary>pool-max-conn, of which each shard has its share.</summary>
+    /// <summary>Whether this shard's share of <c>pool-max-conn</c> is used up.</summary>
     private bool IsFull(int server, Http2Session except)
     {
         int max = _config.Servers[server].PoolMaxConn, shards = shard.Plane.State.Shards, idle = 0;
@@ -147,7 +151,9 @@ internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, Serve
         return max >= 0 && idle >= (max + shards - 1) / shards;
     }
 
-    /// <summary>Takes out the connection to a server that a leaving client had reserved; null = it had none.</summary>
+    /// <summary>
+    /// Removes and returns the connection to a server that a leaving client had reserved, or null if it had none.
+    /// </summary>
     public Http2Session? TakeReserved(int server, Stream* client)
     {
         if (!_reserved.Remove(Key(server, client->Client.Index), out var session))
@@ -158,7 +164,7 @@ internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, Serve
         return session;
     }
 
-    /// <summary>A connection is closed.</summary>
+    /// <summary>Removes a connection that is being closed.</summary>
     public void Remove(Http2Session session)
     {
         EndReservation(session);

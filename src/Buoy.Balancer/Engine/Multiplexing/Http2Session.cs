@@ -4,17 +4,18 @@ using Buoy.Http.Http2;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// A connection that speaks HTTP/2, and what its streams share. It lives until the last of them is over, also where its
-/// socket has nothing more to give.
+/// An HTTP/2 connection, and the state that its streams share. It lives until its last stream is over, even after its
+/// socket has reached the end of file.
 /// </summary>
 /// <param name="carrier">The connection's link.</param>
-/// <param name="connection">Its protocol.</param>
-/// <param name="streams">Who serves it.</param>
+/// <param name="connection">The connection's protocol state.</param>
+/// <param name="streams">The shard's handler of HTTP/2 streams.</param>
 internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connection, IHttp2Streams streams)
 {
     /// <summary>
-    /// Bytes that may wait for a peer: more than a turn's worth would only lie here. A frame is written whole, so there
-    /// may be one more. With the headers of frames and TLS records it still fits one call and one GSO packet.
+    /// The most bytes that may be buffered for a peer. More than one turn can send would only take up memory. A frame
+    /// is written whole, so the limit may be exceeded by one frame. With the headers of frames and TLS records, it
+    /// still fits one system call and one GSO packet.
     /// </summary>
     private const int SendBuffer = 63 << 10;
 
@@ -26,7 +27,10 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
 
     public Http2Connection Connection { get; } = connection;
 
-    /// <summary>The connection's TLS; null = it is a clear one, or closed and reused for another client.</summary>
+    /// <summary>
+    /// The connection's TLS. It is null for a plaintext connection, and once the TLS object was closed and reused for
+    /// another client.
+    /// </summary>
     public Buoy.Tls.TlsConnection? Tls
     {
         get => field?.Generation == _tlsGeneration ? field : null;
@@ -42,35 +46,42 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>The peer sends nothing more.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>A server's: a stream was opened since its last bytes arrived.</summary>
+    /// <summary>For a server connection: whether a stream was opened since the server's last bytes arrived.</summary>
     public bool OwesResponse { get; set; }
 
-    /// <summary>When the first such stream was opened, or else when those bytes arrived.</summary>
+    /// <summary>
+    /// When the first stream since the peer's last bytes was opened or, if there is none, when those bytes arrived.
+    /// </summary>
     public long QuietSince { get; set; }
 
-    /// <summary>A server's: bytes that were sent since it last had no stream.</summary>
+    /// <summary>For a server connection: the bytes sent since it last had no stream.</summary>
     public long SentSinceIdle { get; set; }
 
-    /// <summary>A stream gave up on the quiet connection. It gets no new one until bytes arrive.</summary>
+    /// <summary>
+    /// Whether a stream gave up waiting on this silent connection. It gets no new streams until bytes arrive.
+    /// </summary>
     public bool IsUnresponsive { get; set; }
 
     /// <summary>It was opened for a client's first request, although an idle one would have served a later one.
     /// </summary>
     public bool IsSurplus { get; set; }
 
-    /// <summary>A server's: it has left the pool, and stays open until the server has the end of an upload.</summary>
+    /// <summary>
+    /// For a server connection: whether it has left the pool, and stays open only until the server has the end of an
+    /// upload.
+    /// </summary>
     public bool IsFinishingUpload { get; set; }
 
     /// <summary>It is for one stream only: it may carry a login, or was made with its client's address.</summary>
     public bool IsSingle { get; init; }
 
-    /// <summary>A server's: the index of the client connection that it was last reserved for.</summary>
+    /// <summary>For a server connection: the index of the client connection that it was last reserved for.</summary>
     public int Client { get; set; }
 
     /// <summary>There is something to send at the end of the turn.</summary>
     public bool IsTouched { get; set; }
 
-    /// <summary>False where no stream waits for room, so that none has to be looked at.</summary>
+    /// <summary>False if no stream waits to send, so that the streams need not be scanned.</summary>
     public bool MayHaveWaiting { get; set; }
 
     /// <summary>No stream is left, and none can come.</summary>
@@ -90,15 +101,18 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
         }
     }
 
-    /// <summary>TLS holds up to a send buffer of its own then, and more frames would only wait behind that.</summary>
+    /// <summary>
+    /// Whether TLS records are waiting to be sent. TLS then holds up to a send buffer of its own, and more frames would
+    /// only wait behind that.
+    /// </summary>
     private bool HasUnsentRecords => MuxLink->OutLength > 0 && MuxLink->Has(LinkFlags.Channeled);
 
     public byte[] Scratch => streams.Tools.Scratch;
 
-    /// <summary>Who is first when there is room: another one each time.</summary>
+    /// <summary>Returns a counter that rotates which waiting stream may send first.</summary>
     public int NextTurn() => _turn = (_turn + 1) & int.MaxValue;
 
-    /// <summary>Something was written that is to be sent.</summary>
+    /// <summary>Marks the session as having output to send at the end of the turn.</summary>
     public void Touch()
     {
         if (!IsTouched)
@@ -108,10 +122,13 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
         }
     }
 
-    /// <summary>A request waits for the server's settings: only they say whether it can be sent.</summary>
+    /// <summary>Queues a request until the server's SETTINGS arrive, which decide whether it can be sent.</summary>
     public void AwaitSettings(Http2Channel channel) => (_unsettled ??= []).Add(channel);
 
-    /// <summary>Those that wait for them. Each WINDOW_UPDATE of the connection asks, so it must not allocate.</summary>
+    /// <summary>
+    /// Takes the requests that wait for the server's SETTINGS. It is called for each WINDOW_UPDATE of the connection,
+    /// so it must not allocate.
+    /// </summary>
     public ReadOnlySpan<Http2Channel> TakeUnsettled()
     {
         var waiting = CollectionsMarshal.AsSpan(_unsettled);
@@ -122,7 +139,7 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <inheritdoc cref="IHttp2Streams.Wake"/>
     public void Wake(Http2Channel channel, LinkFlags flags) => streams.Wake(channel, flags);
 
-    /// <summary>A stream's link is closed.</summary>
+    /// <summary>Called when a stream's link is closed.</summary>
     public void Leave(Http2Channel channel, bool gaveUp)
     {
         Live--;
@@ -131,7 +148,7 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     }
 }
 
-/// <summary>What sessions ask of those who serve them.</summary>
+/// <summary>The calls that an <see cref="Http2Session"/> makes to its shard.</summary>
 internal interface IHttp2Streams
 {
     Http2Scratch Tools { get; }
@@ -141,6 +158,6 @@ internal interface IHttp2Streams
     /// <param name="gaveUp">The peer had neither ended nor reset the stream.</param>
     void Leave(Http2Session session, Http2Channel channel, bool gaveUp);
 
-    /// <summary>A stream's link can do what the flags say, and has its turn.</summary>
+    /// <summary>Sets readiness flags on a stream's link, and queues the link to run.</summary>
     void Wake(Http2Channel channel, LinkFlags flags);
 }

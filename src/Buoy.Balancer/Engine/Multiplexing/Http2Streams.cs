@@ -8,19 +8,21 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Connections that speak HTTP/2, those of clients and those to servers. Such a connection is to its streams what the
-/// poller is to other links: it tells them what they may read and write. The streams themselves run in their own turn,
-/// like all others, and what they say leaves together at the end of it.
+/// Serves a shard's HTTP/2 connections, both from clients and to servers. Such a connection is to its streams what the
+/// poller is to other links: it signals when they may read and write. The streams run from the run queue like all
+/// others, and their output is sent together at the end of the turn.
 /// </summary>
 internal sealed unsafe class Http2Streams<TPoller>(
     ShardContext shard, Workspace work, MultiplexedStreams carried, Deadlines deadlines,
     Http2Pool pool, Wire<TPoller> wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams, IMultiplexer
     where TPoller : struct, IPoller
 {
-    /// <summary>Who has so many bytes to take is not asked for more.</summary>
+    /// <summary>A connection with more unsent bytes than this is not read from.</summary>
     private const int MaxUnsent = 262144;
 
-    /// <summary>A server counts as silent after so many ms, since clients may not wait for its time-out.</summary>
+    /// <summary>
+    /// A server counts as unresponsive after this many ms without data, since clients may give up before its timeout.
+    /// </summary>
     private const int MaxQuiet = 1000;
 
     /// <summary>More undelivered bytes than this are no control frames, but the end of an upload.</summary>
@@ -40,12 +42,14 @@ internal sealed unsafe class Http2Streams<TPoller>(
     private readonly Stack<Http2Session> _touched = new();
     private readonly Stack<Http2Channel> _free = new();
 
-    /// <summary>By the index of their connection: a client's, a server's.</summary>
+    /// <summary>The sessions by link index: first those of clients, then those of servers.</summary>
     private readonly Http2Session?[][] _sessions = [[], []];
     private readonly Http2Pool _pool = pool;
     private Http2Scratch? _tools;
 
-    /// <summary>Made for the first connection: others have no use for its memory.</summary>
+    /// <summary>
+    /// Created for the first HTTP/2 connection, so that a shard without one does not spend the memory.
+    /// </summary>
     public Http2Scratch Tools => _tools ??= new Http2Scratch(LimitsOf(_shard.Config.Global, _work.HeadLimit));
 
     private static Http2Limits LimitsOf(GlobalConfig global, int head)
@@ -59,12 +63,14 @@ internal sealed unsafe class Http2Streams<TPoller>(
         };
     }
 
-    /// <summary>A connection begins to speak HTTP/2; so many bytes of it are in the scratch buffer.</summary>
+    /// <summary>
+    /// Switches a client connection to HTTP/2. Its first <paramref name="have"/> bytes are in the scratch buffer.
+    /// </summary>
     public void Begin(Stream* c, int have)
     {
         _ = Begin(&c->Client, client: false);
 
-        // What was read counts for the streams that it is of.
+        // The bytes already read will be counted for the streams that they belong to.
         CountIn(c, -(nint)c->BytesIn);
         _carried.BeginMultiplexing(c);
         c->FrontendCounters[(int)Counter.Http2Connections]++;
@@ -104,10 +110,12 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
     // Servers.
 
-    /// <summary>A connection to a server stands, for a stream that becomes the first of its many.</summary>
+    /// <summary>
+    /// Switches a newly established server connection to HTTP/2. Returns the link of its first stream.
+    /// </summary>
     /// <param name="s">The connection.</param>
     /// <param name="c">The stream.</param>
-    /// <param name="single">It is for this one only.</param>
+    /// <param name="single">Whether the connection is for this stream only.</param>
     public Link* Adopt(Link* s, Stream* c, bool single)
     {
         s->Peer = null;
@@ -124,7 +132,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
         return first;
     }
 
-    /// <summary>A stream of an open connection to the server that was chosen; null = there is none with room.</summary>
+    /// <summary>
+    /// Opens a stream on an existing connection to the chosen server. Returns null if no connection can take one.
+    /// </summary>
     public Link* Take(Stream* c)
     {
         if (!_pool.IsUnused && _pool.Take(c) is { } session)
@@ -164,7 +174,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
         return s;
     }
 
-    /// <summary>A connection to a server had no stream for a while, or its server takes no more.</summary>
+    /// <summary>
+    /// Called when a server connection's timer fires. Closes the connection if it has had no stream for long enough.
+    /// </summary>
     public void ExpireServer(Link* s)
     {
         var session = Of(s);
@@ -196,7 +208,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
     }
 
-    /// <summary>The client left, and with it go the connections that nobody else may use.</summary>
+    /// <summary>Closes the server connections that were reserved for a client that has left.</summary>
     public void CloseOwned(Stream* c)
     {
         for (int server = 0; !_pool.IsUnused && server < _shard.Servers.Count; server++)
@@ -221,8 +233,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
     }
 
     /// <summary>
-    /// After an early response, a stream is over while the end of its body is still on the way. The server's next
-    /// WINDOW_UPDATE would meet a closed socket, whose reset discards those bytes. True: the close is put off.
+    /// After an early response, a stream can be over while the end of its request body is still in transit. The
+    /// server's next WINDOW_UPDATE would hit a closed socket, whose reset discards those bytes. Returns true if the
+    /// close is postponed for that reason.
     /// </summary>
     private bool AwaitsUpload(Http2Session session)
     {
@@ -251,7 +264,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         return true;
     }
 
-    // Both.
+    // Clients and servers.
 
     private Http2Channel NewChannel() => _free.TryPop(out var free) ? free : new Http2Channel(Tools.Spare);
 
@@ -307,7 +320,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
     }
 
-    /// <summary>Bytes of a connection are in the scratch buffer.</summary>
+    /// <summary>Processes the frames of a connection that are in the scratch buffer.</summary>
     private void Take(Http2Session session, int have)
     {
         var c = session.MuxLink;
@@ -358,7 +371,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
                     RefuseFrom(session, connection.LastServed);
                     break;
                 case Http2EventKind.Refused:
-                    // It is counted and logged as a request that was none.
+                    // The refused stream is counted and logged as a bad request.
                     channel = NewChannel();
                     Open(session, channel);
                     Wake(channel, channel.TakeMalformed());
@@ -403,7 +416,10 @@ internal sealed unsafe class Http2Streams<TPoller>(
         _runQueue.Add(channel.Link);
     }
 
-    /// <summary>A server leaves: it does not process requests above the last that it names (RFC 9113, 6.8).</summary>
+    /// <summary>
+    /// Handles a server's GOAWAY. The server will not process the streams above the last one that it names (RFC 9113,
+    /// 6.8).
+    /// </summary>
     private void RefuseFrom(Http2Session session, int last)
     {
         RefuseUnsent(session);
@@ -429,7 +445,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
     }
 
-    /// <summary>There may be room for those that had none. Each is the first of them in its turn.</summary>
+    /// <summary>
+    /// Wakes the streams that wait to send, if there is space again. They take turns in being woken first.
+    /// </summary>
     private void WakeWaiting(Http2Session session)
     {
         var streams = session.Connection.Streams;
@@ -478,7 +496,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
     }
 
-    /// <summary>Only of clients' connections the statistics tell.</summary>
+    /// <summary>Adds a connection's frame counts to the statistics, which cover only client connections.</summary>
     private static void Count(Link* c, ref Http2Counts counts)
     {
         if (c->Kind != LinkKind.Client)
@@ -497,16 +515,17 @@ internal sealed unsafe class Http2Streams<TPoller>(
         counts = default;
     }
 
-    // What streams say.
+    // The output of streams.
 
     /// <inheritdoc/>
     public void Touch(Http2Session session) => _touched.Push(session);
 
-    /// <summary>Something was said since <see cref="SendAll"/>.</summary>
+    /// <summary>Whether streams have produced output since <see cref="SendAll"/>.</summary>
     public bool HasMore => _touched.Count > 0;
 
     /// <summary>
-    /// The end of the turn. Gives the next connection that turns out to be gone; to be called until there is none.
+    /// Sends the connections' output at the end of the turn. Returns the next connection that turns out to have failed,
+    /// and must be called until it returns null.
     /// </summary>
     public Link* SendAll()
     {
@@ -552,7 +571,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         return null;
     }
 
-    // Ends.
+    // Closing.
 
     /// <inheritdoc/>
     public void Leave(Http2Session session, Http2Channel channel, bool gaveUp)
@@ -561,7 +580,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         var carrier = session.MuxLink;
         if (carrier->Kind == LinkKind.Free)
         {
-            // The shard ends, and has closed the connection before its streams.
+            // The shard is stopping, and has closed the connection before its streams.
             return;
         }
 
@@ -606,9 +625,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
     }
 
-    /// <summary>Nothing more comes of a connection.</summary>
+    /// <summary>Called when nothing more will be received on a connection.</summary>
     /// <param name="session">Its session.</param>
-    /// <param name="reset">Nor does it take anything: its streams are over.</param>
+    /// <param name="reset">Whether nothing can be sent on it either, so that its streams are reset.</param>
     private void End(Http2Session session, bool reset)
     {
         session.HasEnded = true;
@@ -642,7 +661,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     }
 
     /// <summary>
-    /// A rule ends the client's connection because of one of its requests: it is told that it asks too much.
+    /// Closes a client's connection with ENHANCE_YOUR_CALM, because a rule on one of its requests demands that.
     /// </summary>
     public void Expel(Stream* c)
     {
@@ -658,7 +677,10 @@ internal sealed unsafe class Http2Streams<TPoller>(
         Of(&c->Client).Touch();
     }
 
-    /// <summary>Soft stop: the client is asked to open no more streams. It is served until it has read that.</summary>
+    /// <summary>
+    /// For a soft stop, sends a GOAWAY that asks the client to open no more streams. The client is served until it has
+    /// read that.
+    /// </summary>
     public void BeginLeaving(Stream* c)
     {
         Of(&c->Client).Connection.BeginLeaving();
@@ -673,7 +695,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// <summary>No stream is left, and none can come.</summary>
     public bool IsOver(Link* c) => Of(c).IsOver;
 
-    /// <summary>A connection that is over is about to be closed.</summary>
+    /// <summary>Removes the session of a connection that is over and about to be closed.</summary>
     public void Forget(Link* c)
     {
         if (c->Kind == LinkKind.Client)

@@ -6,13 +6,17 @@ internal unsafe interface IMultiplexedConnections
     /// <summary>Streams have written since <see cref="SendAll"/>.</summary>
     bool HasMore { get; }
 
-    /// <summary>A client's connection becomes a carrier; so many bytes of it are in the scratch buffer.</summary>
+    /// <summary>
+    /// Makes a client's connection multiplexed. Its first <paramref name="have"/> bytes are in the scratch buffer.
+    /// </summary>
     void Begin(Stream* c, int have);
 
-    /// <summary>Hands what a carrier has received to its streams.</summary>
+    /// <summary>Hands what a multiplexed connection has received to its streams.</summary>
     void Read(Link* c);
 
-    /// <summary>Ends the turn. Gives the next carrier that has failed, until there is none.</summary>
+    /// <summary>
+    /// Sends all output at the end of the turn. Returns the next connection that has failed, until it returns null.
+    /// </summary>
     Link* SendAll();
 
     /// <summary>Asks a client to open no more streams.</summary>
@@ -21,29 +25,29 @@ internal unsafe interface IMultiplexedConnections
     /// <summary>Closes the connection of that stream, because of a rule.</summary>
     void Expel(Stream* c);
 
-    /// <summary>A client's carrier was idle for too long.</summary>
+    /// <summary>Called when a client's multiplexed connection has been idle for too long.</summary>
     void Expire(Stream* c);
 
-    /// <summary>A carrier cannot be written to any more.</summary>
+    /// <summary>Called when a multiplexed connection cannot be written to any more.</summary>
     void Fail(Link* c);
 
     /// <summary>No stream is left, and none can come.</summary>
     bool IsOver(Link* c);
 
-    /// <summary>A carrier that is over is about to be closed.</summary>
+    /// <summary>Called when a multiplexed connection that is over is about to be closed.</summary>
     void Forget(Link* c);
 }
 
-/// <summary>Carriers that also go to servers.</summary>
+/// <summary>Multiplexed connections that can also be opened to servers.</summary>
 internal unsafe interface IMultiplexer : IMultiplexedConnections
 {
-    /// <summary>A new connection to a server becomes a carrier. Gives its first stream.</summary>
+    /// <summary>Makes a new server connection multiplexed. Returns the link of its first stream.</summary>
     Link* Adopt(Link* s, Stream* c, bool single);
 
     /// <summary>A stream on an open connection to the chosen server, or null.</summary>
     Link* Take(Stream* c);
 
-    /// <summary>The timer of a server's carrier has fired.</summary>
+    /// <summary>Called when the timer of a multiplexed server connection has fired.</summary>
     void ExpireServer(Link* s);
 
     /// <summary>Closes the connections to servers that have no stream.</summary>

@@ -4,24 +4,27 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// An extension whose clients arrive in datagrams. Each connection is a carrier without a descriptor of its own.
+/// An extension whose clients arrive in datagrams. Each of its connections is multiplexed, and has no descriptor of its
+/// own.
 /// </summary>
 internal interface ITransport : IExtension, IDisposable
 {
-    /// <summary>For the next process.</summary>
+    /// <summary>The sockets to hand over to the next process.</summary>
     IEnumerable<ListeningSocket> Listening { get; }
 
-    /// <summary>Opens its sockets, while the process has all its rights. Returns the binds that failed.</summary>
+    /// <summary>
+    /// Opens the transport's sockets, before the process drops its privileges. Returns the binds that failed.
+    /// </summary>
     List<(BindConfig Bind, string Error)> Bind(Plane plane, InheritedListeners? inherited);
 
-    /// <summary>On a shard's thread, before its first turn.</summary>
+    /// <summary>Called on each shard's thread, before its first turn.</summary>
     IShardTransport Start(TransportHost host);
 }
 
 /// <summary>A transport's part on one shard. Its timers run in <see cref="IMultiplexedConnections.SendAll"/>.</summary>
 internal interface IShardTransport : IMultiplexedConnections, IDisposable
 {
-    /// <summary>Until its next timer; -1 = it has none.</summary>
+    /// <summary>The time until the transport's next timer, in ms, or -1 if it has none.</summary>
     int WaitMs { get; }
 
     void OnReadable(int fd);
@@ -35,7 +38,7 @@ internal interface IShardTransport : IMultiplexedConnections, IDisposable
     void DrainAddresses();
 }
 
-/// <summary>What a shard does for a transport. Only on the shard's thread.</summary>
+/// <summary>The services that a shard offers to a transport. They may be used only on the shard's thread.</summary>
 internal abstract unsafe class TransportHost(ShardContext shard, MultiplexedStreams streams)
 {
     public ShardContext Shard => shard;
@@ -49,9 +52,9 @@ internal abstract unsafe class TransportHost(ShardContext shard, MultiplexedStre
     public abstract bool HasCapacity(BindConfig bind);
 
     /// <summary>
-    /// A connection begins its session: it is counted, and its rules run. Then it becomes a carrier
-    /// (<see cref="IMultiplexedConnections.Begin"/>) or its channel is closed, now or in a later turn. False: a limit
-    /// is reached, and nothing has happened.
+    /// Begins a connection's session, by counting it and running its rules. Then it becomes multiplexed
+    /// (<see cref="IMultiplexedConnections.Begin"/>) or its channel is closed, at once or in a later turn. Returns
+    /// false, without doing anything, if a limit is reached.
     /// </summary>
     public abstract bool Admit(BindConfig bind, in Linux.DatagramPath path, IChannel channel, long handshakeMs);
 }

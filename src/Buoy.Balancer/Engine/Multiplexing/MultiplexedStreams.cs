@@ -1,11 +1,11 @@
 namespace Buoy.Balancer.Engine;
 
-/// <summary>What every protocol with many requests on a client's connection asks of the engine.</summary>
+/// <summary>The engine services that every protocol with many requests on one client connection needs.</summary>
 internal sealed unsafe class MultiplexedStreams(
     ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams rules, Deadlines deadlines,
     RunQueue runQueue)
 {
-    /// <summary>Bytes of the longest headers.</summary>
+    /// <summary>The maximum length of a message's headers, in bytes.</summary>
     public int HeadLimit => work.HeadLimit;
 
     /// <summary>The connection has no requests of its own from here on.</summary>
@@ -18,7 +18,7 @@ internal sealed unsafe class MultiplexedStreams(
         c->IdleFrom = shard.Now;
     }
 
-    /// <summary>A request begins.</summary>
+    /// <summary>Creates the stream for a new request on a multiplexed connection.</summary>
     public Stream* Open(Stream* carrier, IMessageChannel channel)
     {
         var c = (Stream*)shard.Clients.Take(LinkKind.Client);
@@ -26,7 +26,7 @@ internal sealed unsafe class MultiplexedStreams(
         c->Address = carrier->Address;
         c->ListenerContext = carrier->ListenerContext;
 
-        // Such a client tries again by itself, as on a connection that was kept.
+        // NotFirst is set because such a client retries by itself, as on a keep-alive connection.
         c->Flags = StreamFlags.Http | StreamFlags.NotFirst;
         c->Client.LastActivity = c->Begin = c->StateSince = shard.Now;
         c->IdleFrom = carrier->IdleFrom > 0 ? carrier->IdleFrom : shard.Now;
@@ -41,14 +41,14 @@ internal sealed unsafe class MultiplexedStreams(
         return c;
     }
 
-    /// <summary>No request is left, so the connection's own time-out runs.</summary>
+    /// <summary>Called when no request is left. Starts the connection's own idle timeout.</summary>
     public void Rest(Stream* carrier)
     {
         carrier->IdleFrom = shard.Now;
         deadlines.Arm(carrier);
     }
 
-    /// <summary>The link can do what the flags say, and gets a turn.</summary>
+    /// <summary>Sets readiness flags on a link, and queues it to run.</summary>
     public void Wake(Link* link, LinkFlags flags)
     {
         link->Flags |= flags;

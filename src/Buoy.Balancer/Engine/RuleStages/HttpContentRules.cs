@@ -5,12 +5,13 @@ using Buoy.Balancer.Rules.Actions;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// A backend's <c>tcp-response content</c> rules in HTTP mode. HAProxy begins them when it has sent the request, and
-/// waits for the response only within <c>inspect-delay</c>. Here they run when it has come, and refuse no less.
+/// A backend's <c>tcp-response content</c> rules in HTTP mode. HAProxy starts them when it has sent the request, and
+/// waits for the response only within <c>inspect-delay</c>. Here they run when the response has arrived, and reject at
+/// least what HAProxy would.
 /// </summary>
 internal sealed class HttpContentRules(RuleList rules, bool hasDelay)
 {
-    /// <summary>Those that HAProxy decides before the response is there.</summary>
+    /// <summary>The rules that HAProxy would decide before the response has arrived.</summary>
     private readonly Rule[] _early = [.. rules.TakeWhile(r => !hasDelay || !WaitsForResponse(r))];
 
     /// <summary>Up to 0.3.0 these saw the response without a delay too, and what they refused stays refused.</summary>

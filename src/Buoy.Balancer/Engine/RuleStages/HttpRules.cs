@@ -10,9 +10,9 @@ using static Buoy.Balancer.Engine.StreamCounters;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Step 4: rules stand between a request's head and its backend, and between a response's head and the client, for
-/// frontends that have some. What they say of a stream is told as an outcome. While a rule waits, the headers are kept
-/// as rules left them, and the stream has a cursor.
+/// Runs the HTTP rules between a request's headers and its backend, and between a response's headers and the client,
+/// for frontends that have rules. Their decision is returned as an outcome. While a rule waits, the headers are kept as
+/// the rules left them, and the stream remembers where to resume.
 /// </summary>
 internal sealed unsafe class HttpRules<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
@@ -40,7 +40,8 @@ internal sealed unsafe class HttpRules<TPoller>(
     // Requests.
 
     /// <summary>
-    /// A complete request head stands in the scratch buffer, parsed: the first time, or again after a wait.
+    /// Runs the rules on a request whose complete, parsed headers are in the scratch buffer, for the first time or
+    /// again after a wait.
     /// </summary>
     public Outcome RunRequest(Stream* c, int have, StreamRules st)
     {
@@ -79,7 +80,7 @@ internal sealed unsafe class HttpRules<TPoller>(
             st.Phase = st.Upgraded is null ? RulePhase.FrontendContent : RulePhase.Frontend;
         }
 
-        // A wait that refuses the request counts when it begins.
+        // An action that waits and then refuses the request is counted when the wait begins.
         char refusedIn = st.Pending?.RefusalPhase ?? '\0';
         run.NothingMore = have >= _work.HeadLimit;
         var result = _stage.RunRequest(c, run, st);
@@ -139,7 +140,7 @@ internal sealed unsafe class HttpRules<TPoller>(
                 CountAtEntrance(c, Counter.DeniedRequests);
                 if (st.Phase == RulePhase.FrontendContent)
                 {
-                    _accounts.KeepRequestLine(c, "<BADREQ>"u8); // no HTTP was looked at
+                    _accounts.KeepRequestLine(c, "<BADREQ>"u8); // The HTTP rules never saw this request.
                 }
 
                 return Outcome.Drop('P', 'R', result == RuleResult.SilentDrop);
@@ -149,7 +150,7 @@ internal sealed unsafe class HttpRules<TPoller>(
                     return InternalError(c, 'R');
                 }
 
-                // Who did not send its body in time has not yet asked for anything, as the log has it.
+                // For the log, a client that did not send its body in time has not made a request yet.
                 if (run.ReplyCause == 'c')
                 {
                     c->RequestAt = 0;
@@ -178,7 +179,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     private bool BuildReply(Stream* c, RuleRun run) =>
         run.ReplyWritten || run.BuildReply(run.Reply ?? _stage.ErrorPage(c, run.ReplyStatus));
 
-    /// <summary>Rules let it pass: it goes to the backend.</summary>
+    /// <summary>Forwards a request that the rules have let pass.</summary>
     private Outcome Forward(Stream* c, RuleRun run, HttpMessage m, int have, int backend)
     {
         var st = run.Stream;
@@ -225,8 +226,8 @@ internal sealed unsafe class HttpRules<TPoller>(
     }
 
     /// <summary>
-    /// The reply stands in the scope's response. <paramref name="used"/> bytes of the scratch buffer are this
-    /// request's.
+    /// Responds with the reply in the scope's response. The first <paramref name="used"/> bytes of the scratch buffer
+    /// belong to this request.
     /// </summary>
     private Outcome Respond(Stream* c, int have, int used, char cause, char phase, bool silent = false)
     {
@@ -245,7 +246,8 @@ internal sealed unsafe class HttpRules<TPoller>(
     }
 
     /// <summary>
-    /// Interim answers that rules ask for, before anything else is said. False when the client's connection failed.
+    /// Sends the interim responses (100, 103) that rules have asked for, before any other response. Returns false if
+    /// the client's connection failed.
     /// </summary>
     private bool SendInterim(Stream* c, RuleRun run)
     {
@@ -270,8 +272,8 @@ internal sealed unsafe class HttpRules<TPoller>(
     }
 
     /// <summary>
-    /// A rule needs more of the request, or a name: the head as rules left it and what is there of the body are kept,
-    /// and read again with what comes.
+    /// Called when a rule waits for more of the request, or for a name to resolve. The headers as the rules left them
+    /// and the body received so far are kept, and parsed again together with the next data.
     /// </summary>
     private Outcome WaitForMore(Stream* c, RuleRun run, StreamRules st, HttpMessage m, int have, int headLength)
     {
@@ -302,9 +304,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         return Next.Wait;
     }
 
-    /// <summary>
-    /// A kept answer stands for the server's: rules of responses run on it as on one of a server (manual 6).
-    /// </summary>
+    /// <summary>Responds with a cached response. The response rules run on it as on a server's (manual 6).</summary>
     private Outcome RespondFromCache(Stream* c, StreamRules st, int have, int backend)
     {
         c->RequestBody = _head.RequestBody;
@@ -361,7 +361,8 @@ internal sealed unsafe class HttpRules<TPoller>(
     // Responses.
 
     /// <summary>
-    /// Rules on a response whose head was just parsed. True: the head in the scratch buffer is what goes to the client.
+    /// Runs the rules on a response whose headers were just parsed. Returns true if the headers in the scratch buffer
+    /// are ready to be sent to the client.
     /// </summary>
     public bool RunResponse(Stream* c, StreamRules st, ref int have, out Outcome next)
     {
@@ -456,7 +457,9 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
     }
 
-    /// <summary>Cookies are handled on the parsed head, so the rules' message is written and loaded again.</summary>
+    /// <summary>
+    /// Cookie handling works on parsed headers, so the rules' message is written out and loaded again.
+    /// </summary>
     private bool ApplyCookies(Stream* c, RuleRun run, StreamRules st, ref int have, out Outcome next)
     {
         var m = run.Scope.Response;
@@ -506,7 +509,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         return false;
     }
 
-    /// <summary>The client does not get this response.</summary>
+    /// <summary>Handles a response that the rules keep from the client.</summary>
     private Outcome Refuse(Stream* c, RuleRun run, RuleResult result)
     {
         switch (result)
@@ -531,7 +534,8 @@ internal sealed unsafe class HttpRules<TPoller>(
     }
 
     /// <summary>
-    /// A rule waits for more of the answer's body: what is here of it is kept, with the head as rules left it.
+    /// Called when a rule waits for more of the response's body. The body received so far is kept, with the headers as
+    /// the rules left them.
     /// </summary>
     private Outcome HoldResponse(Stream* c, RuleRun run, StreamRules st, HttpMessage m, int have)
     {

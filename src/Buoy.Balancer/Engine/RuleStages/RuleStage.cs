@@ -12,9 +12,9 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Rules on the way of a request (connection, session, content, the frontend's, the choice of a backend, the backend's)
-/// and of its answer: runs the lists and writes what they made of a head. What a result means for the stream is not
-/// decided here.
+/// Runs the rule lists of a request (connection, session, content, the frontend's, the choice of a backend, the
+/// backend's) and of its response, and writes out the headers as the rules changed them. The caller decides what a
+/// result means for the stream.
 /// </summary>
 internal sealed unsafe class RuleStage
 {
@@ -28,7 +28,9 @@ internal sealed unsafe class RuleStage
     private readonly StickPersistence _sticks;
     private readonly ServerChooser _chooser;
     private readonly LocalPages _pages;
-    /// <summary>By backend: waits for the body, which the frontend did not know to be needed.</summary>
+    /// <summary>
+    /// For each backend, a rule that waits for the request body, which the frontend could not know would be needed.
+    /// </summary>
     private readonly RuleList?[] _bodyWaits;
     private readonly HttpContentRules?[] _contentRules;
     private readonly Dictionary<string, int> _backendNames = [];
@@ -126,7 +128,10 @@ internal sealed unsafe class RuleStage
         }
     }
 
-    /// <summary>capture cookie: the pair whose beginning is as asked for, cut.</summary>
+    /// <summary>
+    /// For <c>capture cookie</c>: captures the first cookie that begins with the configured prefix, cut to the length
+    /// limit.
+    /// </summary>
     public void CaptureCookie(CaptureSlot slot, HttpMessage m, ReadOnlySpan<byte> field, RetainedText into)
     {
         into.Clear();
@@ -149,7 +154,10 @@ internal sealed unsafe class RuleStage
         }
     }
 
-    /// <summary>A server reads <c>http://host</c> as the path "/", so rules must too. False: no room.</summary>
+    /// <summary>
+    /// A server reads <c>http://host</c> as the path "/", so rules must too. Returns false if there is no temporary
+    /// memory for the new URI.
+    /// </summary>
     public static bool AddRootPath(SampleScope scope, HttpMessage m)
     {
         if (new TargetParts(m.UriBytes) is not { IsAbsolute: true, PathAndQuery.IsEmpty: true }
@@ -170,7 +178,10 @@ internal sealed unsafe class RuleStage
         return true;
     }
 
-    /// <summary>monitor-uri: answered before all HTTP rules, and not logged.</summary>
+    /// <summary>
+    /// Answers a request for <c>monitor-uri</c>, and returns true if it did. This comes before all HTTP rules, and is
+    /// not logged.
+    /// </summary>
     private bool Monitor(Stream* c, RuleRun run, HttpMessage m)
     {
         var rules = _config.Proxies[c->Frontend].Rules;
@@ -190,8 +201,8 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>
-    /// Runs the request's lists from the stream's cursor on, in HTTP and in TCP. The backend that they choose is the
-    /// stream's.
+    /// Runs the request's rule lists from where the stream left off, in HTTP and in TCP mode. The backend that they
+    /// choose becomes the stream's backend.
     /// </summary>
     public RuleResult RunRequest(Stream* c, RuleRun run, StreamRules st)
     {
@@ -225,7 +236,8 @@ internal sealed unsafe class RuleStage
                     return RuleResult.Reply;
                 case RulePhase.Frontend or RulePhase.Backend
                     when _pages.IsPage(run.Scope.CurrentProxy, run.Message.MethodBytes, run.Message.UriBytes):
-                    // The page comes before the section's "redirect" lines, and a frontend's before any backend.
+                    // The statistics page takes precedence over the section's "redirect" lines, and a frontend's page
+                    // over any backend.
                     st.Page = run.Scope.CurrentProxy;
                     st.Upgraded = null;
                     st.Phase = RulePhase.BackendRedirect;
@@ -259,7 +271,10 @@ internal sealed unsafe class RuleStage
         }
     }
 
-    /// <summary>The request has passed: notes what the choice of a server needs while the scope is there.</summary>
+    /// <summary>
+    /// Called when the rules have passed a request. Records what the choice of a server needs, while the scope is still
+    /// valid.
+    /// </summary>
     public void PrepareChoice(RuleRun run, StreamRules st, int backend)
     {
         _chooser.JudgePersistence(run, st, backend);
@@ -268,7 +283,7 @@ internal sealed unsafe class RuleStage
         _chooser.NoteHashKey(run, st, backend);
     }
 
-    /// <summary>Runs the response's lists from the stream's cursor on.</summary>
+    /// <summary>Runs the response's rule lists from where the stream left off.</summary>
     public RuleResult RunResponse(Stream* c, RuleRun run, StreamRules st)
     {
         var last = c->Has(StreamFlags.Http) ? RulePhase.FrontendResponse : RulePhase.ResponseContent;
@@ -284,7 +299,7 @@ internal sealed unsafe class RuleStage
         }
     }
 
-    /// <summary>The one driver of all lists that may wait.</summary>
+    /// <summary>Runs the rule list of the stream's current phase. Every list that may wait runs through here.</summary>
     private RuleResult RunPhase(Stream* c, RuleRun run, StreamRules st)
     {
         if (Events.Any && Events.Run(c, run, st) is not RuleResult.Continue and var filtered)
@@ -339,7 +354,9 @@ internal sealed unsafe class RuleStage
         return _bodyWaits[backend.Index] ??= new([new Rule(new WaitForBodyAction(time, 0), null, backend.Place)]);
     }
 
-    /// <summary>use_backend, else the default; -1 = none.</summary>
+    /// <summary>
+    /// Returns the backend that <c>use_backend</c> selects, else the default backend, or -1 if there is none.
+    /// </summary>
     private int ChooseBackend(Stream* c, RuleRun run)
     {
         var frontend = _config.Proxies[c->Frontend];
@@ -359,7 +376,8 @@ internal sealed unsafe class RuleStage
                 return rule.Backend;
             }
 
-            // A name that no backend has: the default, and no further rule (manual 4.2, "use_backend").
+            // If no backend has this name, the default backend is used and no further rule is tried (manual 4.2,
+            // "use_backend").
             var name = run.FormatName(rule.Format);
             if (_backendNames.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out int found)
                 && (_config.Proxies[found].Mode == frontend.Mode || _config.Proxies[found].Mode == ProxyMode.Http))
@@ -374,9 +392,9 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>
-    /// Where a request's body ends is not for rules to say: a length or a coding that they took away or changed stands
-    /// again, or the body would be read as the next request. An answer may lose its length: then the connection ends
-    /// it.
+    /// Rules must not change where a request's body ends. A Content-Length or Transfer-Encoding that they removed or
+    /// changed is restored, or else the body would be read as the next request. A response may lose its length, and is
+    /// then delimited by the connection's close.
     /// </summary>
     public bool KeepFraming(RuleRun run, HttpMessage m, bool response = false)
     {
@@ -416,13 +434,13 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>
-    /// The page of a status: of the backend where it is chosen, of the frontend, or the built-in one.
+    /// Returns the error page for a status: the backend's if one is chosen, else the frontend's, else the built-in one.
     /// </summary>
     public Reply ErrorPage(Stream* c, int status) =>
         (c->Backend >= 0 ? PageOf(_config.Proxies[c->Backend], status) : null)
             ?? PageOf(_config.Proxies[c->Frontend], status) ?? StatusTexts.Page(status);
 
-    /// <summary>A section's own page; one without rules has only files.</summary>
+    /// <summary>Returns a section's own error page, or null. A section without rules has only errorfiles.</summary>
     private static Reply? PageOf(ProxyConfig proxy, int status)
     {
         if (proxy.Rules is { } rules && rules.Errors.TryGetValue(status, out var page))
@@ -438,7 +456,9 @@ internal sealed unsafe class RuleStage
         return null;
     }
 
-    /// <summary>Runs http-after-response rules of both sides on the response; false where one fails.</summary>
+    /// <summary>
+    /// Runs the backend's and the frontend's <c>http-after-response</c> rules. Returns false if one fails.
+    /// </summary>
     public bool RunAfterResponse(Stream* c, RuleRun run, StreamRules st)
     {
         run.Scope.IsResponse = true;
@@ -453,8 +473,8 @@ internal sealed unsafe class RuleStage
         || _config.Proxies[c->Backend].Rules is { AfterResponse: [_, ..] };
 
     /// <summary>
-    /// Puts the head as rules left it before the bytes behind it in the scratch buffer, and reads it: what follows
-    /// works as if it had come so. False where it does not fit or is no head any more.
+    /// Replaces the headers in the scratch buffer by those that the rules left, and parses them, so that later steps
+    /// work as if the message had arrived that way. Returns false if they do not fit or are no longer valid.
     /// </summary>
     public bool RewriteHead(HttpMessage m, bool response, ref int have)
     {
@@ -478,7 +498,9 @@ internal sealed unsafe class RuleStage
         return ReplaceHead(w.Length, response, ref have);
     }
 
-    /// <summary>Likewise for a head of that length in <see cref="Workspace.HeadOut"/>.</summary>
+    /// <summary>
+    /// Like <see cref="RewriteHead"/>, for headers of that length that are already in <see cref="Workspace.HeadOut"/>.
+    /// </summary>
     public bool ReplaceHead(int length, bool response, ref int have)
     {
         int behind = have - _head.Length;
@@ -498,7 +520,8 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>
-    /// option http-restrict-req-hdr-names, when a section's rules have passed the request. False where it is refused.
+    /// Applies <c>option http-restrict-req-hdr-names</c> after a section's rules have passed the request. Returns false
+    /// if the request is rejected.
     /// </summary>
     private static bool RestrictNames(HttpMessage m, HeaderNamePolicy policy)
     {

@@ -4,15 +4,15 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// What rules keep of clients' connections, and the scope they are evaluated in. Where no section has rules there is
-/// nothing of it, and that is all that is looked at.
+/// The state that rules keep for clients' connections, and the scope in which they are evaluated. If no section has
+/// rules, none of it is allocated, and the only cost is the test for that.
 /// </summary>
 internal sealed unsafe class RuleStreams
 {
     private readonly ShardContext _shard;
     private readonly ClientDestinations _destinations;
 
-    /// <summary>Frontends whose streams must be looked at.</summary>
+    /// <summary>For each frontend, whether any rules apply to its streams.</summary>
     private readonly bool[] _ruled = [];
     private readonly Stack<StreamRules> _free = new();
     private StreamRules?[] _streams = [];
@@ -38,13 +38,13 @@ internal sealed unsafe class RuleStreams
             && (p.Rules is not null || (p.DefaultBackend is int b && proxies[b].Rules is not null)))];
     }
 
-    /// <summary>Runs the rules of all streams, one after the other; null = no section has any.</summary>
+    /// <summary>Runs the rules of all streams, one after the other. It is null if no section has rules.</summary>
     public RuleRun? Run { get; }
 
     /// <summary>The stream whose rules are run.</summary>
     public Stream* Described { get; private set; }
 
-    /// <summary>What rules keep of a connection; null where nothing is ruled.</summary>
+    /// <summary>Returns the rule state of a connection, or null if no rules apply to it.</summary>
     public StreamRules? Of(Stream* c) => c->Client.Index < _streams.Length ? _streams[c->Client.Index] : null;
 
     /// <summary>Counts for the stream's listener, frontend, backend and server.</summary>
@@ -62,7 +62,10 @@ internal sealed unsafe class RuleStreams
         }
     }
 
-    /// <summary>How often its backend tries again: <c>retries</c>, or what a rule of that section set.</summary>
+    /// <summary>
+    /// Returns the stream's retry limit: the backend's <c>retries</c>, or the number that a rule of that section has
+    /// set.
+    /// </summary>
     public int RetriesOf(Stream* c)
     {
         if (Of(c)?.Retries is { } set && set.Section == c->Backend)
@@ -73,7 +76,7 @@ internal sealed unsafe class RuleStreams
         return _shard.Config.Proxies[c->Backend].Retries;
     }
 
-    /// <summary>A new connection; null where its frontend has no rules.</summary>
+    /// <summary>Creates the rule state of a new connection. Returns null if its frontend has no rules.</summary>
     public StreamRules? Begin(Stream* c)
     {
         if (Run is null || !_ruled[c->Frontend])
@@ -91,7 +94,9 @@ internal sealed unsafe class RuleStreams
         return st;
     }
 
-    /// <summary>A new stream of a connection: it shares what rules keep of that.</summary>
+    /// <summary>
+    /// Creates the rule state of a new stream on a multiplexed connection, which shares the connection's state.
+    /// </summary>
     public void Begin(Stream* c, Stream* carrier)
     {
         if (Of(carrier) is { } connection && Begin(c) is { } st)
@@ -100,14 +105,16 @@ internal sealed unsafe class RuleStreams
         }
     }
 
-    /// <summary>What a request's rules made of addresses counts for that request.</summary>
+    /// <summary>
+    /// Restores the session's addresses, because addresses set by a request's rules apply only to that request.
+    /// </summary>
     public void RestoreAddresses(Stream* c, StreamRules st)
     {
         c->Address = st.SessionSource;
         _destinations.Reset(c, st.SessionDestination);
     }
 
-    /// <summary>The connection's end: what rules kept is given back.</summary>
+    /// <summary>Releases a connection's rule state when it closes.</summary>
     public void End(Stream* c)
     {
         if (Of(c) is { } st)
@@ -124,7 +131,9 @@ internal sealed unsafe class RuleStreams
         }
     }
 
-    /// <summary>Fills the scope for a client's stream; made-up text of the evaluation before is gone.</summary>
+    /// <summary>
+    /// Fills the scope for a client's stream. Temporary text from the previous evaluation is discarded.
+    /// </summary>
     public RuleRun FillScope(Stream* c, StreamRules st)
     {
         var run = Run!;

@@ -11,8 +11,8 @@ namespace Buoy.Balancer.Engine;
 
 /// <summary>
 /// Persistence by stick tables (configuration manual 4.2, stick match, stick store-request, stick store-response).
-/// Rules on the client's address alone work on the connection; the keys of others are made where the scope of rules is
-/// at hand, and kept with the stream.
+/// Rules that use only the client's address read it from the connection. The keys of other rules are computed while the
+/// rule scope is filled, and kept with the stream.
 /// </summary>
 internal sealed unsafe class StickPersistence
 {
@@ -28,7 +28,7 @@ internal sealed unsafe class StickPersistence
     /// <summary>Longest text of an address, in bytes.</summary>
     private const int MaxAddress = 46;
 
-    /// <summary>By proxy: its rules with their tables, null = none.</summary>
+    /// <summary>For each proxy, its stick rules with their tables, or null if it has none.</summary>
     private readonly (StickTable Table, StickRule Rule)[]?[] _rules;
 
     /// <summary>By proxy: server index by HAProxy's id, and by name.</summary>
@@ -81,7 +81,10 @@ internal sealed unsafe class StickPersistence
         return p.Servers.ToDictionary(s => s.Name, s => s.Index, StringComparer.Ordinal);
     }
 
-    /// <summary>The backend is known and the request at hand: keys of rules on more than the address.</summary>
+    /// <summary>
+    /// Computes the keys of the request rules that use more than the client's address. Called once the backend is
+    /// known.
+    /// </summary>
     public void NoteRequest(RuleRun run, StreamRules st, int backend)
     {
         st.StickKeys.Reset(0);
@@ -102,7 +105,9 @@ internal sealed unsafe class StickPersistence
         }
     }
 
-    /// <summary>A response is here (its head is loaded): keys of store-response.</summary>
+    /// <summary>
+    /// Computes the keys of the <c>stick store-response</c> rules. Called when the response's headers are loaded.
+    /// </summary>
     public void NoteResponse(Stream* c, RuleRun run, StreamRules st)
     {
         if (_rules[c->Backend] is not { } rules)
@@ -131,7 +136,8 @@ internal sealed unsafe class StickPersistence
     }
 
     /// <summary>
-    /// A backend was found: the server that a table knows for this stream, unless a cookie has chosen one.
+    /// Selects the server that a stick table has for this stream, unless a cookie has chosen one. Called once the
+    /// backend is known.
     /// </summary>
     public void Match(Stream* c)
     {
@@ -162,7 +168,8 @@ internal sealed unsafe class StickPersistence
     }
 
     /// <summary>
-    /// The server stored for a key: by its name or address, else by its id; -1 = none of this backend.
+    /// Returns the server stored for a key, found by its name or address, else by its id. Returns -1 if it is not a
+    /// server of this backend.
     /// </summary>
     private int Find(Stream* c, StickTable table, ReadOnlySpan<byte> key)
     {
@@ -191,7 +198,7 @@ internal sealed unsafe class StickPersistence
         return -1;
     }
 
-    /// <summary>A server answers the stream: tables remember it.</summary>
+    /// <summary>Stores the stream's server in the stick tables. Called when that server responds.</summary>
     public void Store(Stream* c)
     {
         if (_rules[c->Backend] is not { } rules || _config.Servers[c->Server].NonStick)
@@ -217,8 +224,8 @@ internal sealed unsafe class StickPersistence
     }
 
     /// <summary>
-    /// Only the first rule of a table that gives a key stores it, of those on the request and of those on the
-    /// response: the others are for where it gives none.
+    /// Whether an earlier rule has already stored a key in this table. Only the first rule that yields a key stores it,
+    /// counted separately for request and response rules. The later rules are fallbacks.
     /// </summary>
     private static bool IsStored(
         (StickTable Table, StickRule Rule)[] rules, ReadOnlySpan<int> stored, StickTable table, StickRule rule)
@@ -234,7 +241,7 @@ internal sealed unsafe class StickPersistence
         return false;
     }
 
-    /// <summary>A server took a TCP stream: there is no head to wait for.</summary>
+    /// <summary>Stores the server that has accepted a TCP stream, which has no response headers to wait for.</summary>
     public void StoreTcp(Stream* c)
     {
         if (_streams.Of(c) is { } st && _rules[c->Backend] is not null)
@@ -247,7 +254,9 @@ internal sealed unsafe class StickPersistence
         Store(c);
     }
 
-    /// <summary>What a TCP server said first was let pass: rules that look at it.</summary>
+    /// <summary>
+    /// Runs the <c>stick store-response</c> rules after a TCP server's first data has passed the content rules.
+    /// </summary>
     public void StoreTcpResponse(Stream* c, RuleRun run, StreamRules st)
     {
         if (_rules[c->Backend] is { } rules && Array.Exists(rules, static r => r.Rule.OnResponse))
@@ -257,7 +266,7 @@ internal sealed unsafe class StickPersistence
         }
     }
 
-    /// <summary>The key of a rule, false where it has none for this stream.</summary>
+    /// <summary>Gets a rule's key. Returns false if the rule has none for this stream.</summary>
     private bool KeyOf(Stream* c, StreamRules? st, int index, Span<byte> own, out ReadOnlySpan<byte> key)
     {
         var (table, rule) = _rules[c->Backend]![index];
@@ -270,7 +279,7 @@ internal sealed unsafe class StickPersistence
         return st is not null && st.StickKeys.TryGet(index, out key);
     }
 
-    /// <summary>The client's address in the form of the table's keys; false where it has none.</summary>
+    /// <summary>Converts the client's address to the table's key type. Returns false if that is not possible.</summary>
     private static bool SourceKey(Stream* c, StickTable table, Span<byte> own, out ReadOnlySpan<byte> key)
     {
         var address = Sockets.Bytes(&c->Address);
@@ -307,7 +316,9 @@ internal sealed unsafe class StickPersistence
         }
     }
 
-    /// <summary>A server's present address and port; the text is made when they have changed.</summary>
+    /// <summary>
+    /// Returns a server's current address and port as text. A new string is allocated only when they have changed.
+    /// </summary>
     private string ServerAddress(int server)
     {
         Span<byte> text = stackalloc byte[MaxServerKey];
@@ -331,7 +342,7 @@ internal sealed unsafe class StickPersistence
         return _serverAddresses[server] = System.Text.Encoding.ASCII.GetString(text);
     }
 
-    /// <summary>A backend's servers changed.</summary>
+    /// <summary>Called when a backend's list of servers has changed.</summary>
     public void Renew(ProxyConfig backend)
     {
         _serverIds[backend.Index] = ServerIdsOf(backend);

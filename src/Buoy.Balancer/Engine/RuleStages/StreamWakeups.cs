@@ -18,7 +18,8 @@ internal sealed unsafe class StreamWakeups(ShardContext shard, RuleStreams strea
         var client = shard.Clients[index];
         if (client->Kind == LinkKind.Client && client->Generation == generation && !client->Has(LinkFlags.Dead))
         {
-            // An action may wake itself before it has returned, so its state is looked at in that turn.
+            // An action may wake itself before it has returned, so its state is examined only when the run queue
+            // reaches it.
             client->Flags |= LinkFlags.Woken;
             runQueue.Add(client);
         }

@@ -15,7 +15,9 @@ internal sealed unsafe class TcpRules<TPoller>(
     Deadlines deadlines, RuleStage stage, Wire<TPoller> wire, RunQueue runQueue)
     where TPoller : struct, IPoller
 {
-    /// <summary>After a client that said nothing at first, so many are not asked.</summary>
+    /// <summary>
+    /// After a client that had sent nothing at first, the early read is skipped for this many clients.
+    /// </summary>
     private const int SilentClients = 15;
 
     /// <summary>A bound for the wait for bytes that are already in the socket.</summary>
@@ -80,8 +82,9 @@ internal sealed unsafe class TcpRules<TPoller>(
     }
 
     /// <summary>
-    /// What a TCP client sent right behind its connection: with that in hand the server is connected to in one packet
-    /// less (<see cref="ServerSockets"/>). Where clients wait for the server's first word, only one in a few is asked.
+    /// Reads what a TCP client sent right after connecting. With that data in hand, connecting to the server takes one
+    /// packet less (<see cref="ServerSockets"/>). If clients wait for the server to send first, only one in every few
+    /// is read early.
     /// </summary>
     private int ReadFirst(Stream* c)
     {
@@ -98,13 +101,14 @@ internal sealed unsafe class TcpRules<TPoller>(
             return (int)r;
         }
 
-        // An end is read again when it is told of; a reset can be read only once.
+        // An end of file is read again when the poller reports it, but a reset can be read only once, so it is
+        // recorded.
         c->ListenerContext->Silent = r == -EAGAIN ? SilentClients : 0;
         c->Client.Flags |= r is 0 or -EAGAIN or -EINTR ? LinkFlags.None : LinkFlags.Error;
         return 0;
     }
 
-    /// <summary>A stream whose rules wait is readable.</summary>
+    /// <summary>Called when a stream whose rules are waiting becomes readable.</summary>
     public Outcome Read(Stream* c)
     {
         if (c->Client.Has(LinkFlags.InFresh))
@@ -151,7 +155,7 @@ internal sealed unsafe class TcpRules<TPoller>(
         return Run(c, ended: r == 0);
     }
 
-    /// <summary>Runs the rules on what is kept of the stream.</summary>
+    /// <summary>Runs the rules on the stream's buffered data.</summary>
     private Outcome Run(Stream* c, bool ended)
     {
         var st = _streams.Of(c)!;
@@ -228,7 +232,7 @@ internal sealed unsafe class TcpRules<TPoller>(
         _wire.ReleaseIn(&c->Client);
         c->Client.Mode = InMode.Raw;
         c->Backend = -1;
-        c->RequestAt = c->Begin; // what its rules waited is time before a server
+        c->RequestAt = c->Begin; // The rules' wait counts as time spent waiting for a server.
         if (ended)
         {
             c->Client.Flags |= LinkFlags.InEnd;
@@ -237,7 +241,9 @@ internal sealed unsafe class TcpRules<TPoller>(
         return new Outcome(Next.Forward, have, backend);
     }
 
-    /// <summary>Does what actions asked of the client's connection. False if that has failed.</summary>
+    /// <summary>
+    /// Applies what actions have asked for on the client's connection. Returns false if the connection has failed.
+    /// </summary>
     private bool Apply(Stream* c, RuleRun run)
     {
         _stage.ApplySettings(c, run);
@@ -275,9 +281,9 @@ internal sealed unsafe class TcpRules<TPoller>(
     }
 
     /// <summary>
-    /// A TCP stream becomes HTTP: what was received is the beginning of its first request. The frontend's HTTP rules
-    /// and settings count from here on, as if it had been an HTTP frontend; the next requests choose their backends
-    /// anew.
+    /// Upgrades a TCP stream to HTTP. The data received so far is the beginning of its first request. From here on, the
+    /// frontend's HTTP rules and settings apply as if it had been an HTTP frontend, and each later request chooses its
+    /// backend again.
     /// </summary>
     private Outcome Upgrade(Stream* c, StreamRules? st, int backend)
     {
@@ -310,12 +316,12 @@ internal sealed unsafe class TcpRules<TPoller>(
 
     // tcp-response content.
 
-    /// <summary>Has the stream rules or filters for what a server sends?</summary>
+    /// <summary>Whether the stream has rules or filters for the data that its server sends.</summary>
     public bool Inspects(Stream* c) => _streams.Of(c) is not null
         && (_config.Proxies[c->Backend].Rules is { ResponseContent.Length: > 0 }
             || _stage.Events.Has(c, RulePhase.ResponseContent));
 
-    /// <summary>A server whose first bytes are looked at is readable.</summary>
+    /// <summary>Called when a server whose first bytes are being inspected becomes readable.</summary>
     public Outcome ReadResponse(Stream* c, Link* s)
     {
         if (s->Has(LinkFlags.InFresh))

@@ -3,8 +3,8 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// A stream's wish for a server connection that another shard keeps, on its way from shard to shard and back. Only the
-/// shard that has it at hand touches it.
+/// A stream's request for another shard's idle server connection. It is passed from shard to shard and back, and only
+/// the shard that currently has it may touch it.
 /// </summary>
 internal sealed class BorrowRequest
 {
@@ -15,7 +15,8 @@ internal sealed class BorrowRequest
     public int Server { get; set; }
 
     /// <summary>
-    /// Only a connection that was used again before (http-reuse aggressive, a client's first request).
+    /// Whether only a connection that has already been reused will do (http-reuse aggressive, for a client's first
+    /// request).
     /// </summary>
     public bool Proven { get; set; }
 
@@ -25,21 +26,21 @@ internal sealed class BorrowRequest
     /// <summary>When the connection was last used, ms.</summary>
     public long IdleSince { get; set; }
 
-    /// <summary>The connection, -1 = nobody had one.</summary>
+    /// <summary>The lent connection's descriptor, or -1 if no shard had one.</summary>
     public int Fd { get; set; } = -1;
 
     /// <summary>TCP_NODELAY is set already.</summary>
     public bool HasNoDelay { get; set; }
 
-    /// <summary>How often it was used again.</summary>
+    /// <summary>How often the connection has been reused.</summary>
     public int Uses { get; set; }
 
     /// <summary>Its server's epoch when it was opened.</summary>
     public int Epoch { get; set; }
 
     /// <summary>
-    /// The server has neither closed an idle connection nor sent anything. A lender that has not run since would not
-    /// know, and its event is dropped with the link.
+    /// Returns true if the server has neither closed an idle connection nor sent anything on it. A lender that has not
+    /// run since would not know, and its event is dropped together with the link.
     /// </summary>
     public static unsafe bool IsQuiet(int fd)
     {

@@ -4,16 +4,18 @@ using Buoy.Http;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>What a shared cache behind the balancer may store (configuration manual, "option checkcache").</summary>
-/// <param name="Response">The response at all.</param>
-/// <param name="Cookies">Its Set-Cookie headers too.</param>
+/// <param name="Response">Whether the response may be stored at all.</param>
+/// <param name="Cookies">Whether its Set-Cookie headers may be stored too.</param>
 internal readonly unsafe record struct Cacheability(bool Response, bool Cookies)
 {
     public static bool OfMethod(ReadOnlySpan<byte> method) =>
         method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("OPTIONS"u8)
         || method.SequenceEqual("TRACE"u8);
 
-    /// <param name="method">What <see cref="OfMethod"/> said of the request.</param>
-    /// <param name="serverStatus">The status before rules changed it; 0: none ran. HAProxy goes by that one.</param>
+    /// <param name="method">The result of <see cref="OfMethod"/> for the request.</param>
+    /// <param name="serverStatus">
+    /// The status before rules changed it, or 0 if none ran. HAProxy decides by that status.
+    /// </param>
     public static Cacheability Of(HttpHead response, byte* data, bool method, int serverStatus)
     {
         bool allowed = method && (OfStatus(response.Status) || OfStatus(serverStatus));

@@ -18,7 +18,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     IMultiplexer carriers, Wire<TPoller> wire, TimerWheel wheel)
     where TPoller : struct, IPoller
 {
-    /// <summary>How long, in ms, the number of connections once in use says how many are kept.</summary>
+    /// <summary>How long, in ms, a peak of connections in use determines how many idle ones are kept.</summary>
     private const int PeakWindow = 5000;
 
     /// <summary>Half of the shortest idle time-out that servers commonly have.</summary>
@@ -38,7 +38,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     private readonly TimerWheel _wheel = wheel;
     private readonly Stack<BorrowRequest> _spareLoans = new();
 
-    /// <summary>By server: the first of its list.</summary>
+    /// <summary>For each server, the first link of its list of idle connections.</summary>
     private readonly nint[] _idle = new nint[shard.Servers.Count];
 
     /// <summary>
@@ -50,7 +50,9 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     private int[] _peakBefore = new int[shard.Servers.Count];
     private long _peakFrom;
 
-    /// <summary>Whom kept server connections belong to, by connection, where they serve one client only.</summary>
+    /// <summary>
+    /// For each idle connection that can serve only one client, by link index, that client's endpoints.
+    /// </summary>
     private ClientEndpoints[] _belongings = [];
 
     /// <summary>A client's address, and where it went to.</summary>
@@ -61,7 +63,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         public int Bind;
     }
 
-    /// <summary>Is the connection of a stream that has its answer worth keeping?</summary>
+    /// <summary>Whether the server connection of a stream that has its response is worth keeping.</summary>
     public bool MayKeep(Stream* c)
     {
         // First, because a local server's link has no socket and so no epoch.
@@ -136,7 +138,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>May an HTTP/2 connection carry other streams beside this one?</summary>
     public bool Shares(Stream* c) => !c->Has(StreamFlags.Authenticates) && !_sockets.IsClientsOwn(c->Server);
 
-    /// <summary>A connection is not shared, but its client may use it again.</summary>
+    /// <summary>Whether the stream's connection must not be shared, although its own client may reuse it.</summary>
     private bool IsPrivate(Stream* c) =>
         c->Has(StreamFlags.Authenticates) || _config.Proxies[c->Backend].HttpReuse == HttpReuse.Never
         || (FollowsDestination(c) && !c->Client.Has(LinkFlags.Stream));
@@ -144,7 +146,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>The client needs a connection for each destination, however few of them are in use at once.</summary>
     private bool FollowsDestination(Stream* c) => _servers[c->Server].AnyAddress != 0;
 
-    /// <summary>A server's connection is about to be kept.</summary>
+    /// <summary>Records which client a server connection belongs to, before it is kept.</summary>
     private void NoteBelonging(Link* s, Stream* c)
     {
         if (_belongings.Length <= s->Index)
@@ -178,8 +180,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     }
 
     /// <summary>
-    /// A kept connection for a stream whose server is known; null = there is none for it. http-reuse: safe gives one
-    /// only to requests that are not a client's first.
+    /// Returns an idle connection to the stream's server, or null if none fits. With <c>http-reuse safe</c>, a client's
+    /// first request never gets one.
     /// </summary>
     public Link* Take(Stream* c)
     {
@@ -225,7 +227,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
         if (s->LastActivity <= StaleUntil(c))
         {
-            // It makes room in the pool for the new one, or each further POST would need its own too.
+            // Closing it frees a place in the pool for the new connection. Otherwise each further POST would need its
+            // own connection too.
             Close(s);
             return null;
         }
@@ -236,8 +239,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     }
 
     /// <summary>
-    /// A connection that was last used at this time or before does not suit the request. The server's idle time-out
-    /// could close it under a request that nobody may repeat (<see cref="IdleClose"/>).
+    /// Returns the time at or before which a connection's last use makes it too old for the request. The server's idle
+    /// timeout could close it during a request that must not be repeated (<see cref="IdleClose"/>).
     /// </summary>
     private long StaleUntil(Stream* c)
     {
@@ -252,7 +255,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         return isIrreplaceable ? long.MinValue : _shard.Now - FreshMs;
     }
 
-    /// <summary>The stream is over: its server's connection is kept.</summary>
+    /// <summary>Puts the server connection of a finished stream into the pool.</summary>
     public void Put(Link* s, Stream* c)
     {
         s->Owner = 0;
@@ -328,7 +331,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
     private long* CountersOf(int server) => _counters.Block(_id, _counters.Server(server));
 
-    /// <summary>An idle connection has an event: it is of no use any more, unless that was an old one.</summary>
+    /// <summary>Closes an idle connection that has an event, unless the event is stale.</summary>
     public void OnEvent(Link* s, uint events)
     {
         // "Readable" may be an event of this batch for bytes that were read before the connection became idle.
@@ -369,7 +372,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         _wire.Close(s);
     }
 
-    /// <summary>The client left, and with it go the connections that nobody else may use.</summary>
+    /// <summary>Closes the server connections that were private to a client that has left.</summary>
     public void CloseOwned(Stream* c)
     {
         _multiplexer.CloseOwned(c);
@@ -415,7 +418,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         }
     }
 
-    /// <summary>Servers that take no more streams keep no connections.</summary>
+    /// <summary>Closes the idle connections of servers that take no more streams.</summary>
     public void CloseUnused()
     {
         for (int server = 0; server < _idle.Length; server++)
@@ -429,8 +432,10 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
     // Between shards.
 
-    /// <summary>Asks another shard for a connection to the stream's server. True: the response comes later.</summary>
-    /// <param name="borrowed">Otherwise the connection, or null if nobody has one.</param>
+    /// <summary>
+    /// Asks another shard for a connection to the stream's server. Returns true if the response will come later.
+    /// </summary>
+    /// <param name="borrowed">If the result is false, the borrowed connection, or null if no shard has one.</param>
     public bool Ask(Stream* c, out Link* borrowed)
     {
         borrowed = null;
@@ -470,7 +475,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     public void Recycle(BorrowRequest loan) => _spareLoans.Push(loan);
 
     /// <summary>
-    /// The next shard behind one, and before the borrower, that keeps a connection to a server; -1 = none.
+    /// Returns the next shard after <paramref name="behind"/>, and before the borrower, that has an idle connection to
+    /// the server. Returns -1 if there is none.
     /// </summary>
     private int Lender(int server, int behind, int borrower)
     {
@@ -487,7 +493,9 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         return -1;
     }
 
-    /// <summary>Another shard asks.</summary>
+    /// <summary>
+    /// Handles another shard's request, by lending a connection or forwarding the request to the next possible lender.
+    /// </summary>
     public void Lend(BorrowRequest loan)
     {
         int next = Fill(loan) ? -1 : Lender(loan.Server, _id, loan.Borrower);
@@ -519,7 +527,10 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         return false;
     }
 
-    /// <summary>The answer to what this shard asked for; null = nobody had one that suits the request.</summary>
+    /// <summary>
+    /// Creates the link for a connection that this shard has borrowed. Returns null if no shard had one that suits the
+    /// request.
+    /// </summary>
     public Link* Borrowed(BorrowRequest loan)
     {
         if (loan.Fd < 0)
@@ -546,7 +557,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     }
 
     /// <summary>
-    /// The stream that a borrowed connection was for left, or lost its patience, while it was on its way.
+    /// Puts a borrowed connection into the pool, because its stream left or timed out while the connection was in
+    /// transit.
     /// </summary>
     public void KeepBorrowed(Link* s)
     {

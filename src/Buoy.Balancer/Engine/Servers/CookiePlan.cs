@@ -26,7 +26,7 @@ internal sealed class CookiePlan
         Fill(null);
     }
 
-    /// <summary>Makes the values anew where the secret, a server or its address changed.</summary>
+    /// <summary>Recomputes the dynamic cookie values if the secret, a server or its address has changed.</summary>
     public void Refresh(ServerTable table)
     {
         if (_dynamic is null || (_made < 0 && !_dynamic.Now.Enabled))
@@ -71,7 +71,7 @@ internal sealed class CookiePlan
     public CookieConfig Config { get; }
     public byte[] Name { get; }
 
-    /// <summary>From the path on.</summary>
+    /// <summary>The cookie's attributes as they are sent, starting with the path.</summary>
     public byte[] Attributes { get; }
 
     /// <summary>option persist: servers that are down are tried too.</summary>
@@ -97,6 +97,6 @@ internal sealed class CookiePlan
         return servers;
     }
 
-    /// <summary>A server's value, null = it has none.</summary>
+    /// <summary>Returns a server's cookie value, or null if it has none.</summary>
     public byte[]? Of(int server) => _values.GetValueOrDefault(server);
 }

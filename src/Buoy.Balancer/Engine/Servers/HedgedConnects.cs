@@ -24,13 +24,13 @@ internal sealed unsafe class HedgedConnects<TPoller>(
     TimerWheel wheel, RuleStreams streams)
     where TPoller : struct, IPoller
 {
-    /// <summary>The kernel asks a late server once more, and gives up two seconds after that.</summary>
+    /// <summary>The kernel sends a late server one more SYN, and gives up two seconds after that.</summary>
     private const int LateRepeats = 1;
 
-    /// <summary>The other servers are full: one may have a place by then, ms.</summary>
+    /// <summary>If the other servers are full, the hedge is tried again after this many ms.</summary>
     private const int FullMs = 30;
 
-    /// <summary>What depends on the address from which an attempt comes.</summary>
+    /// <summary>The stream flags that depend on the source address of an attempt.</summary>
     private const StreamFlags Protection = StreamFlags.MayLeave | StreamFlags.Reason;
 
     private readonly ShardContext _shard = shard;
@@ -45,26 +45,30 @@ internal sealed unsafe class HedgedConnects<TPoller>(
     private readonly RuleStreams _streams = streams;
     private readonly HedgeServerLoad _others = new(shard);
 
-    /// <summary>By server: is the answer to a late attempt awaited? One tells enough.</summary>
+    /// <summary>
+    /// For each server, whether a late attempt is still open. One is enough to learn the server's state.
+    /// </summary>
     private readonly bool[] _late = new bool[shard.Servers.Count];
 
-    /// <summary>The backends of these can be chosen from freely, by proxy.</summary>
+    /// <summary>For each proxy, whether any of its servers may be chosen (<see cref="IsFree"/>).</summary>
     private readonly bool[] _free = [.. shard.Config.Proxies.Select(IsFree)];
 
     /// <summary>
-    /// Nobody minds which server it is, an attempt may be repeated, and what is to be sent names none of them. With
-    /// <c>balance first</c> it matters: people use that to keep all clients on one database.
+    /// Whether any server will do, an attempt may be repeated, and the request does not contain the server's name. With
+    /// <c>balance first</c> the server matters, because people use that to keep all clients on one database.
     /// </summary>
     public static bool IsFree(ProxyConfig proxy) => proxy is { HasBackend: true, SendNameHeader: null, Retries: > 0 }
         && proxy.Balance is { TakesTurns: true, Algorithm: not "first" }
         && (proxy.RetryOn & RetryOn.ConnectFailure) != 0;
 
-    /// <summary>The load of servers as a picker sees it that is to pass over those that are of no use now.</summary>
+    /// <summary>
+    /// A view of the servers' load in which those that are useless for a hedge look full, so that a picker skips them.
+    /// </summary>
     private sealed class HedgeServerLoad(ShardContext shard) : IServerLoad
     {
         private Stream* _for;
 
-        /// <summary>One that could take the stream has no place for it.</summary>
+        /// <summary>Whether a server that could take the stream has no free connection slot.</summary>
         public bool AreFull { get; private set; }
 
         public void Begin(Stream* c)
@@ -115,7 +119,7 @@ internal sealed unsafe class HedgedConnects<TPoller>(
         }
     }
 
-    /// <summary>A stream has begun to connect to its server.</summary>
+    /// <summary>Called when a stream has begun to connect to its server.</summary>
     public void Begin(Stream* c)
     {
         if (MayMove(c))
@@ -132,7 +136,7 @@ internal sealed unsafe class HedgedConnects<TPoller>(
         && _streams.RetriesOf(c) > 0 && _config.Servers[c->Server].Socks4 is null
         && !(c->LastServer > 0 && _config.Proxies[c->Backend].PreferLastServer);
 
-    /// <summary>A stream that connects waits already: is it time to ask another server?</summary>
+    /// <summary>Starts an attempt to another server if a connecting stream has waited long enough.</summary>
     public void Check(Stream* c)
     {
         if (c->ServerLink == null || !MayMove(c))
@@ -150,7 +154,7 @@ internal sealed unsafe class HedgedConnects<TPoller>(
 
         if (!Sockets.IsConnecting(last->Fd))
         {
-            // It answered. Where much happens at once the event is still on its way.
+            // The server has responded. Under load its event may not have been handled yet.
             return;
         }
 
@@ -166,10 +170,12 @@ internal sealed unsafe class HedgedConnects<TPoller>(
         }
     }
 
-    /// <summary>Begins to connect to the next server that is of use; false where there is none, or no place.</summary>
+    /// <summary>
+    /// Begins to connect to the next usable server. Returns false if there is none, or it has no free slot.
+    /// </summary>
     private bool AskAnother(Stream* c)
     {
-        // Those in the queue came later than it did: it takes a place before them.
+        // The queued streams came later than this one, so it takes a connection slot ahead of them.
         int server;
         while ((server = Next(c)) >= 0 && _plane.TakePlace(server))
         {
@@ -194,7 +200,7 @@ internal sealed unsafe class HedgedConnects<TPoller>(
 
     private bool Connect(Stream* c, int server)
     {
-        // The socket is made for the stream at that server; the stream stays where it is.
+        // Open the socket as if the stream had that server, and then restore the stream's own.
         int own = c->Server;
         var flags = c->Flags;
         c->Server = server;
@@ -225,8 +231,8 @@ internal sealed unsafe class HedgedConnects<TPoller>(
     }
 
     /// <summary>
-    /// An event of an attempt that is not its stream's own. True: it answered first, and is its stream's own from now
-    /// on.
+    /// Handles an event of an attempt other than its stream's current one. Returns true if it has connected first, and
+    /// so has become the stream's server connection.
     /// </summary>
     public bool Takes(Link* s, uint events)
     {
@@ -314,8 +320,9 @@ internal sealed unsafe class HedgedConnects<TPoller>(
     }
 
     /// <summary>
-    /// The stream's own attempt was refused, and is closed. True where another server is asked: the stream is there
-    /// now. With option redispatch it goes to one as well, and the original's way.
+    /// Called when the stream's own attempt was refused and has been closed. Returns true if the stream has moved to an
+    /// attempt at another server. With option redispatch no new attempt is started here, because the stream is then
+    /// redispatched the way HAProxy does it.
     /// </summary>
     public bool Replaces(Stream* c)
     {
@@ -338,7 +345,10 @@ internal sealed unsafe class HedgedConnects<TPoller>(
         return true;
     }
 
-    /// <summary>A ClientHello and nothing after it: a server may have acted on early data (RFC 8446, 8).</summary>
+    /// <summary>
+    /// Whether the data is a TLS ClientHello and nothing more. A server may have acted on early data after it (RFC
+    /// 8446, 8).
+    /// </summary>
     public static bool IsHello(byte* data, int length)
     {
         const byte Handshake = 22, ClientHello = 1, RecordHeader = 5;
@@ -346,13 +356,16 @@ internal sealed unsafe class HedgedConnects<TPoller>(
             && length <= RecordHeader + ((data[3] << 8) | data[4]);
     }
 
-    /// <summary>What was held for the server may have to be said to another one.</summary>
+    /// <summary>
+    /// Whether the data held for the server must be kept, because it may have to be sent to another server.
+    /// </summary>
     public bool Keeps(Stream* c) => _reach is not null && !c->Has(StreamFlags.Http) && _free[c->Backend]
         && IsHello(c->Hold, c->HoldLength);
 
     /// <summary>
-    /// The server took the connection and ended it without a word: its process stops or died. Nobody has acted on a TLS
-    /// hello, so another server gets it. True: the stream waits for that one, and its former connection is closed.
+    /// Called when the server accepted the connection and closed it without sending anything, because its process is
+    /// stopping or has died. A TLS ClientHello has had no effect yet, so another server can get it. Returns true if the
+    /// stream waits for that server, and its former connection is closed.
     /// </summary>
     public bool Repeats(Stream* c)
     {
@@ -381,14 +394,14 @@ internal sealed unsafe class HedgedConnects<TPoller>(
         return true;
     }
 
-    /// <summary>The stream's own attempt was answered.</summary>
+    /// <summary>Called when the stream's own attempt has connected.</summary>
     public void OnResponse(Stream* c)
     {
         _reach?.OnConnected(c->Server, _shard.Now - c->ServerLink->LastActivity);
         End(c);
     }
 
-    /// <summary>The stream connects no more, or anew: nobody else is asked for it.</summary>
+    /// <summary>Abandons the stream's other attempts, because it has stopped connecting or starts again.</summary>
     public void End(Stream* c)
     {
         while (c->Client.ListNext != null)
@@ -399,7 +412,10 @@ internal sealed unsafe class HedgedConnects<TPoller>(
         }
     }
 
-    /// <summary>It uses up no retry: those must last as long as without a hedge while all servers restart.</summary>
+    /// <summary>
+    /// Moves the stream to another attempt without using up a retry. While all servers restart, the retries must last
+    /// as long as they would without a hedge.
+    /// </summary>
     private void Replace(Stream* c, Link* s)
     {
         c->Hedged++;
@@ -434,7 +450,9 @@ internal sealed unsafe class HedgedConnects<TPoller>(
         s->ListNext = null;
     }
 
-    /// <summary>An attempt that its stream has no use for: closed, or late.</summary>
+    /// <summary>
+    /// Abandons an attempt that its stream no longer needs. It is closed, or stays open as a late attempt.
+    /// </summary>
     private void Leave(Link* s)
     {
         s->Peer = null;
@@ -452,7 +470,8 @@ internal sealed unsafe class HedgedConnects<TPoller>(
 
     private void Drop(Link* s)
     {
-        // The server may have taken it by now: a connection that ends at once without a word looks like a client's.
+        // The server may have accepted the connection meanwhile. A normal close without data would look like a real
+        // client's connection, so reset it.
         Sockets.ResetAtClose(s->Fd);
         s->Peer = null;
         _wire.Close(s);

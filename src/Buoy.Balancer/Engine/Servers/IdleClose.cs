@@ -3,15 +3,20 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Tells whether a request has met the close of an idle connection, or its server has died over it. Both end the
-/// connection without a response, and only after the first may a client repeat a request that is not idempotent.
+/// Determines whether a request raced with the server's close of an idle connection, or the server failed while
+/// handling it. Both close the connection without a response, but only after the first may a client repeat a request
+/// that is not idempotent.
 /// </summary>
 internal static class IdleClose
 {
     /// <param name="fd">The connection that has ended.</param>
-    /// <param name="sent">Bytes that were written to it since it was idle, at least.</param>
-    /// <param name="hasError">All that a Unix socket tells of a reset.</param>
-    /// <param name="hasStreams">A reset means unread bytes, but they may then be another request's.</param>
+    /// <param name="sent">A lower bound on the bytes written to it since it was idle.</param>
+    /// <param name="hasError">
+    /// Whether the socket has an error, which is all that a Unix socket shows of a reset.
+    /// </param>
+    /// <param name="hasStreams">
+    /// Whether the connection is multiplexed. A reset means unread bytes, but they may then be another request's.
+    /// </param>
     public static bool HasCrossed(int fd, long sent, bool hasError, bool hasStreams)
     {
         if (TcpSequenceState.Info(fd, out var tcp))

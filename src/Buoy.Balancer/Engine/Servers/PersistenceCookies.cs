@@ -16,13 +16,15 @@ internal sealed unsafe class PersistenceCookies
     private readonly byte* _scratch;
     private readonly RuleStreams _streams;
 
-    /// <summary>By proxy, null = no persistence cookie.</summary>
+    /// <summary>The persistence cookie of each proxy, or null if it has none.</summary>
     private readonly CookiePlan?[] _plans;
 
     /// <summary>Cookies with a date further in the future are ignored, seconds.</summary>
     private const long MaxFuture = 86400;
 
-    /// <summary>Edits of Set-Cookie fields: field, offset and length in its value, what stands there instead.</summary>
+    /// <summary>
+    /// The edits of Set-Cookie fields: the field's index, the offset and length in its value, and the replacement.
+    /// </summary>
     private List<(int Field, int From, int Length, byte[] With)> Changed { get; } = [];
 
     public PersistenceCookies(ShardContext shard, Workspace work, RuleStreams streams)
@@ -179,7 +181,7 @@ internal sealed unsafe class PersistenceCookies
         f.ValueLength -= count;
     }
 
-    /// <summary>Takes a pair with one of its delimiters out; returns where to go on.</summary>
+    /// <summary>Removes a cookie with one of its delimiters. Returns the offset at which to continue.</summary>
     private int CutPair(ref HeaderField f, CookiePair pair)
     {
         var value = HttpHead.Value(_scratch, f);
@@ -191,7 +193,7 @@ internal sealed unsafe class PersistenceCookies
 
         if (end < value.Length)
         {
-            // The delimiter behind it goes with it, and the spaces after that.
+            // Also remove the delimiter after the cookie, and the spaces after that.
             end++;
             while (end < value.Length && value[end] is (byte)' ' or (byte)'\t')
             {
@@ -221,8 +223,8 @@ internal sealed unsafe class PersistenceCookies
     }
 
     /// <summary>
-    /// The response's head stands parsed in the scratch buffer: what the server set is judged, and what is to be
-    /// written differently is noted in <see cref="Changed"/>.
+    /// Examines the cookies that the server has set in the response in the scratch buffer, and records the needed edits
+    /// in <see cref="Changed"/>.
     /// </summary>
     private void TakeSetCookie(Stream* c)
     {
@@ -278,7 +280,7 @@ internal sealed unsafe class PersistenceCookies
 
         if (plan.Of(c->Server) is not { } value)
         {
-            // This server has no cookie: one that the client may have for another is taken from it.
+            // This server has no cookie, so expire any cookie that the client may have for another server.
             w.BeginField("set-cookie"u8);
             w.Raw(plan.Name);
             w.Raw("=; Expires=Thu, 01-Jan-1970 00:00:01 GMT"u8);
@@ -334,8 +336,8 @@ internal sealed unsafe class PersistenceCookies
         Cacheability.Of(_head, _scratch, c->Has(StreamFlags.CacheableMethod), _streams.Of(c)?.ServerStatus ?? 0);
 
     /// <summary>
-    /// option checkcache: may caches on the way keep an answer that sets a cookie? Then it is not sent on. The answer's
-    /// head, as rules left it, is parsed in the scratch buffer.
+    /// For <c>option checkcache</c>: returns true if the response sets a cookie and caches may store it, so that it
+    /// must be blocked. Its headers, as the rules left them, are parsed in the scratch buffer.
     /// </summary>
     public bool IsCacheableCookie(Stream* c)
     {
@@ -357,9 +359,9 @@ internal sealed unsafe class PersistenceCookies
         return false;
     }
 
-    /// <summary>Has a backend a persistence cookie?</summary>
+    /// <summary>Whether a backend has a persistence cookie.</summary>
     public bool Has(int backend) => _plans[backend] is not null;
 
-    /// <summary>A backend's servers changed.</summary>
+    /// <summary>Called when a backend's list of servers has changed.</summary>
     public void Renew(ProxyConfig backend) => _plans[backend.Index] = PlanOf(backend);
 }

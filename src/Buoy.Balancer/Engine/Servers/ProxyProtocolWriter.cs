@@ -11,7 +11,7 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>What goes behind the addresses of a version 2 header (<c>proxy-v2-options</c>).</summary>
+/// <summary>The fields that follow the addresses in a version 2 header (<c>proxy-v2-options</c>).</summary>
 [Flags]
 internal enum ProxyHeaderOptions
 {
@@ -26,7 +26,8 @@ internal enum ProxyHeaderOptions
     Authority = 8,
 
     /// <summary>
-    /// More of its TLS: the name in its certificate, the cipher, our certificate's signature and key.
+    /// This and the next values add more TLS details: the name in the client's certificate, the cipher, and the
+    /// signature and key algorithms of the balancer's certificate.
     /// </summary>
     ClientName = 0x10,
     Cipher = 0x20,
@@ -41,7 +42,7 @@ internal static class ProxyProtocolWriter
     /// <summary>Longest header: IPv6 addresses, checksum, an id, TLS fields.</summary>
     public const int MaxLength = 2048;
 
-    /// <summary>Names come from clients: longer ones are left out.</summary>
+    /// <summary>The longest name that is sent. Names come from clients, so longer ones are left out.</summary>
     private const int MaxName = 512;
 
     private const int MaxId = 128;
@@ -121,7 +122,7 @@ internal static class ProxyProtocolWriter
         return at;
     }
 
-    /// <summary>The server's own TLVs; null if they cannot be made whole.</summary>
+    /// <summary>Returns the TLVs of the server's <c>set-proxy-v2-tlv-fmt</c>, or null if they do not fit.</summary>
     public static unsafe byte[]? Values(ServerConfig server, SampleScope scope)
     {
         var all = new ScratchText(scope).Space;
@@ -142,7 +143,7 @@ internal static class ProxyProtocolWriter
     }
 
     /// <summary>
-    /// What is known of the client's TLS (the protocol's own text, 2.2.6), with fields of its own inside.
+    /// Writes the TLV about the client's TLS, with its sub-TLVs (PROXY protocol specification, 2.2.6).
     /// </summary>
     private static int Tls(Span<byte> into, TlsConnection tls, ProxyHeaderOptions options)
     {

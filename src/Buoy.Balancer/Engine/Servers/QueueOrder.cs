@@ -1,16 +1,19 @@
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Who is next in a backend's queue. Each shard keeps the streams of its own clients in order; here it shows the first
-/// of them, so that a place that comes free goes to whoever of all waits longest, or has the higher priority, and not
-/// to whoever is on the shard where it came free: with one place a busy shard would keep it for ever.
+/// Decides which stream is next in a backend's queue, across all shards. Each shard keeps its own streams in order, and
+/// publishes the first of them here. A free connection slot then goes to the stream that has waited longest or has the
+/// higher priority, not to one on the shard that freed it. Otherwise, with a single slot, a busy shard would keep it
+/// for ever.
 /// </summary>
 internal sealed class QueueOrder
 {
     /// <summary>Nobody waits on this shard.</summary>
     private const long Nobody = long.MaxValue;
 
-    /// <summary>Longs between two shards' cells: one pair of cache lines each.</summary>
+    /// <summary>
+    /// The distance between two shards' values, in longs. Each shard gets its own pair of cache lines.
+    /// </summary>
     private const int Pad = 16;
 
     private readonly int _shards;
@@ -28,19 +31,22 @@ internal sealed class QueueOrder
     /// A stream's place in the order: by class, then by time (manual, "http-request set-priority-class").
     /// </summary>
     /// <param name="priorityClass">-2047 … 2047, lower goes first.</param>
-    /// <param name="since">When it came, with its offset, ms.</param>
+    /// <param name="since">When the stream joined the queue, plus its priority offset, in ms.</param>
     public static long Of(int priorityClass, long since) => ((long)priorityClass << 48) + since;
 
-    /// <summary>Streams that any server of the backend would do for wait: then nobody passes them.</summary>
+    /// <summary>
+    /// Whether streams that can use any server of the backend are waiting. No new stream may overtake them.
+    /// </summary>
     public bool IsAnyAwaited(int backend) => ForAny(backend) > 0;
 
     public int ForAny(int backend) => Volatile.Read(ref _forAny[backend]);
 
-    /// <summary>One more or one less that any server would do for.</summary>
+    /// <summary>Changes the count of waiting streams that can use any server.</summary>
     public void CountForAny(int backend, int change) => Interlocked.Add(ref _forAny[backend], change);
 
     /// <summary>
-    /// A shard shows its first stream; null = it has none. A fence: the places are looked at afterwards.
+    /// Publishes the order of a shard's first stream, or null if it has none. This is a memory fence, because the
+    /// caller checks for free slots afterwards.
     /// </summary>
     public void Show(int backend, int shard, long? order)
     {
@@ -54,9 +60,11 @@ internal sealed class QueueOrder
         Interlocked.Exchange(ref cells[shard * Pad], order ?? Nobody);
     }
 
-    /// <summary>The shard whose first stream is next of all; -1 = nobody waits on those that are left.</summary>
+    /// <summary>
+    /// Returns the shard whose first stream is next, or -1 if no stream waits on the remaining shards.
+    /// </summary>
     /// <param name="backend">The backend.</param>
-    /// <param name="passed">Shards, a bit each, of whose streams none could be served.</param>
+    /// <param name="passed">A bit mask of the shards to skip, because none of their streams could be served.</param>
     public int Next(int backend, ulong passed)
     {
         int next = -1;

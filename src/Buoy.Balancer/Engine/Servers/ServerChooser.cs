@@ -12,7 +12,8 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Which server a stream goes to: persistence's, the last one's, or the algorithm's, and the key by which that chooses.
+/// Chooses a stream's server: by persistence, as the previous request's server, or by the balance algorithm. It also
+/// extracts the key that the algorithm hashes.
 /// </summary>
 internal sealed unsafe class ServerChooser
 {
@@ -25,11 +26,11 @@ internal sealed unsafe class ServerChooser
     private readonly byte* _scratch;
     private readonly RuleStreams _streams;
 
-    /// <summary>By proxy; null = it has no servers.</summary>
+    /// <summary>The picker of each proxy, or null if it has no backend.</summary>
     private ServerPicker?[] _pickers;
     private uint _seed;
 
-    /// <summary>By proxy.</summary>
+    /// <summary>The kind of hash key that each proxy balances by.</summary>
     private readonly KeyKind[] _keyKinds;
 
     /// <summary>
@@ -52,14 +53,16 @@ internal sealed unsafe class ServerChooser
         _pickers = _plane.Pickers.Current;
     }
 
-    /// <summary>What a backend's choice looks at.</summary>
+    /// <summary>The source of a backend's hash key.</summary>
     private enum KeyKind : byte
     {
         None,
         Address,
         RdpCookie,
 
-        /// <summary>What an expression finds in it, before rules let it pass (balance hash).</summary>
+        /// <summary>
+        /// The value of a sample expression, evaluated at the end of the request's rules (balance hash).
+        /// </summary>
         Expression,
         Request,
 
@@ -85,7 +88,7 @@ internal sealed unsafe class ServerChooser
         };
     }
 
-    /// <summary>The choice's key of a stream whose backend is known.</summary>
+    /// <summary>Returns the balancing key of a stream whose backend is known.</summary>
     private PickKey Key(Stream* c)
     {
         if (_keyKinds[c->Backend] == KeyKind.Address)
@@ -102,7 +105,9 @@ internal sealed unsafe class ServerChooser
         return new PickKey(c->HasKey, c->KeyHash, c->Avoid);
     }
 
-    /// <summary>The backend is known and the request at hand: the key of <c>balance hash</c>.</summary>
+    /// <summary>
+    /// Computes the key of <c>balance hash</c>. Called once the backend is known, while the request is in the scope.
+    /// </summary>
     public void NoteHashKey(RuleRun run, StreamRules st, int backend)
     {
         st.KeyHash = null;
@@ -133,8 +138,8 @@ internal sealed unsafe class ServerChooser
     }
 
     /// <summary>
-    /// The server for a stream: persistence's, the last one's, or the algorithm's. What it says is as
-    /// <see cref="ServerPicker.Pick"/>.
+    /// Chooses a stream's server: by persistence, as the previous request's server, or by the algorithm. The result is
+    /// encoded like that of <see cref="ServerPicker.Pick"/>, or is <see cref="Refused"/>.
     /// </summary>
     public int Choose(Stream* c)
     {
@@ -184,7 +189,8 @@ internal sealed unsafe class ServerChooser
     }
 
     /// <summary>
-    /// Likewise for an extension's request. It waits for a full server rather than return to one that has failed.
+    /// Chooses a server for an extension's request. The request waits for a full server rather than return to one that
+    /// has failed.
     /// </summary>
     public int Choose(SideRequest request)
     {
@@ -199,8 +205,8 @@ internal sealed unsafe class ServerChooser
     }
 
     /// <summary>
-    /// Another server for a stream that nothing ties to the one it has, as the algorithm chooses under that load.
-    /// Negative: none.
+    /// Chooses another server for a stream that is not tied to its current one, by the algorithm and under the given
+    /// load. Returns a negative number if there is none.
     /// </summary>
     public int Another(Stream* c, IServerLoad load) =>
         _pickers[c->Backend]!.Pick(load, new PickKey(false, 0, c->Server, NextSeed()));
@@ -208,7 +214,10 @@ internal sealed unsafe class ServerChooser
     /// <summary>Steps of the golden ratio, which visit all 32-bit numbers.</summary>
     private uint NextSeed() => _seed = unchecked(_seed + 0x9E3779B9);
 
-    /// <summary>Room at a server that persistence wants: itself, a wait, or none where too many wait already.</summary>
+    /// <summary>
+    /// Checks the server that persistence has chosen. Returns it if it has a free slot, <see cref="ServerPicker.None"/>
+    /// if its queue is full, and otherwise <see cref="ServerPicker.WaitFor"/> of it.
+    /// </summary>
     private int Ask(Stream* c, int server)
     {
         if (_plane.HasCapacity(server))
@@ -224,15 +233,17 @@ internal sealed unsafe class ServerChooser
         return ServerPicker.WaitFor(server);
     }
 
-    /// <summary>maxqueue; who waits already is not turned away.</summary>
+    /// <summary>
+    /// Whether the server's <c>maxqueue</c> is reached. A stream that is already queued is not turned away.
+    /// </summary>
     private bool IsWaitedForTooMuch(int server, Stream* c) =>
         c->State != StreamState.Queued && _config.Servers[server].MaxQueue is > 0 and var max
         && Volatile.Read(ref _plane.ServerQueue(server)) >= max;
 
     /// <summary>
-    /// option prefer-last-server: the server of the request before. As in the original only with http-reuse never: else
-    /// the connection goes back to the pool and no session holds it. A client that logs in with NTLM or Negotiate holds
-    /// its connection in any case, and needs no option.
+    /// Whether to use the previous request's server (<c>option prefer-last-server</c>). As in HAProxy, this applies
+    /// only with <c>http-reuse never</c>, because otherwise the connection goes back to the pool and no session holds
+    /// it. A client that logs in with NTLM or Negotiate holds its connection in any case, and needs no option.
     /// </summary>
     private bool PrefersLast(Stream* c)
     {
@@ -244,7 +255,7 @@ internal sealed unsafe class ServerChooser
             && _plane.HasCapacity(server);
     }
 
-    /// <summary>Takes the key from the request head in the scratch buffer, before it is rewritten.</summary>
+    /// <summary>Takes the key from the request's headers in the scratch buffer, before they are rewritten.</summary>
     public void TakeKey(Stream* c, int backend, int have)
     {
         uint hash = 0;
@@ -302,7 +313,9 @@ internal sealed unsafe class ServerChooser
         }
     }
 
-    /// <summary>The first condition of a backend that is met says how persistence is taken.</summary>
+    /// <summary>
+    /// Applies the backend's first <c>force-persist</c> or <c>ignore-persist</c> rule whose condition is met.
+    /// </summary>
     public void JudgePersistence(RuleRun run, StreamRules st, int backend)
     {
         foreach (var rule in backend < 0 ? [] : _config.Proxies[backend].Rules?.Persists ?? [])
@@ -316,7 +329,7 @@ internal sealed unsafe class ServerChooser
         }
     }
 
-    /// <summary>Is a server to be chosen anew for this retry?</summary>
+    /// <summary>Whether a server must be chosen again for this retry.</summary>
     public bool Redispatches(Stream* c, ProxyConfig proxy)
     {
         if (proxy.Redispatch == 0 || _streams.Of(c) is { ForcePersist: true })
@@ -367,7 +380,7 @@ internal sealed unsafe class ServerChooser
         }
     }
 
-    /// <summary>Does the choice look at the bodies of requests?</summary>
+    /// <summary>Whether the backend's balance algorithm reads request bodies.</summary>
     public bool ReadsBody(int backend) => _keyKinds[backend] == KeyKind.RequestAndBody;
 
     /// <summary>Can the algorithm choose any server of a backend?</summary>
@@ -394,6 +407,6 @@ internal sealed unsafe class ServerChooser
         return c;
     }
 
-    /// <summary>Servers came, went, or changed their state.</summary>
+    /// <summary>Called when servers were added or removed, or have changed their state.</summary>
     public void Renew() => _pickers = _plane.Pickers.Current;
 }
