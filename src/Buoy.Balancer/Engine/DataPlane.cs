@@ -112,8 +112,12 @@ public sealed class DataPlane : IDataPlane
         var failed = transport.Bind(_plane, _inherited);
         _listening.AddRange(transport.Listening);
         _state.Quic.Unbound = failed;
-        return failed.Count < config.Binds.Count(b => !config.Proxies[b.Proxy].Disabled) ? []
-            : failed.ConvertAll(f => (config.Proxies[f.Bind.Proxy], f.Bind, f.Error));
+        if (failed.Count < config.Binds.Count(b => !config.Proxies[b.Proxy].Disabled))
+        {
+            return [];
+        }
+
+        return failed.ConvertAll(f => (config.Proxies[f.Bind.Proxy], f.Bind, f.Error));
     }
 
     private string Bind(BindConfig bind)

@@ -216,8 +216,10 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         }
 
         var backend = State.Config.Proxies[s.Proxy];
-        _counted[s.Index] = _countsAllServers || s.Dynamic || s.MaxConn > 0 || s.MinConn > 0
-            || backend.BalanceFactor > 0 || backend.Balance.Algorithm is "leastconn" or "random" or "first";
+        bool hasLimits = s.MaxConn > 0 || s.MinConn > 0;
+        bool balancesByLoad =
+            backend.BalanceFactor > 0 || backend.Balance.Algorithm is "leastconn" or "random" or "first";
+        _counted[s.Index] = _countsAllServers || s.Dynamic || hasLimits || balancesByLoad;
         _stamped[s.Index] = backend.Balance.Algorithm == "leastconn";
         _minConn[s.Index] = s.MinConn < s.MaxConn ? s.MinConn.Value : 0;
         Stamp(s.Index);
@@ -401,7 +403,11 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         return (int)Math.Max(1, limit * (1000L - withheld) / 1000);
     }
 
-    public bool HasCapacity(int server) => Limit(server) is var limit && (limit <= 0 || Connections(server) < limit);
+    public bool HasCapacity(int server)
+    {
+        int limit = Limit(server);
+        return limit <= 0 || Connections(server) < limit;
+    }
 
     /// <summary>
     /// Returns true if a stream waits for one particular server of the backend, and that server has a free slot.

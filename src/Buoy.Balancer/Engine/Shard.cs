@@ -102,8 +102,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
             _shard, _work, streams, accounts, _sticks, deadlines, stage, _wire, _runQueue);
         var replies = new Replies<TPoller>(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);
         var local = new LocalResponder<TPoller>(_shard, _work, streams, accounts, deadlines, stage, filters, _wire);
-        var spliced = _spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, accounts,
+        var spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, accounts,
             new AdoptedStreams<TPoller>(_shard, _acceptor, accounts, _sessions, destinations));
+        _spliced = spliced;
         var exchange = new HttpExchange<TPoller>(
             _shard, _work, streams, accounts, _sticks, pages, _wire, path, http, httpRules);
         var start = new SessionStart<TPoller>(
@@ -213,7 +214,12 @@ internal sealed unsafe class Shard<TPoller> : IShard
             (extension as IShardExtension)?.Start(_sides);
         }
 
-        (_multiplexer as CompositeMultiplexer)?.Transport = _transport = _shard.Plane.Transport!.Start(_host);
+        if (_multiplexer is CompositeMultiplexer composite)
+        {
+            _transport = _shard.Plane.Transport!.Start(_host);
+            composite.Transport = _transport;
+        }
+
         var events = stackalloc Readiness[MaxEvents];
         while (!_stop)
         {
@@ -403,9 +409,13 @@ internal sealed unsafe class Shard<TPoller> : IShard
         }
     }
 
-    /// <summary>What the poller would say of a stream that has no socket of its own.</summary>
-    private static uint EventsOf(Link* c) => EPOLLIN | (c->Has(LinkFlags.WriteReady) ? EPOLLOUT : 0)
-        | (c->Has(LinkFlags.Error) ? EPOLLERR | EPOLLHUP : 0);
+    /// <summary>Returns the events that the poller would report for a stream that has no socket of its own.</summary>
+    private static uint EventsOf(Link* c)
+    {
+        uint writable = c->Has(LinkFlags.WriteReady) ? EPOLLOUT : 0;
+        uint failed = c->Has(LinkFlags.Error) ? EPOLLERR | EPOLLHUP : 0;
+        return EPOLLIN | writable | failed;
+    }
 
     private void Work(Link* c, uint events)
     {

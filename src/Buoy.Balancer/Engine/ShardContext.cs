@@ -67,8 +67,18 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
     public unsafe void ReportGuard(Guard guard, Link* link)
     {
         var client = link->Kind == LinkKind.Client ? (Stream*)link : null;
-        int proxy = client != null ? client->Frontend : link->Server >= 0 ? Config.Servers[link->Server].Proxy : -1;
-        Plane.State.Guards.Report(guard, proxy < 0 ? "-" : Config.Proxies[proxy].Name,
-            client == null ? null : Sockets.Read(&client->Address));
+        int proxy = -1;
+        if (client != null)
+        {
+            proxy = client->Frontend;
+        }
+        else if (link->Server >= 0)
+        {
+            proxy = Config.Servers[link->Server].Proxy;
+        }
+
+        string proxyName = proxy < 0 ? "-" : Config.Proxies[proxy].Name;
+        var clientAddress = client == null ? null : Sockets.Read(&client->Address);
+        Plane.State.Guards.Report(guard, proxyName, clientAddress);
     }
 }

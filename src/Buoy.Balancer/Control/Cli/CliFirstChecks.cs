@@ -60,8 +60,16 @@ internal static class CliFirstChecks
         }
 
         // A state file or init-state can make it take several checks to rise or fall.
-        bool isChanging = checker.Health.Usable ? checker.CheckResult == CheckResult.Failed
-            : checker.CheckResult == CheckResult.Passed && checker.Health.Health < checker.Health.Rise;
+        bool isChanging;
+        if (checker.Health.Usable)
+        {
+            isChanging = checker.CheckResult == CheckResult.Failed;
+        }
+        else
+        {
+            isChanging = checker.CheckResult == CheckResult.Passed && checker.Health.Health < checker.Health.Rise;
+        }
+
         if (!checker.WasChecked || isChanging)
         {
             return null;

@@ -68,15 +68,21 @@ internal static class CliMaps
             bool good = sample.SetCopy(scope, ByteText.Bytes(words[3]))
                 && SampleCasts.Apply(scope, ref sample, set.Method.Input());
             var entry = good ? set.Find(sample) : null;
+            string caseMode = set.IgnoreCase ? "insensitive" : "sensitive";
+            string resultLabel = map ? ", found=" : ", match=";
             s.Append("type=").Append(set.Method.Text())
-                .Append(", case=").Append(set.IgnoreCase ? "insensitive" : "sensitive")
-                .Append(map ? ", found=" : ", match=").Append(entry is null ? "no" : "yes");
+                .Append(", case=").Append(caseMode)
+                .Append(resultLabel).Append(entry is null ? "no" : "yes");
             if (entry is not null)
             {
                 bool tree = set.Index.IsTree && entry.Bits >= 0;
+                string patternLabel = map ? ", key=\"" : ", pattern=\"";
                 s.Append(", idx=").Append(tree ? "tree" : "list")
-                    .Append(map ? ", key=\"" : ", pattern=\"").Append(entry.Element.Pattern).Append('"');
-                s.Append(map ? Value(set, entry) : "");
+                    .Append(patternLabel).Append(entry.Element.Pattern).Append('"');
+                if (map)
+                {
+                    s.Append(Value(set, entry));
+                }
             }
 
             s.Append('\n');
@@ -94,11 +100,14 @@ internal static class CliMaps
         bool enough = words.Length > at && (payload is not null || words.Length > at + (map ? 2 : 1));
         if (!enough)
         {
-            return CliReply.Error(map
-                ? "'add map' expects three parameters (map identifier, key and value) or one parameter (map "
-                    + "identifier) "
-                    + "and a payload"
-                : "'add acl' expects two parameters: ACL identifier and pattern.");
+            if (map)
+            {
+                return CliReply.Error(
+                    "'add map' expects three parameters (map identifier, key and value) or one parameter (map "
+                    + "identifier) and a payload");
+            }
+
+            return CliReply.Error("'add acl' expects two parameters: ACL identifier and pattern.");
         }
 
         if (wrong || Store(context).Find(words[at]) is not { } reference)

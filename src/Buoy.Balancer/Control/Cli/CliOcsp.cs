@@ -95,7 +95,8 @@ internal static class CliOcsp
             return CliReply.Error("'update ssl ocsp-response' expects a filename");
         }
 
-        string? problem = CliCertificates.Store(c).Certificates.ContainsKey(w[3]) ? c.Plane.Statuses.Update(w[3])
+        string? problem = CliCertificates.Store(c).Certificates.ContainsKey(w[3])
+            ? c.Plane.Statuses.Update(w[3])
             : "Unknown certificate! 'update ssl ocsp-response' expects an already known certificate file name";
         if (problem is null)
         {

@@ -20,9 +20,10 @@ internal static class CliPeers
         var s = new StringBuilder();
         foreach (var section in sections)
         {
+            int disabled = section.Config.Disabled ? 1 : 0;
             s.Append(CultureInfo.InvariantCulture,
                 $"0x{Address(section)}: [{Linux.LocalTime.Now:dd/MMM/yyyy:HH:mm:ss}] id={section.Config.Name} ")
-                .Append(CultureInfo.InvariantCulture, $"disabled={(section.Config.Disabled ? 1 : 0)} ")
+                .Append(CultureInfo.InvariantCulture, $"disabled={disabled} ")
                 .Append(section.Synchronized ? "resync_timeout=<PAST>\n" : "resync_timeout=5s\n");
             foreach (var peer in section.Peers)
             {
@@ -38,10 +39,12 @@ internal static class CliPeers
         bool local = peer.Config.Name == section.Config.Local;
         bool up = peer.Link?.Session is not null;
         var address = peer.Config.Server.Address ?? section.Config.Binds.FirstOrDefault()?.EndPoint;
-        s.Append(CultureInfo.InvariantCulture,
-            $"  0x{Address(peer)}: id={peer.Config.Name}({(local ? "local" : "remote")},")
-            .Append(CultureInfo.InvariantCulture, $"{(up ? "active" : "inactive")}) addr={address} ")
-            .Append(CultureInfo.InvariantCulture, $"last_status={(up ? "ESTA" : "NONE")} new_conn={peer.Handshakes}\n")
+        string location = local ? "local" : "remote";
+        string activity = up ? "active" : "inactive";
+        string status = up ? "ESTA" : "NONE";
+        s.Append(CultureInfo.InvariantCulture, $"  0x{Address(peer)}: id={peer.Config.Name}({location},")
+            .Append(CultureInfo.InvariantCulture, $"{activity}) addr={address} ")
+            .Append(CultureInfo.InvariantCulture, $"last_status={status} new_conn={peer.Handshakes}\n")
             .Append("        shared tables:\n");
         int id = 0;
         foreach (var (table, name) in section.Tables)

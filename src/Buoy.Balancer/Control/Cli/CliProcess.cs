@@ -19,9 +19,12 @@ internal static class CliProcess
     /// <summary><c>show fd [NUMBER]</c> lists each open descriptor with its target in <c>/proc/self/fd</c>.</summary>
     public static CliReply Descriptors(CliContext c, string[] words)
     {
-        int? only = words.Length > 2
-            && int.TryParse(words[2], NumberStyles.None, CultureInfo.InvariantCulture, out int n)
-            ? n : null;
+        int? only = null;
+        if (words.Length > 2 && int.TryParse(words[2], NumberStyles.None, CultureInfo.InvariantCulture, out int n))
+        {
+            only = n;
+        }
+
         var s = new StringBuilder();
         foreach (string name in ProcSelf.List("fd"))
         {

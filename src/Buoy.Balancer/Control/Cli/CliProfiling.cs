@@ -66,10 +66,14 @@ internal static class CliProfiling
             }
         }
 
-        string text = status
-            ? $"Per-task CPU profiling              : {c.Plane.Profiling,-14}# set profiling tasks {{on|auto|off}}\n"
-                + "Memory usage profiling              : off           # set profiling memory {on|off}\n"
-            : "";
+        string text = "";
+        if (status)
+        {
+            text =
+                $"Per-task CPU profiling              : {c.Plane.Profiling,-14}# set profiling tasks {{on|auto|off}}\n"
+                + "Memory usage profiling              : off           # set profiling memory {on|off}\n";
+        }
+
         return new CliReply(text + (tasks ? $"Tasks activity:\n{Columns}" : ""));
     }
 

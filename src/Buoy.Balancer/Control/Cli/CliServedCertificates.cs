@@ -31,7 +31,7 @@ internal static class CliServedCertificates
                     break;
                 case "-t" when Seconds(value) is { } seconds:
                     ahead = seconds;
-                    i = i + 1;
+                    i++;
                     break;
                 default:
                     return CliReply.Error(
@@ -42,18 +42,26 @@ internal static class CliServedCertificates
         var lines =
             from bind in config.Binds
             let section = config.Proxies[bind.Proxy].Name
-            where (frontend ?? section) == section
+            where frontend is null || frontend == section
             from one in bind.Tls?.Entrance?.Served() ?? []
             let facts = one.Use.Certificate.Facts
             where !expired || (facts.NotAfter - DateTimeOffset.UtcNow).TotalSeconds < ahead
             from name in one.Use.Names!.Distinct()
-            select string.Join('\t', $"{section}/{bind.Place}", name,
-                name.StartsWith("*.", StringComparison.Ordinal) && one.Use.Exceptions?.Count > 0
-                    ? "!" + string.Join(",!", one.Use.Exceptions) : "-",
+            select string.Join('\t', $"{section}/{bind.Place}", name, NegativeFilters(name, one.Use.Exceptions),
                 one.Use.Certificate.KeyKind == "EC" ? "ecdsa" : one.Use.Certificate.KeyKind.ToLowerInvariant(),
                 one.Path, CliCertificates.Time(facts.NotAfter), CliCertificates.Time(facts.NotBefore) + "\n");
         return new CliReply(
             "# Frontend/Bind\tSNI\tNegative Filter\tType\tFilename\tNotAfter\tNotBefore\n" + string.Concat(lines));
+    }
+
+    private static string NegativeFilters(string name, IReadOnlyCollection<string>? exceptions)
+    {
+        if (name.StartsWith("*.", StringComparison.Ordinal) && exceptions?.Count > 0)
+        {
+            return "!" + string.Join(",!", exceptions);
+        }
+
+        return "-";
     }
 
     private static long? Seconds(string text)
@@ -76,7 +84,8 @@ internal static class CliServedCertificates
         var store = CliCertificates.Store(c);
         string name = w.ElementAtOrDefault(3) ?? "";
         var found = store.Changes.Pending is { } pending && name == "*" + pending.Path
-            ? pending.Certificate : store.Certificates.GetValueOrDefault(name);
+            ? pending.Certificate
+            : store.Certificates.GetValueOrDefault(name);
         if (found is null)
         {
             return CliReply.Error($"Can't display the certificate: there is none called '{name}'!");

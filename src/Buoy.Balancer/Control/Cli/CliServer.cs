@@ -158,7 +158,12 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
     private void Resume()
     {
         _paused = false;
-        foreach (var l in _listening ? _listeners : [])
+        if (!_listening)
+        {
+            return;
+        }
+
+        foreach (var l in _listeners)
         {
             loop.Remove(l.Fd);
             loop.Add(l.Fd, PollEvents.Readable, _ => Accept(l));

@@ -184,8 +184,15 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     }
 
     /// <summary>Whether the session has no prompt and has run all the input that it received.</summary>
-    private bool IsServed =>
-        _anyLine && !_prompt.StaysOpen && _followed is null && _wait is null && _payloadOf is null && _input.Count == 0;
+    private bool IsServed
+    {
+        get
+        {
+            bool isWaiting = _followed is not null || _wait is not null;
+            bool hasPendingInput = _payloadOf is not null || _input.Count > 0;
+            return _anyLine && !_prompt.StaysOpen && !isWaiting && !hasPendingInput;
+        }
+    }
 
     private void OnReady(PollEvents events)
     {
@@ -270,8 +277,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             _input.RemoveRange(0, at < 0 ? length : length + 1);
             if (line.StartsWith(Lower, StringComparison.Ordinal))
             {
-                Level = line.EndsWith("operator", StringComparison.Ordinal) && Level > CliLevel.User
-                    ? CliLevel.Operator : CliLevel.User;
+                bool toOperator = line.EndsWith("operator", StringComparison.Ordinal) && Level > CliLevel.User;
+                Level = toOperator ? CliLevel.Operator : CliLevel.User;
                 continue;
             }
 
@@ -299,7 +306,10 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 Payload = _payload.ToString();
                 _payloadOf = null;
                 _payload.Clear();
-                _input.RemoveRange(0, _payloadEnd.Length > 0 && _input is [(byte)'\n', ..] ? 1 : 0);
+                if (_payloadEnd.Length > 0 && _input is [(byte)'\n', ..])
+                {
+                    _input.RemoveAt(0);
+                }
             }
 
             _anyLine = true;
@@ -421,9 +431,17 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         return bytes;
     }
 
-    private static string SeverityName(int s) =>
-        s switch { 0 => "emerg", 1 => "alert", 2 => "crit", 3 => "err", 4 => "warning", 5 => "notice", 6 => "info", _ =>
-            "debug" };
+    private static string SeverityName(int s) => s switch
+    {
+        0 => "emerg",
+        1 => "alert",
+        2 => "crit",
+        3 => "err",
+        4 => "warning",
+        5 => "notice",
+        6 => "info",
+        _ => "debug",
+    };
 
     private void Write()
     {

@@ -77,7 +77,14 @@ internal static class CliSessions
         for (int i = 2; i < words.Length; i++)
         {
             string kind = words[i];
-            string value = kind is "older" or "frontend" or "backend" or "server" && ++i < words.Length ? words[i] : "";
+            bool takesValue = kind is "older" or "frontend" or "backend" or "server";
+            string value = "";
+            if (takesValue)
+            {
+                i++;
+                value = i < words.Length ? words[i] : "";
+            }
+
             switch (kind)
             {
                 case "older" when value.Length > 0
@@ -228,8 +235,16 @@ internal static class CliSessions
             s.Append(x.ServerLocal is null ? "\n" : $" addr={Address(x.ServerLocal)}\n");
         }
 
-        s.Append(x.Server < 0 ? "  server=<NONE> (id=-1)\n" : FormattableString.Invariant(
-            $"  server={ServerName(c, x)} (id={config.Servers[x.Server].Id}) addr={ServerAddress(c, x.Server)}\n"));
+        if (x.Server < 0)
+        {
+            s.Append("  server=<NONE> (id=-1)\n");
+        }
+        else
+        {
+            s.Append(FormattableString.Invariant(
+                $"  server={ServerName(c, x)} (id={config.Servers[x.Server].Id}) addr={ServerAddress(c, x.Server)}\n"));
+        }
+
         s.Append(CultureInfo.InvariantCulture, $"  task=0x{x.Id:x} (state=0x00 nice=0 calls=0 rate=0 ");
         s.Append(CultureInfo.InvariantCulture, $"exp={(x.Expires < 0 ? "<NEVER>" : Seconds(x.Expires))} tmask=0x");
         s.Append(CultureInfo.InvariantCulture, $"{1L << (int)((x.Id >> 48) - 1):x} age={Seconds(x.Age)})\n");

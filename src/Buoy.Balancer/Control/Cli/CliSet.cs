@@ -235,7 +235,8 @@ internal static class CliSet
 
         foreach (var p in c.Plane.Proxies)
         {
-            p.FrontendSessionsMax = p.BackendSessionsMax = 0;
+            p.BackendSessionsMax = 0;
+            p.FrontendSessionsMax = 0;
             p.FrontendRate.ClearMax();
             p.ConnectionRate.ClearMax();
             p.RequestRate.ClearMax();
@@ -410,7 +411,8 @@ internal static class CliSet
         }
 
         bool sameAddress = address.Equals(s.Address);
-        string text = sameAddress ? "no need to change the addr"
+        string text = sameAddress
+            ? "no need to change the addr"
             : $"IP changed from '{s.Address?.ToString() ?? "(none)"}' to '{address}'";
         int port = s.Port;
         if (At(words, 5) == "port")
@@ -425,8 +427,14 @@ internal static class CliSet
             // Like HAProxy, silently ignore any text after the digits and any bits above the lowest 16.
             port = (int)(number & ushort.MaxValue);
 
-            text += port == s.Port ? ", no need to change the port"
-                : FormattableString.Invariant($", port changed from '{s.Port}' to '{port}'");
+            if (port == s.Port)
+            {
+                text += ", no need to change the port";
+            }
+            else
+            {
+                text += FormattableString.Invariant($", port changed from '{s.Port}' to '{port}'");
+            }
         }
 
         if (!sameAddress || port != s.Port)
@@ -457,9 +465,13 @@ internal static class CliSet
             return CliReply.Error("set server <b>/<s> fqdn failed because no resolution is configured.");
         }
 
-        return CliReply.Note(old == value
-            ? $"no need to change the FDQN by 'stats socket command'"
-            : $"{s.FullName} changed its FQDN from {old ?? "(null)"} to {value} by 'stats socket command'");
+        if (old == value)
+        {
+            return CliReply.Note("no need to change the FDQN by 'stats socket command'");
+        }
+
+        return CliReply.Note(
+            $"{s.FullName} changed its FQDN from {old ?? "(null)"} to {value} by 'stats socket command'");
     }
 
     private static CliReply CheckPort(ServerRuntime s, string value)
@@ -535,9 +547,12 @@ internal static class CliSet
         }
 
         string wanted = name[(slash + 1)..];
-        var found = backend.Servers.FirstOrDefault(s => s.Config.Name == wanted)
-            ?? (int.TryParse(wanted, NumberStyles.None, CultureInfo.InvariantCulture, out int id)
-                ? backend.Servers.FirstOrDefault(s => s.Config.Id == id) : null);
+        var found = backend.Servers.FirstOrDefault(s => s.Config.Name == wanted);
+        if (found is null && int.TryParse(wanted, NumberStyles.None, CultureInfo.InvariantCulture, out int id))
+        {
+            found = backend.Servers.FirstOrDefault(s => s.Config.Id == id);
+        }
+
         error = found is null ? CliReply.Error("No such server.") : CliReply.Done;
         server = found!;
         return found is not null;

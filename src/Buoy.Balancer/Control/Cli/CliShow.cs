@@ -13,6 +13,9 @@ namespace Buoy.Balancer.Control.Cli;
 /// <summary>The commands that read (management manual 9.3, "show …").</summary>
 internal static class CliShow
 {
+    /// <summary>The bits of the columns <c>srv_check_state</c> and <c>srv_agent_state</c>.</summary>
+    private const int CheckInProgress = 1, CheckConfigured = 2, CheckEnabled = 4, CheckPaused = 8, CheckIsAgent = 16;
+
     public static CliReply Version(CliContext c, string[] words) => new(c.Plane.Options.Version + "\n");
 
     public static CliReply Backend(CliContext c, string[] words) => new("# name\n" + string.Concat(
@@ -70,10 +73,12 @@ internal static class CliShow
         int type = -1, sid = -1;
         if (rest.Count >= 3)
         {
-            // Three words are always taken for proxy, type and server, as the original does.
+            // As in HAProxy, three arguments are always read as proxy, type and server.
             type = Language.Units.Atoi(rest[1]);
             sid = Language.Units.Atoi(rest[2]);
-            if (rest[0] != "-1" && (only = c.Plane.FindProxyOrId(ProxySide.Either, rest[0])) is null)
+            bool namesProxy = rest[0] != "-1";
+            only = namesProxy ? c.Plane.FindProxyOrId(ProxySide.Either, rest[0]) : null;
+            if (namesProxy && only is null)
             {
                 if (!int.TryParse(rest[0], out _))
                 {
@@ -86,27 +91,37 @@ internal static class CliShow
             rest.RemoveRange(0, 3);
         }
 
-        bool up = rest.Contains("up"), noMaintenance = rest.Contains("no-maint"), json =
-            rest.Contains("json"), typed = rest.Contains("typed");
-        var s = new StringBuilder(json ? "[" : typed ? "" : StatFormats.CsvHeader());
+        bool up = rest.Contains("up");
+        bool noMaintenance = rest.Contains("no-maint");
+        bool json = rest.Contains("json");
+        bool typed = rest.Contains("typed");
+        var s = new StringBuilder();
+        if (json)
+        {
+            s.Append('[');
+        }
+        else if (!typed)
+        {
+            s.Append(StatFormats.CsvHeader());
+        }
+
         foreach (var r in c.Plane.Cli.Rows(EventLoop.Now, c.Session.Granted >= CliLevel.Operator))
         {
             int bit =
                 r.Type switch { StatObject.Frontend => 1, StatObject.Backend => 2, StatObject.Listener => 8, _ => 4 };
-            if ((only is not null && r.Proxy.Index != only.Config.Index) || (type >= 0 && (type & bit) == 0)
-                || (sid >= 0 && r.Type is StatObject.Server or StatObject.Listener && r.Id != sid))
+            bool isOtherProxy = only is not null && r.Proxy.Index != only.Config.Index;
+            bool isOtherType = type >= 0 && (type & bit) == 0;
+            bool isOtherId = sid >= 0 && r.Type is StatObject.Server or StatObject.Listener && r.Id != sid;
+            if (isOtherProxy || isOtherType || isOtherId)
             {
                 continue;
             }
 
             string status = r["status"] ?? "";
-            if (r.Type == StatObject.Server
-                && ((
-                    up
-                        && (
-                            status.StartsWith("DOWN", StringComparison.Ordinal)
-                                || status.StartsWith("MAINT", StringComparison.Ordinal)))
-                    || (noMaintenance && status.StartsWith("MAINT", StringComparison.Ordinal))))
+            bool isDown = status.StartsWith("DOWN", StringComparison.Ordinal);
+            bool isInMaintenance = status.StartsWith("MAINT", StringComparison.Ordinal);
+            bool isFilteredOut = (up && (isDown || isInMaintenance)) || (noMaintenance && isInMaintenance);
+            if (r.Type == StatObject.Server && isFilteredOut)
             {
                 continue;
             }
@@ -151,10 +166,9 @@ internal static class CliShow
         foreach (var v in backends.SelectMany(b => b.Servers))
         {
             var h = v.Health;
-            int check = !v.Config.Check ? v.Config.Disabled ? 8 : 0
-                : 2 | (v.CheckEnabled ? 4 : 0) | (h.InMaintenance && !v.Fresh ? 8 : 0) | (v.CheckRunning ? 1 : 0);
+            int check = CheckStateFlags(v);
             var agentAddress = v.Agent?.Address ?? v.Config.AgentSettings.Address;
-            int agent = v.Agent is not { } a ? 0 : 18 | (a.Enabled ? 4 : 0) | (a.Running ? 1 : 0);
+            int agent = AgentStateFlags(v);
             s.Append(
                 FormattableString.Invariant(
                     $"{v.Backend.Config.Id} {v.Backend.Config.Name} {v.Config.Id} {v.Config.Name} "));
@@ -174,6 +188,33 @@ internal static class CliShow
         }
 
         return new CliReply(s.ToString());
+    }
+
+    /// <summary>Returns the value of the column <c>srv_check_state</c>.</summary>
+    private static int CheckStateFlags(ServerRuntime server)
+    {
+        if (!server.Config.Check)
+        {
+            return server.Config.Disabled ? CheckPaused : 0;
+        }
+
+        int enabled = server.CheckEnabled ? CheckEnabled : 0;
+        int paused = server.Health.InMaintenance && !server.Fresh ? CheckPaused : 0;
+        int running = server.CheckRunning ? CheckInProgress : 0;
+        return CheckConfigured | enabled | paused | running;
+    }
+
+    /// <summary>Returns the value of the column <c>srv_agent_state</c>.</summary>
+    private static int AgentStateFlags(ServerRuntime server)
+    {
+        if (server.Agent is not { } agent)
+        {
+            return 0;
+        }
+
+        int enabled = agent.Enabled ? CheckEnabled : 0;
+        int running = agent.Running ? CheckInProgress : 0;
+        return CheckIsAgent | CheckConfigured | enabled | running;
     }
 
     public static CliReply ServersConn(CliContext c, string[] words)

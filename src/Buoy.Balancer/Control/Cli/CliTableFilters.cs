@@ -80,8 +80,15 @@ internal sealed class CliTableFilters
     }
 
     /// <summary>Splits <c>data.TYPE[INDEX]</c>.</summary>
-    public static (string Name, int Index) Element(string word) => word.Split('[', ']') is [var array, var digits, ""]
-        ? (array, int.TryParse(digits, out int at) ? at : -1) : (word, 0);
+    public static (string Name, int Index) Element(string word)
+    {
+        if (word.Split('[', ']') is [var array, var digits, ""])
+        {
+            return (array, int.TryParse(digits, out int at) ? at : -1);
+        }
+
+        return (word, 0);
+    }
 
     /// <summary>
     /// Finds the data type that <c>data.TYPE</c> names. Returns an error message, or null if the table stores that

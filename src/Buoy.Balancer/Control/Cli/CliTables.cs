@@ -208,8 +208,14 @@ internal static class CliTables
 
                 _ = table.Layout.Read(e, store.Type, i, now, out long value);
                 s.Append('=');
-                _ = store.Type == StickData.ServerKey ? s.Append(e.ServerKey ?? "-")
-                    : s.Append(CultureInfo.InvariantCulture, $"{value}");
+                if (store.Type == StickData.ServerKey)
+                {
+                    s.Append(e.ServerKey ?? "-");
+                }
+                else
+                {
+                    s.Append(CultureInfo.InvariantCulture, $"{value}");
+                }
             }
         }
 

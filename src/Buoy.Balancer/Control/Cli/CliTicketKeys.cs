@@ -16,7 +16,16 @@ internal static class CliTicketKeys
             return new CliReply("# id (file)\n" + string.Concat(all.Select(Name)));
         }
 
-        var meant = w[2] == "*" ? all : Find(all, w[2]) is { } one ? [one] : [];
+        List<(int Id, TicketKeys Keys)> meant = [];
+        if (w[2] == "*")
+        {
+            meant = all;
+        }
+        else if (Find(all, w[2]) is { } one)
+        {
+            meant = [one];
+        }
+
         if (meant.Count == 0 && w[2] != "*")
         {
             return CliReply.Error("'show tls-keys' unable to locate referenced filename");

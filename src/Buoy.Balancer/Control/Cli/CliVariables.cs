@@ -53,8 +53,12 @@ internal static unsafe class CliVariables
         var name = VariableName.Parse(words[2], out string error);
         if (name is not { Scope: VariableScope.Process })
         {
-            return CliReply.Error(name is null ? $"'set var': {error}"
-                : $"'set var': cannot set variable '{words[2]}', only scope 'proc' is permitted here.");
+            if (name is null)
+            {
+                return CliReply.Error($"'set var': {error}");
+            }
+
+            return CliReply.Error($"'set var': cannot set variable '{words[2]}', only scope 'proc' is permitted here.");
         }
 
         var context =
@@ -83,10 +87,14 @@ internal static unsafe class CliVariables
 
         int at = words[3] == "expr" && words.Length > 4 ? 4 : 3;
         var expression = SampleParser.Parse(words, ref at, context, out error);
-        if (expression is null
-            || (error = SampleParser.CheckPlace(expression, SamplePlaces.Cli, $"set-var({words[2]})") ?? "").Length > 0)
+        if (expression is null)
         {
             return CliReply.Error(error);
+        }
+
+        if (SampleParser.CheckPlace(expression, SamplePlaces.Cli, $"set-var({words[2]})") is { Length: > 0 } misplaced)
+        {
+            return CliReply.Error(misplaced);
         }
 
         if (expression.Evaluate(scope, out value))

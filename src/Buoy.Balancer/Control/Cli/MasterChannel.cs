@@ -73,8 +73,15 @@ internal static class MasterChannel
         int have = 0;
         if (ControlSocket.Send(fd, "_gettickets\n"u8) > 0)
         {
-            for (int n; have < MaxLength && (n = DescriptorPassing.Receive(fd, buffer.AsSpan(have), [])) > 0; have += n)
+            while (have < MaxLength)
             {
+                int received = DescriptorPassing.Receive(fd, buffer.AsSpan(have), []);
+                if (received <= 0)
+                {
+                    break;
+                }
+
+                have += received;
             }
         }
 

@@ -64,19 +64,16 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
     /// </summary>
     public void Report()
     {
-        (_isPlanned, _sentAt) = (false, EventLoop.Now);
+        _isPlanned = false;
+        _sentAt = EventLoop.Now;
         bool areAllDown = _failed.Count > 0 && !plane.Servers.Any(static s => s.Counts);
         var failing =
             from failed in _failed
             let servers = failed.Key.Servers.Where(Counts)
             where isActive() || !servers.Any(HasSource)
             where servers.Any() && servers.All(static s => s.CheckResult == CheckResult.Failed || !TakesClients(s))
-            select new CheckOutcome(failed.Key.Config.Name,
-                areAllDown ? _hasPassed ? BackendHealth.AllDown : BackendHealth.NoneUp
-                : servers.Any(TakesClients) ? BackendHealth.Failing : BackendHealth.Down,
-                _sentAt - failed.Value);
-        string addresses = isActive() ? "" : string.Join('\n', _failed.Keys.Select(static b =>
-            $"{b.Config.Name} {string.Join(' ', b.Servers.Where(Counts).Select(static s => s.Address).Distinct())}"));
+            select new CheckOutcome(failed.Key.Config.Name, HealthOf(servers, areAllDown), _sentAt - failed.Value);
+        string addresses = isActive() ? "" : string.Join('\n', _failed.Keys.Select(AddressLine));
         _unchecked ??= [.. plane.Servers];
         _unchecked.RemoveAll(static s => !AwaitsCheck(s));
         send(new Frame(FrameKind.Checks, addresses, DescriptorBudget.IsExhausted() ? 1 : 0, CheckOutcome.Write(
@@ -91,6 +88,22 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
         {
             send(new Frame(FrameKind.QuicBinds, plane.State.Quic.Skipped is [var why, ..] ? why : ""));
         }
+    }
+
+    private BackendHealth HealthOf(IEnumerable<ServerRuntime> failingServers, bool areAllDown)
+    {
+        if (areAllDown)
+        {
+            return _hasPassed ? BackendHealth.AllDown : BackendHealth.NoneUp;
+        }
+
+        return failingServers.Any(TakesClients) ? BackendHealth.Failing : BackendHealth.Down;
+    }
+
+    private static string AddressLine(ProxyRuntime backend)
+    {
+        var addresses = backend.Servers.Where(Counts).Select(static s => s.Address).Distinct();
+        return $"{backend.Config.Name} {string.Join(' ', addresses)}";
     }
 
     /// <summary>Whether the server's state is still its initial one, or one that another node has reported.</summary>

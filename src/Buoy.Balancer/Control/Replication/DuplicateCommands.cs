@@ -21,7 +21,10 @@ internal sealed class DuplicateCommands(Journal journal, ListChanges lists)
             if (_byCommand.TryGetValue(oldest.Typed, out var same) && ReferenceEquals(same.Peek(), oldest))
             {
                 same.Dequeue();
-                _ = same.Count == 0 && _byCommand.Remove(oldest.Typed);
+                if (same.Count == 0)
+                {
+                    _byCommand.Remove(oldest.Typed);
+                }
             }
         }
 
@@ -47,7 +50,11 @@ internal sealed class DuplicateCommands(Journal journal, ListChanges lists)
             twin = same.Dequeue();
         }
 
-        _ = same.Count == 0 && _byCommand.Remove(typed);
+        if (same.Count == 0)
+        {
+            _byCommand.Remove(typed);
+        }
+
         return twin.Until < now ? null : twin;
     }
 

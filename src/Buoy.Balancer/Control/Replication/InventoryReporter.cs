@@ -63,13 +63,23 @@ internal sealed class InventoryReporter(ControlPlane plane)
     private IEnumerable<BoundAddress> Addresses() => (
         from bind in Binds.Concat<ListenerConfig>(Config.UdpBinds)
             .Concat(Config.LogForwards.SelectMany(static f => f.Datagrams.Concat(f.Streams)))
-        let at = bind.EndPoint ?? (bind as BindConfig)?.Quic?.EndPoint
-        let address = bind.Fd is not null || bind.Transparent ? IPAddress.IPv6Any : at?.Address
+        let address = AddressOf(bind)
         where address is not null
         let isWildcard = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)
         let mustBeLocal = !isWildcard && bind is { Interface: null, Namespace: null, EndPoint: not null }
         select new BoundAddress(address, $"{bind.Place}", mustBeLocal))
         .DistinctBy(static b => (b.Address, b.MustBeLocal));
+
+    private static IPAddress? AddressOf(ListenerConfig bind)
+    {
+        if (bind.Fd is not null || bind.Transparent)
+        {
+            return IPAddress.IPv6Any;
+        }
+
+        var endPoint = bind.EndPoint ?? (bind as BindConfig)?.Quic?.EndPoint;
+        return endPoint?.Address;
+    }
 
     private List<LoadedCertificate> Certificates()
     {

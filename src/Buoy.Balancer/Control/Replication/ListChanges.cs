@@ -39,11 +39,7 @@ internal sealed class ListChanges(PatternStore store)
             ("add", _) when payload is not null && words[1] == "map" =>
                 new Change(key + Journal.KeyOf(""), versioned) { Appends = true, Payload = payload },
             ("add", [var pattern, ..]) => new(key + Journal.KeyOf(pattern), versioned) { Appends = true },
-            ("del" or "set", [['#', ..] id, .. var value]) =>
-                CliMaps.Number(id) is { } order && list.Locate(order) is var (pattern, nth)
-                    ? new(key + Journal.KeyOf(pattern),
-                        ["_element", name, pattern, $"{nth}", .. value.Take(verb == "set" ? 1 : 0)]) { Appends = true }
-                    : null,
+            ("del" or "set", [['#', ..] id, .. var value]) => ChangeById(list, key, id, value, isSet: verb == "set"),
             ("del", [var pattern, ..]) => new(key + Journal.KeyOf(pattern), [.. words[..2], name, .. rest]),
             ("set", [var pattern, ..]) => new(key + Journal.KeyOf(pattern, "value"), [.. words[..2], name, .. rest]),
             ("clear", _) => new(key, versioned),
@@ -53,6 +49,21 @@ internal sealed class ListChanges(PatternStore store)
             _ => null,
         };
         return change is null ? null : () => change;
+    }
+
+    /// <summary>
+    /// Describes a <c>del</c> or <c>set</c> that names its element by id. Returns null if none has it.
+    /// </summary>
+    private static Change? ChangeById(PatternReference list, string key, string id, string[] value, bool isSet)
+    {
+        if (CliMaps.Number(id) is not { } order || list.Locate(order) is not { } element)
+        {
+            return null;
+        }
+
+        var (pattern, nth) = element;
+        string[] words = ["_element", NameOf(list), pattern, $"{nth}", .. value.Take(isSet ? 1 : 0)];
+        return new(key + Journal.KeyOf(pattern), words) { Appends = true };
     }
 
     /// <summary>
@@ -114,7 +125,7 @@ internal sealed class ListChanges(PatternStore store)
             return true;
         }
 
-        return Find(key) is var (list, version) && version > list.Current.Number;
+        return Find(key) is { } found && found.Version > found.List.Current.Number;
     }
 
     /// <summary>
@@ -132,8 +143,8 @@ internal sealed class ListChanges(PatternStore store)
     }
 
     /// <summary>Whether the pattern that an entry's key refers to is in the current version of its list.</summary>
-    public bool Contains(string key) => Find(key) is var (list, version) && version == list.Current.Number
-        && list.IdOf(key.Split(Journal.Separator)[3], 0) is not null;
+    public bool Contains(string key) => Find(key) is { } found && found.Version == found.List.Current.Number
+        && found.List.IdOf(key.Split(Journal.Separator)[3], 0) is not null;
 
     public static Change Content(PatternReference list, uint version) => new(KeyOf(NameOf(list), version),
     [

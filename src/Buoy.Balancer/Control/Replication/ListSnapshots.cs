@@ -27,11 +27,12 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
     /// <summary>Called after an entry has been run, whichever process made it.</summary>
     public void Note(Frame entry)
     {
-        if (lists.Find(entry.Key) is not var (list, version))
+        if (lists.Find(entry.Key) is not { } found)
         {
             return;
         }
 
+        var (list, version) = found;
         var progress = ProgressOf(list, version);
         if (VersionVector.IsSnapshot(entry))
         {
@@ -70,7 +71,10 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
         {
             progress.Seen.Add(entry.Stamp);
             _replaced.Enqueue(entry);
-            _ = _replaced.Count > Journal.MaxEntries && _replaced.TryDequeue(out _);
+            if (_replaced.Count > Journal.MaxEntries)
+            {
+                _replaced.Dequeue();
+            }
         }
 
         progress.Entries = 0;
@@ -87,11 +91,12 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
     {
         var seen = VersionVector.Of(snapshot);
         var previous = journal[snapshot.Key];
-        if (!journal.Take(snapshot) || lists.Find(snapshot.Key) is not var (list, version))
+        if (!journal.Take(snapshot) || lists.Find(snapshot.Key) is not { } found)
         {
             return null;
         }
 
+        var (list, version) = found;
         if (previous is not null && !VersionVector.IsSnapshot(previous) && !seen.Covers(previous.Stamp))
         {
             return Take(list, version);
@@ -119,7 +124,8 @@ internal sealed class ListSnapshots(ListChanges lists, Journal journal)
         {
             _progress.Keys.Where(static k => k.Version < k.List.Current.Number).ToList()
                 .ForEach(k => _progress.Remove(k));
-            progress = _progress[(list, version)] = new Progress(ListChanges.KeyOf(ListChanges.NameOf(list), version));
+            progress = new Progress(ListChanges.KeyOf(ListChanges.NameOf(list), version));
+            _progress[(list, version)] = progress;
         }
 
         return progress;

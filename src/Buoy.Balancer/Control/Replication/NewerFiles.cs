@@ -80,7 +80,7 @@ internal sealed class NewerFiles(
 
     private Source? SourceOf(Change change) => change.Key.Split(Journal.Separator, 3) switch
     {
-        ["server" or "frontend", var name, _] and [var kind, ..] => new(Journal.KeyOf(VersionsKey, kind, name),
+        [var kind, var name, _] when kind is "server" or "frontend" => new(Journal.KeyOf(VersionsKey, kind, name),
             $"{digests.DefinitionOf(Journal.KeyOf(kind, name)):x}", config.Files.Configuration.ChangedAt),
         ["list", ['#', ..], _] or ["maxconn" or "rate-limit" or "dynamic-cookie" or "dynamic-cookie-key", ..] =>
             WholeConfiguration,

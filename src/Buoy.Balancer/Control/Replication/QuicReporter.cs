@@ -82,7 +82,8 @@ internal sealed class QuicReporter(EventLoop loop, QuicHooks quic) : IQuicObserv
 
             if (e.Client is { } client)
             {
-                changes.Add(new(_clients[e.Connection] = client, IsOpen: true));
+                _clients[e.Connection] = client;
+                changes.Add(new(client, IsOpen: true));
             }
         }
 

@@ -92,9 +92,22 @@ internal sealed class RuntimeDigests
     {
         // A state file changes servers without an entry.
         var servers = _plane.Servers.ToLookup(static s => Journal.KeyOf("server", s.FullName));
-        return [.. _bases.Keys.Union(_touched).Select(part => Of(part, IsChanging(part) ? null
-            : servers[part].FirstOrDefault() is { } s ? ValueOf(s)
-            : _touched.Contains(part) ? Read(part) : _bases[part]))];
+        return [.. _bases.Keys.Union(_touched).Select(part => Of(part, CurrentDigest(part)))];
+
+        long? CurrentDigest(string part)
+        {
+            if (IsChanging(part))
+            {
+                return null;
+            }
+
+            if (servers[part].FirstOrDefault() is { } server)
+            {
+                return ValueOf(server);
+            }
+
+            return _touched.Contains(part) ? Read(part) : _bases[part];
+        }
     }
 
     /// <summary>
@@ -145,7 +158,12 @@ internal sealed class RuntimeDigests
     {
         long basis = _bases.GetValueOrDefault(part);
         bool isOwn = value == OwnServer && part.StartsWith(Journal.KeyOf("server"), StringComparison.Ordinal);
-        return new(part, isOwn ? OwnServer : _superseded.Contains(part) ? ~basis : basis, value);
+        if (isOwn)
+        {
+            return new(part, OwnServer, value);
+        }
+
+        return new(part, _superseded.Contains(part) ? ~basis : basis, value);
     }
 
     private long ValueOf(ServerRuntime s) => _isOwn(s) ? OwnServer : DigestOf(s);
@@ -168,8 +186,18 @@ internal sealed class RuntimeDigests
     private static string[] SettingsOf(ProxyRuntime p) =>
     [
         $"set maxconn frontend {p.Config.Name} {p.MaxConn}",
-        $"{(p.Stopped ? "shutdown" : p.Paused ? "disable" : "enable")} frontend {p.Config.Name}",
+        $"{StateCommandOf(p)} frontend {p.Config.Name}",
     ];
+
+    private static string StateCommandOf(ProxyRuntime frontend)
+    {
+        if (frontend.Stopped)
+        {
+            return "shutdown";
+        }
+
+        return frontend.Paused ? "disable" : "enable";
+    }
 
     private static long DigestOf(IReadOnlyList<string> settings) =>
         settings.Count == 0 ? 0 : (long)Change.DigestOf([.. settings], null);

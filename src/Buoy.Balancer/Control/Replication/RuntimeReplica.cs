@@ -221,7 +221,13 @@ internal sealed class RuntimeReplica : IDisposable
     private void Report(DigestScope scope, IEnumerable<PartDigest> digests) =>
         _link?.Send(new Frame(FrameKind.Digests, Stamp: (long)scope, Body: PartDigest.Write(digests)));
 
-    private void Compact() => PublishAll(Coordinates ? _snapshots.Due() : []);
+    private void Compact()
+    {
+        if (Coordinates)
+        {
+            PublishAll(_snapshots.Due());
+        }
+    }
 
     private void PublishAll(IEnumerable<Change> changes) => changes.ToList().ForEach(Publish);
 
@@ -315,7 +321,8 @@ internal sealed class RuntimeReplica : IDisposable
                 ClearTotals(words);
                 _ = CliCommands.RunHere(_plane.Cli.Context(), words);
                 break;
-            case { Kind: FrameKind.Event, Key: RepairEvent } when Change.Read("", frame.Body).Words is var repair:
+            case { Kind: FrameKind.Event, Key: RepairEvent }:
+                string[] repair = Change.Read("", frame.Body).Words;
                 _digests.Repair(repair[0], frame.Stamp, repair[1..]);
                 break;
             case { Kind: FrameKind.Event }:
@@ -370,7 +377,8 @@ internal sealed class RuntimeReplica : IDisposable
         bool drops = _journal.Entries.FirstOrDefault(static e => !e.Body.IsEmpty)?.Stamp < reload.Stamp;
         if (_journal.Take(reload) && _isCaughtUp && (drops || reload.Stamp > _startedAt))
         {
-            _isOutdated = Tables.IsOutdated = true;
+            Tables.IsOutdated = true;
+            _isOutdated = true;
             _comparedFrom = EventLoop.Now + ReplacedMs;
             ReportAll();
             _link?.Send(new Frame(FrameKind.Outdated));
@@ -406,7 +414,10 @@ internal sealed class RuntimeReplica : IDisposable
 
         if (VersionVector.IsSnapshot(entry))
         {
-            PublishAll(_snapshots.Merge(entry, ReplayInOrder) is { } merged && !_isOutdated ? [merged] : []);
+            if (_snapshots.Merge(entry, ReplayInOrder) is { } merged && !_isOutdated)
+            {
+                Publish(merged);
+            }
         }
         else if (Has(entry.Key) && !entry.Body.IsEmpty && Change.Read(entry.Key, entry.Body).Appends)
         {
@@ -437,7 +448,7 @@ internal sealed class RuntimeReplica : IDisposable
     private void Replay(Frame entry)
     {
         // "del" and "set" name no version, and must not hit one that was committed since.
-        if (entry.Body.IsEmpty || (_lists.Find(entry.Key) is var (list, version) && version < list.Current.Number))
+        if (entry.Body.IsEmpty || (_lists.Find(entry.Key) is { } found && found.Version < found.List.Current.Number))
         {
             return;
         }
@@ -489,7 +500,11 @@ internal sealed class RuntimeReplica : IDisposable
     private void OnCaughtUp(bool isReload)
     {
         _isReload |= isReload;
-        _plane.State.ReloadedAt ??= isReload ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() : null;
+        if (isReload)
+        {
+            _plane.State.ReloadedAt ??= DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        }
+
         SettleStateFile();
         if (!_isCaughtUp)
         {
@@ -566,7 +581,14 @@ internal sealed class RuntimeReplica : IDisposable
         if (isCompared != _hasReported)
         {
             _hasReported = isCompared;
-            Report(isCompared ? DigestScope.All : DigestScope.NoBalancer, isCompared ? _digests.All() : []);
+            if (isCompared)
+            {
+                Report(DigestScope.All, _digests.All());
+            }
+            else
+            {
+                Report(DigestScope.NoBalancer, []);
+            }
         }
     }
 
@@ -577,7 +599,8 @@ internal sealed class RuntimeReplica : IDisposable
             _snapshots.Postpone();
         }
 
-        _roles = Tables.Roles = roles;
+        Tables.Roles = roles;
+        _roles = roles;
         if (_isCaughtUp)
         {
             SettleStateFile();
@@ -613,7 +636,8 @@ internal sealed class RuntimeReplica : IDisposable
 
         Totals.Continue();
         PublishAll(_tls.Tickets());
-        (_leads, _leadsSince) = (true, EventLoop.Now);
+        _leads = true;
+        _leadsSince = EventLoop.Now;
     }
 
     private void Tick()
@@ -640,7 +664,10 @@ internal sealed class RuntimeReplica : IDisposable
         if (_leads && CanReport)
         {
             PublishAll([.. _servers.Health(null), .. _tls.Tickets()]);
-            PublishAll(EventLoop.Now - _leadsSince < TickMs ? [] : Totals.Changes());
+            if (EventLoop.Now - _leadsSince >= TickMs)
+            {
+                PublishAll(Totals.Changes());
+            }
         }
     }
 

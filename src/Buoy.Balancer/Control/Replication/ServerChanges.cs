@@ -23,10 +23,14 @@ internal sealed class ServerChanges(ControlPlane plane)
     /// once it has had another address.
     /// </summary>
     public static bool IsOwn(ServerRuntime s, Journal journal) =>
-        (s.Config.UnixPath is not null || (s.Address is { } now && IPAddress.IsLoopback(now)
-            && (s.Config.IsName || (s.Config.Address is { } first && IPAddress.IsLoopback(first)))))
+        (s.Config.UnixPath is not null || IsOnLoopback(s))
         && journal[KeyOf(s, "addr")] is not { IsLocal: false }
         && journal[KeyOf(s, "addr port")] is not { IsLocal: false };
+
+    /// <summary>Whether the server is on loopback, and was configured with a name or a loopback address.</summary>
+    private static bool IsOnLoopback(ServerRuntime s) =>
+        s.Address is { } current && IPAddress.IsLoopback(current)
+        && (s.Config.IsName || (s.Config.Address is { } configured && IPAddress.IsLoopback(configured)));
 
     /// <summary>
     /// Whether an entry with this key is about a node-local server. A new FQDN never is, because it may resolve to any
@@ -192,8 +196,7 @@ internal sealed class ServerChanges(ControlPlane plane)
 
     private static IEnumerable<Change> Settings(ServerRuntime s, bool withAddress) => ((Change?[])
     [
-        Setting(s, "state", s.Health.Admin.HasFlag(AdminFlags.ForcedMaintenance) ? "maint"
-            : s.Health.Admin.HasFlag(AdminFlags.ForcedDrain) ? "drain" : "ready"),
+        Setting(s, "state", AdminStateOf(s)),
         Setting(s, "weight", $"{s.UserWeight}"),
         Limit(s, $"{s.MaxConn}"),
         withAddress && s.Address is not null ? Setting(s, "addr", $"{s.Address}", "port", $"{s.Port}") : null,
@@ -204,6 +207,16 @@ internal sealed class ServerChanges(ControlPlane plane)
         s.Agent is null ? null : Setting(s, "agent-port", $"{s.Agent.Port}"),
         s.Agent is null ? null : Switch(s, "agent", s.Agent.Enabled),
     ]).OfType<Change>();
+
+    private static string AdminStateOf(ServerRuntime s)
+    {
+        if (s.Health.Admin.HasFlag(AdminFlags.ForcedMaintenance))
+        {
+            return "maint";
+        }
+
+        return s.Health.Admin.HasFlag(AdminFlags.ForcedDrain) ? "drain" : "ready";
+    }
 
     private static string CommandOf(Change change) => string.Join(' ', change.Words);
 

@@ -76,7 +76,12 @@ internal sealed class SharedTotals(ControlPlane plane)
     public void Continue()
     {
         _sent.Clear();
-        foreach (var row in _last.Count > 0 ? plane.Statistics.Rows(EventLoop.Now, details: false) : [])
+        if (_last.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var row in plane.Statistics.Rows(EventLoop.Now, details: false))
         {
             if (_last.TryGetValue(NameOf(row), out string? text))
             {
@@ -167,7 +172,8 @@ internal sealed class SharedTotals(ControlPlane plane)
             + server.Rate.Max + ((long)server.SessionsMax << 32);
         if (!_sent.TryGetValue(server, out var sent) || sent.Fingerprint != fingerprint)
         {
-            _sent[server] = sent = (fingerprint, WordsOf(plane.Statistics.Row(server, EventLoop.Now)));
+            sent = (fingerprint, WordsOf(plane.Statistics.Row(server, EventLoop.Now)));
+            _sent[server] = sent;
         }
 
         return sent.Words;
@@ -177,7 +183,9 @@ internal sealed class SharedTotals(ControlPlane plane)
     private string[] WordsOf(StatRow row)
     {
         long[] values = ValuesOf(Complete(row));
-        string name = NameOf(row), text = _last[name] = string.Join(',', values);
+        string name = NameOf(row);
+        string text = string.Join(',', values);
+        _last[name] = text;
         return values.AsSpan().ContainsAnyExcept(0) ? [name, text] : [];
     }
 
@@ -191,8 +199,17 @@ internal sealed class SharedTotals(ControlPlane plane)
 
     private static string NameOf(StatRow row) => $"{row.Type} {row["pxname"]}/{row["svname"]}";
 
-    private static long[] ValuesOf(StatRow row) => [.. Fields.Select(f =>
-        f != LastSession ? Number(row[f]) : row[f] is null or "" or "-1" ? 0 : Second - Number(row[f]))];
+    private static long[] ValuesOf(StatRow row) => [.. Fields.Select(field => ValueOf(row, field))];
+
+    private static long ValueOf(StatRow row, string field)
+    {
+        if (field != LastSession)
+        {
+            return Number(row[field]);
+        }
+
+        return row[field] is null or "" or "-1" ? 0 : Second - Number(row[field]);
+    }
 
     private static long Number(string? text) => long.TryParse(text, CultureInfo.InvariantCulture, out long n) ? n : 0;
 }

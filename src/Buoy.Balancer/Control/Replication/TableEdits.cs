@@ -65,14 +65,28 @@ internal sealed class TableEdits : IDisposable
         {
             for (int i = 0; i < count; i++)
             {
-                if (table.Layout.PlaceOf(type, i) is { } place && e.EditAt(place) is var edit && edit != default)
+                if (table.Layout.PlaceOf(type, i) is not { } place)
                 {
-                    _writer.Write([(byte)type, (byte)i]);
-                    _writer.Write7BitEncodedInt64(edit.Written is null ? 0
-                        : WrittenAt(e, place) = Math.Max(stamp, WrittenAt(e, place) + 1));
-                    _writer.Write7BitEncodedInt64(edit.Written ?? 0);
-                    _writer.Write7BitEncodedInt64(edit.Added);
+                    continue;
                 }
+
+                var edit = e.EditAt(place);
+                if (edit == default)
+                {
+                    continue;
+                }
+
+                _writer.Write([(byte)type, (byte)i]);
+                long writtenAt = 0;
+                if (edit.Written is not null)
+                {
+                    writtenAt = Math.Max(stamp, WrittenAt(e, place) + 1);
+                    WrittenAt(e, place) = writtenAt;
+                }
+
+                _writer.Write7BitEncodedInt64(writtenAt);
+                _writer.Write7BitEncodedInt64(edit.Written ?? 0);
+                _writer.Write7BitEncodedInt64(edit.Added);
             }
         }
 
@@ -95,7 +109,8 @@ internal sealed class TableEdits : IDisposable
         {
             if (ServerId != 0)
             {
-                (e.ServerId, e.ServerKey) = (ServerId, ServerKey.Length > 0 ? ServerKey : null);
+                e.ServerId = ServerId;
+                e.ServerKey = ServerKey.Length > 0 ? ServerKey : null;
             }
 
             foreach (var (type, index, stamp, written, added) in Edits)
@@ -115,7 +130,11 @@ internal sealed class TableEdits : IDisposable
 
                 if (unsent.Written is null)
                 {
-                    _ = isLater && layout.WriteHere(e, type, index, written + unsent.Added, now);
+                    if (isLater)
+                    {
+                        _ = layout.WriteHere(e, type, index, written + unsent.Added, now);
+                    }
+
                     layout.AddHere(e, type, index, added, now);
                 }
             }

@@ -58,8 +58,10 @@ internal static class TlsOffers
     {
         // Clients ignore the common name if there are alternative names, and it is often not a host name at all.
         var facts = use.Certificate.Facts;
-        var valid = Lower(facts.DnsNames.Count > 0 ? facts.DnsNames
-            : facts.HostNames.Where(static n => n.Contains('.') && !n.Contains(' ')));
+        var hostNames = facts.DnsNames.Count > 0
+            ? facts.DnsNames
+            : facts.HostNames.Where(static n => n.Contains('.') && !n.Contains(' '));
+        var valid = Lower(hostNames);
         var selecting = Lower(use.Names ?? []);
         if (selecting.Contains("*"))
         {

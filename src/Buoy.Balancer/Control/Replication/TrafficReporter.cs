@@ -66,8 +66,13 @@ internal sealed class TrafficReporter
             return null;
         }
 
-        List<int> ports = _down is not null ? [] : [.. config.Binds.Where(b => !config.Proxies[b.Proxy].Disabled)
-            .Select(static b => b.EndPoint?.Port).OfType<int>()];
+        List<int> ports = [];
+        if (_down is null)
+        {
+            var enabledBinds = config.Binds.Where(b => !config.Proxies[b.Proxy].Disabled);
+            ports = [.. enabledBinds.Select(static b => b.EndPoint?.Port).OfType<int>()];
+        }
+
         TrafficFrame frame = new(ports, counts, down)
         {
             KubernetesPorts = _down is null ? KubernetesPorts() : [], Limits = limits,

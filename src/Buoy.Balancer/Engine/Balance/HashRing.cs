@@ -123,7 +123,16 @@ internal sealed class HashRing
         ulong[] all = GC.AllocateUninitializedArray<ulong>(old.Length + added.Length);
         for (int i = 0, k = 0; i + k < all.Length;)
         {
-            all[i + k] = k == added.Length || (i < old.Length && old[i] < added[k]) ? old[i++] : added[k++];
+            if (k == added.Length || (i < old.Length && old[i] < added[k]))
+            {
+                all[i + k] = old[i];
+                i++;
+            }
+            else
+            {
+                all[i + k] = added[k];
+                k++;
+            }
         }
 
         return all;

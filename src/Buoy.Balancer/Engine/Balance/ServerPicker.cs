@@ -115,11 +115,23 @@ internal abstract class ServerPicker
     private static void Collect(ProxyConfig backend, ServerTable table, bool backups, List<Candidate> into)
     {
         into.Clear();
-        foreach (var s in backend.Disabled || backend.OnlyDispatches ? [] : backend.Servers)
+        if (backend.Disabled || backend.OnlyDispatches)
+        {
+            return;
+        }
+
+        foreach (var s in backend.Servers)
         {
             ref var slot = ref table[s.Index];
-            if (Volatile.Read(ref slot.Eligible) == 1 && slot is { Family: not 0, Weight: > 0 and var weight }
-                && slot.Backup != 0 == backups && (!backups || backend.AllBackups || into.Count == 0))
+            if (Volatile.Read(ref slot.Eligible) != 1 || slot.Family == 0)
+            {
+                continue;
+            }
+
+            int weight = slot.Weight;
+            bool isBackup = slot.Backup != 0;
+            bool takesMore = !backups || backend.AllBackups || into.Count == 0;
+            if (weight > 0 && isBackup == backups && takesMore)
             {
                 into.Add(new Candidate(s.Index, weight, HashRing.KeyOf(s, slot)));
             }
@@ -334,8 +346,13 @@ internal sealed class StickyPicker : ServerPicker
 {
     private int _server = None;
 
-    protected override void OnRebuilt(bool sixteenths) =>
-        _server = Array.Exists(Candidates, c => c.Server == _server) ? _server : Any ? Candidates[0].Server : None;
+    protected override void OnRebuilt(bool sixteenths)
+    {
+        if (!Array.Exists(Candidates, c => c.Server == _server))
+        {
+            _server = Any ? Candidates[0].Server : None;
+        }
+    }
 
     protected override int Choose(IServerLoad load, in PickKey key) => HasCapacity(_server, load) ? _server : None;
 }

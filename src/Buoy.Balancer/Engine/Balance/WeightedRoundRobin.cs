@@ -22,7 +22,12 @@ internal static class WeightedRoundRobin
         var turn = new int[sum];
         for (int i = 0; i < sum; i++)
         {
-            int payer = FirstWith(sum, i + 1) is < int.MaxValue and var rich ? rich : FirstWith(0, i + 1);
+            int payer = FirstWith(sum, i + 1);
+            if (payer == int.MaxValue)
+            {
+                payer = FirstWith(0, i + 1);
+            }
+
             paid[payer] += sum;
             turn[i] = servers[payer].Server;
         }
@@ -41,7 +46,14 @@ internal static class WeightedRoundRobin
                 while (low < high)
                 {
                     int middle = (low + high) / 2;
-                    (low, high) = paid[group[middle]] > max ? (middle + 1, high) : (low, middle);
+                    if (paid[group[middle]] > max)
+                    {
+                        low = middle + 1;
+                    }
+                    else
+                    {
+                        high = middle;
+                    }
                 }
 
                 if (low < group.Length)

@@ -110,9 +110,17 @@ internal sealed unsafe class Acceptor<TPoller>(
         return l;
     }
 
-    /// <summary>For clients that a transport or another shard has accepted. It has no socket.</summary>
-    private Listener* ListenerOf(BindConfig bind) => (Listener*)(_unwatched.TryGetValue(bind.Index, out nint known)
-        ? known : _unwatched[bind.Index] = (nint)Make(-1, bind, shared: false));
+    /// <summary>Returns a listener without a socket, for clients that a transport or another shard accepted.</summary>
+    private Listener* ListenerOf(BindConfig bind)
+    {
+        if (!_unwatched.TryGetValue(bind.Index, out nint listener))
+        {
+            listener = (nint)Make(-1, bind, shared: false);
+            _unwatched[bind.Index] = listener;
+        }
+
+        return (Listener*)listener;
+    }
 
     public bool HasCapacity(BindConfig bind) => _admissions.HasCapacity(bind.Index, _shard.Now);
 
@@ -197,7 +205,10 @@ internal sealed unsafe class Acceptor<TPoller>(
             }
 
             bool isFull = waits && _plane.MaxConn > 0 && _plane.ActiveConnections + places >= _plane.MaxConn;
-            l->Entrance.FrontendCounters[(int)Counter.MaxConnReached] += isFull ? 1 : 0;
+            if (isFull)
+            {
+                l->Entrance.FrontendCounters[(int)Counter.MaxConnReached]++;
+            }
         }
 
         bool hasRate = _plane.AcceptRate > 0 || _config.Proxies[l->Entrance.Frontend].SessionRate > 0
@@ -236,7 +247,8 @@ internal sealed unsafe class Acceptor<TPoller>(
 
             SocketAddressBytes address;
             uint length = (uint)sizeof(SocketAddressBytes);
-            int fd = l->IsSocketPair ? Linux.PassedConnections.Accept(l->Link.Fd, &address, &length)
+            int fd = l->IsSocketPair
+                ? Linux.PassedConnections.Accept(l->Link.Fd, &address, &length)
                 : accept4(l->Link.Fd, &address, &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
             if (fd >= 0)
             {
@@ -345,7 +357,10 @@ internal sealed unsafe class Acceptor<TPoller>(
         c->Client.Fd = fd;
         c->Address = address;
         c->ListenerContext = &l->Entrance;
-        c->Client.LastActivity = c->IdleFrom = c->Begin = c->StateSince = _shard.Now;
+        c->StateSince = _shard.Now;
+        c->Begin = _shard.Now;
+        c->IdleFrom = _shard.Now;
+        c->Client.LastActivity = _shard.Now;
         if (fd >= 0 && !_wire.Watch(&c->Client))
         {
             _ = close(fd);

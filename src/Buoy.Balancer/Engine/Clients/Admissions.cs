@@ -24,12 +24,13 @@ internal sealed class Backlog(int shard, int bind)
 /// <summary>
 /// Decides which shard may accept a client, within the limits on connections and their rates.
 /// <para>
-/// While nobody waits, a shard writes its claim into a cell of its own, and then reads the others' claims and counts.
-/// Of two that claim the last place at least one sees the other, so no limit is exceeded, and no lock is needed.
+/// While no client waits, a shard writes its claim of connection slots into its own variable, and then reads the other
+/// shards' claims and counts. If two shards claim the last slot, at least one sees the other. So no limit is exceeded,
+/// and no lock is needed.
 /// </para>
 /// <para>
-/// At a limit, clients wait in the backlogs of all shards' sockets. Their arrivals are numbered here, and a place that
-/// comes free is reserved for the lowest number of the frontend whose turn it is, whichever shard has freed it.
+/// At a limit, clients wait in the backlogs of all shards' sockets. Their arrivals are numbered here. A slot that any
+/// shard frees is reserved for the lowest number of the frontend whose turn it is.
 /// </para>
 /// </summary>
 internal sealed class Admissions(Plane plane)
@@ -269,7 +270,13 @@ internal sealed class Admissions(Plane plane)
         ReservedSlots promised = default;
         for (int shard = 0; shard < _shards; shard++)
         {
-            if (shard != except && Volatile.Read(ref plane.ClaimOf(shard)) is not 0 and var claim)
+            if (shard == except)
+            {
+                continue;
+            }
+
+            long claim = Volatile.Read(ref plane.ClaimOf(shard));
+            if (claim != 0)
             {
                 Add(ref promised, bind, at: (int)(claim >> 32), places: (int)claim);
             }
@@ -293,7 +300,11 @@ internal sealed class Admissions(Plane plane)
     private void Add(ref ReservedSlots promised, int bind, int at, int places)
     {
         promised.All += places;
-        promised.Tls += HasTls(_config.Binds[at]) ? places : 0;
+        if (HasTls(_config.Binds[at]))
+        {
+            promised.Tls += places;
+        }
+
         if (_config.Binds[at].Proxy == _config.Binds[bind].Proxy)
         {
             promised.Frontend += places;
@@ -310,7 +321,8 @@ internal sealed class Admissions(Plane plane)
     {
         var bind = _config.Binds[index];
         long room = HasTls(bind) ? TlsRemaining(now) - promised.Tls : int.MaxValue;
-        if (Volatile.Read(ref plane.MaxConn) is > 0 and var all)
+        int all = Volatile.Read(ref plane.MaxConn);
+        if (all > 0)
         {
             room = Math.Min(room, all - plane.ActiveConnections - promised.All);
         }
@@ -320,12 +332,13 @@ internal sealed class Admissions(Plane plane)
             room = Math.Min(room, plane.RateRemaining(now) - promised.All);
         }
 
-        if (_config.Proxies[bind.Proxy].SessionRate is > 0 and var rate)
+        if (_config.Proxies[bind.Proxy].SessionRate is int rate and > 0)
         {
             room = Math.Min(room, plane.SessionRates[bind.Proxy].Remaining(now, rate) - promised.Frontend);
         }
 
-        if (Volatile.Read(ref plane.FrontendMaxConn[bind.Proxy]) is < int.MaxValue and var frontend)
+        int frontend = Volatile.Read(ref plane.FrontendMaxConn[bind.Proxy]);
+        if (frontend < int.MaxValue)
         {
             room = Math.Min(room, frontend - plane.Clients.OfFrontend(bind.Proxy) - promised.Frontend);
         }

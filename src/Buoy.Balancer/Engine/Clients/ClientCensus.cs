@@ -29,15 +29,20 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
             && ((char)c->EndCause is 'S' or 's' or 'R' or 'I' || (isClients && hasWaited)))
         {
             // Scanners ask for what no backend serves, and for backends that are down by design.
-            if (c->Server >= 0 || c->EndPhase == 'Q' || (c->Backend >= 0
+            bool reachedServerOrQueue = c->Server >= 0 || c->EndPhase == 'Q';
+            if (reachedServerOrQueue || (c->Backend >= 0
                 && c->Backend == (config.Proxies[c->Frontend].DefaultBackend ?? c->Frontend)
                 && config.Proxies[c->Backend].Servers.Count > 0))
             {
                 c->ListenerContext->Tally->Failed++;
             }
+
+            return;
         }
-        else if (hasWaited && (isClients || c->EndCause == 's') && c->BytesOut == 0 && !c->Has(StreamFlags.NotFirst)
-            && (c->BytesIn > 0 || TcpSequenceState.DataSegmentsIn(c->Client.Fd) > 0))
+
+        bool gaveUp = hasWaited && (isClients || c->EndCause == 's');
+        bool gotNothing = c->BytesOut == 0 && !c->Has(StreamFlags.NotFirst);
+        if (gaveUp && gotNothing && (c->BytesIn > 0 || TcpSequenceState.DataSegmentsIn(c->Client.Fd) > 0))
         {
             // Behind an MTU black hole only a request's last segment arrives, which cannot be read.
             c->ListenerContext->Tally->Silent++;
@@ -99,11 +104,20 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
                 return;
             }
 
-            _entrances[key] = entrance = (nint)NativeMemory.Alloc((nuint)sizeof(ListenerContext));
-            *(ListenerContext*)entrance = *c->ListenerContext;
-            ((ListenerContext*)entrance)->IsForProbes = isProbe;
-            ((ListenerContext*)entrance)->Tally = isProbe ? Uncounted
-                : tallies.Add(at.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(at.Address.MapToIPv4(), at.Port) : at);
+            entrance = (nint)NativeMemory.Alloc((nuint)sizeof(ListenerContext));
+            _entrances[key] = entrance;
+            var context = (ListenerContext*)entrance;
+            *context = *c->ListenerContext;
+            context->IsForProbes = isProbe;
+            if (isProbe)
+            {
+                context->Tally = Uncounted;
+            }
+            else
+            {
+                var unmapped = at.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(at.Address.MapToIPv4(), at.Port) : at;
+                context->Tally = tallies.Add(unmapped);
+            }
         }
 
         c->ListenerContext = (ListenerContext*)entrance;
@@ -132,11 +146,18 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
     }
 
     /// <summary>An IPv4 address is the same number on a socket of either family.</summary>
-    private static UInt128? AddressOf(SocketAddressBytes* socket) => *(ushort*)socket switch
+    private static UInt128? AddressOf(SocketAddressBytes* socket)
     {
-        DataSyscalls.AF_INET => BinaryPrimitives.ReadUInt32BigEndian(new((byte*)socket + 4, 4)),
-        DataSyscalls.AF_INET6 when BinaryPrimitives.ReadUInt128BigEndian(new((byte*)socket + 8, 16)) is var wide =>
-            wide >> 32 == 0xFFFF ? (uint)wide : wide,
-        _ => null,
-    };
+        switch (*(ushort*)socket)
+        {
+            case DataSyscalls.AF_INET:
+                return BinaryPrimitives.ReadUInt32BigEndian(new((byte*)socket + 4, 4));
+            case DataSyscalls.AF_INET6:
+                var wide = BinaryPrimitives.ReadUInt128BigEndian(new((byte*)socket + 8, 16));
+                bool isMappedIPv4 = wide >> 32 == 0xFFFF;
+                return isMappedIPv4 ? (uint)wide : wide;
+            default:
+                return null;
+        }
+    }
 }

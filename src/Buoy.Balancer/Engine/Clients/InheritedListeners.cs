@@ -92,7 +92,11 @@ internal sealed class InheritedListeners
                 bool isAbstract = bytes[0] == 0;
                 int end = isAbstract ? bytes[1..].IndexOf((byte)0) + 1 : bytes.IndexOf((byte)0);
                 string path = Encoding.UTF8.GetString(end > 0 ? bytes[..end] : bytes);
-                path += isAbstract && end == 0 ? "\0" : ""; // abnsz@ is not padded
+                if (isAbstract && end == 0)
+                {
+                    path += "\0"; // An abnsz@ name is not padded.
+                }
+
                 string[] parts = path.Split('.');
                 if (!isAbstract && parts.Length > 2 && parts[^1] == "tmp" && parts[^2].All(char.IsAsciiDigit))
                 {

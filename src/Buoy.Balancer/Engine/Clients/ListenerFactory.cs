@@ -133,7 +133,8 @@ internal static unsafe class ListenerFactory
     {
         // The kernel's default buffer holds 270 queries, which covers a pause of only a few ms.
         const int ForceBuffer = 33, UsualBuffer = 2 << 20;
-        int buffer = config.Global.Tuning.ClientReceive is > 0 and var given ? given : UsualBuffer;
+        int configured = config.Global.Tuning.ClientReceive;
+        int buffer = configured > 0 ? configured : UsualBuffer;
         int opened = ListenerSocket.Open(bind, backlog: null, out error, SharesPorts(config), fd =>
         {
             _ = DatagramIo.ReportDestinations(fd, bind.EndPoint!.AddressFamily == AddressFamily.InterNetworkV6);

@@ -20,7 +20,8 @@ internal static unsafe class NetScalerHeader
         out SocketAddressBytes destination)
     {
         length = 0;
-        source = destination = default;
+        source = default;
+        destination = default;
         if (data.Length < 12)
         {
             return ConnectionError.NetScalerTruncated;

@@ -119,7 +119,9 @@ internal sealed unsafe class SessionStart<TPoller>(
         }
 
         c->HandshakeMs += _shard.Now - c->Begin;
-        c->IdleFrom = c->Begin = c->StateSince = _shard.Now;
+        c->StateSince = _shard.Now;
+        c->Begin = _shard.Now;
+        c->IdleFrom = _shard.Now;
 
         // The client's first bytes may already be buffered in the channel, and the socket will not signal those.
         c->Client.Flags |= LinkFlags.ReadReady;
@@ -206,8 +208,12 @@ internal sealed unsafe class SessionStart<TPoller>(
         }
 
         CountAtEntrance(c, result == RuleResult.Error ? Counter.InternalErrors : denied);
-        c->FrontendCounters[(int)Counter.SessionsTotal] -= denied == Counter.DeniedConnections
-            ? 1 : 0; // it never was one
+        if (denied == Counter.DeniedConnections)
+        {
+            // A denied connection never became a session.
+            c->FrontendCounters[(int)Counter.SessionsTotal]--;
+        }
+
         if (result == RuleResult.SilentDrop)
         {
             Sockets.DropSilently(c->Client.Fd);
@@ -237,12 +243,17 @@ internal sealed unsafe class SessionStart<TPoller>(
         uint magic = _config.Binds[c->Bind].NetScalerMagic ?? _streams.Of(c)?.ExpectsNetScaler ?? 0;
         if (r <= 0)
         {
-            return Refuse(c, (r == 0 ? ConnectionError.ProxyAbort : ConnectionError.ProxyError)
-                + (magic > 0 ? ConnectionError.NetScalerAbort - ConnectionError.ProxyAbort : 0));
+            if (magic > 0)
+            {
+                return Refuse(c, r == 0 ? ConnectionError.NetScalerAbort : ConnectionError.NetScalerError);
+            }
+
+            return Refuse(c, r == 0 ? ConnectionError.ProxyAbort : ConnectionError.ProxyError);
         }
 
         var header = new ReadOnlySpan<byte>(_scratch, (int)r);
-        var error = magic > 0 ? NetScalerHeader.Read(header, magic, out int length, out var source, out var destination)
+        var error = magic > 0
+            ? NetScalerHeader.Read(header, magic, out int length, out var source, out var destination)
             : ProxyProtocol.Check(header, out length, out source, out destination);
         if (error != ConnectionError.None)
         {
@@ -265,7 +276,9 @@ internal sealed unsafe class SessionStart<TPoller>(
 
         // The bytes after the header are the client's own data.
         c->HandshakeMs = _shard.Now - c->Begin;
-        c->IdleFrom = c->Begin = c->StateSince = _shard.Now;
+        c->StateSince = _shard.Now;
+        c->Begin = _shard.Now;
+        c->IdleFrom = _shard.Now;
         int rest = (int)r - length;
         if (_wire.Accept(&c->Client, _config.Binds[c->Bind], header[length..]))
         {

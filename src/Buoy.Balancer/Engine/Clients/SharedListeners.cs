@@ -50,12 +50,15 @@ internal sealed unsafe class SharedListeners(BalancerConfig config)
                 {
                     ListenerFactory.Pause(fd);
                 }
-                else if (IsAbstract(bind)
-                    && socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) is >= 0 and var empty)
+                else if (IsAbstract(bind))
                 {
-                    // The name is free when its socket is closed; the number stays ours.
-                    _ = dup3(empty, fd, SOCK_CLOEXEC);
-                    _ = close(empty);
+                    int empty = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+                    if (empty >= 0)
+                    {
+                        // Closing the socket frees its name. An unbound socket keeps the descriptor number reserved.
+                        _ = dup3(empty, fd, SOCK_CLOEXEC);
+                        _ = close(empty);
+                    }
                 }
             }
         }

@@ -23,7 +23,8 @@ internal struct RequestBodyReader
     {
         var content = bytes[..(int)Math.Min(_left, bytes.Length)];
         _left -= content.Length;
-        bytes = bytes[(_isChunked ? _chunks.Read(bytes, out content) : content.Length)..];
+        int consumed = _isChunked ? _chunks.Read(bytes, out content) : content.Length;
+        bytes = bytes[consumed..];
         return content;
     }
 }

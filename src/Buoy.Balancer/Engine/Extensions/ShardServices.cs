@@ -48,7 +48,8 @@ internal abstract unsafe class ShardServices(
             return -1;
         }
 
-        return picker.Pick(context.Plane, new PickKey(hash.HasValue, hash ?? 0, avoid, _seed += 0x9E3779B9));
+        _seed += 0x9E3779B9;
+        return picker.Pick(context.Plane, new PickKey(hash.HasValue, hash ?? 0, avoid, _seed));
     }
 
     /// <summary>Gives the request a server, at once or when its turn in the backend's queue has come.</summary>
@@ -85,7 +86,8 @@ internal abstract unsafe class ShardServices(
     /// </summary>
     private void ServeQueue(int backend)
     {
-        if (context.Plane.Queues.Next(backend, 0) is >= 0 and var next)
+        int next = context.Plane.Queues.Next(backend, 0);
+        if (next >= 0)
         {
             context.Plane.Mailboxes[next].Post(new Command(CommandKind.Serve, backend));
         }

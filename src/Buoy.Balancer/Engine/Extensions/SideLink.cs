@@ -67,7 +67,12 @@ internal abstract unsafe class SideLink(ShardServices shard)
 
     public void WakeSoon() => shard.RunQueue.Add(shard.LinkOf(this));
 
-    public void WakeAt(long due) => shard.Wheel.FileNoLaterThan(shard.LinkOf(this), Due = due);
+    public void WakeAt(long due)
+    {
+        var link = shard.LinkOf(this);
+        Due = due;
+        shard.Wheel.FileNoLaterThan(link, due);
+    }
 
     public void Close() => shard.Close(this);
 }

@@ -32,13 +32,18 @@ internal sealed unsafe class SideLinks<TPoller>(
         int fd = socket(path is null ? *(ushort*)&target : AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
         link->Fd = fd;
         Context.NoteDescriptor(fd);
-        if (fd >= 0 && ((path is null ? connect(fd, &target, size) : Sockets.ConnectUnix(fd, path)) == 0
-            || Context.Errno == EINPROGRESS) && wire.Watch(link, connecting: true))
+        if (fd >= 0)
         {
-            return;
+            int result = path is null ? connect(fd, &target, size) : Sockets.ConnectUnix(fd, path);
+            bool isConnecting = result == 0 || Context.Errno == EINPROGRESS;
+            if (isConnecting && wire.Watch(link, connecting: true))
+            {
+                return;
+            }
+
+            _ = close(fd);
         }
 
-        _ = fd < 0 ? 0 : close(fd);
         link->Fd = -1;
         owner.HasEnded = true;
         owner.WakeSoon();
@@ -46,7 +51,8 @@ internal sealed unsafe class SideLinks<TPoller>(
 
     public override bool WatchDatagrams(SideLink owner, int fd)
     {
-        (LinkOf(owner)->Fd, owner.HasDatagrams) = (fd, true);
+        LinkOf(owner)->Fd = fd;
+        owner.HasDatagrams = true;
         Context.NoteDescriptor(fd);
         return wire.WatchReadable(owner.Link) == 0;
     }
@@ -120,7 +126,8 @@ internal sealed unsafe class SideLinks<TPoller>(
         nint result = link->Has(LinkFlags.Channeled) ? wire.Open(link) : 0;
         owner.HasEnded = result is not (0 or -EAGAIN);
         link->Flags |= LinkFlags.ReadReady;
-        return owner.WasConnected = result == 0;
+        owner.WasConnected = result == 0;
+        return owner.WasConnected;
     }
 
     private void Read(SideLink owner, Link* link)

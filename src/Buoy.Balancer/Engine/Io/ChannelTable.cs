@@ -82,6 +82,13 @@ internal sealed unsafe class ChannelTable
         link->Flags &= ~LinkFlags.Channeled;
     }
 
-    private ref Slot[] TableOf(Link* link) =>
-        ref link->Kind == LinkKind.Client ? ref _clients : ref link->Has(LinkFlags.Plain) ? ref _plain : ref _servers;
+    private ref Slot[] TableOf(Link* link)
+    {
+        if (link->Kind == LinkKind.Client)
+        {
+            return ref _clients;
+        }
+
+        return ref link->Has(LinkFlags.Plain) ? ref _plain : ref _servers;
+    }
 }

@@ -96,7 +96,11 @@ internal sealed unsafe class BufferPool : IDisposable
         }
         else
         {
-            LargeBytes -= i < 0 ? Of(block)->Capacity : 0;
+            if (i < 0)
+            {
+                LargeBytes -= Of(block)->Capacity;
+            }
+
             NativeMemory.Free(Of(block));
         }
     }
@@ -182,9 +186,13 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
     /// </summary>
     public int Rent(Link* source)
     {
-        if (!_free.TryPop(out int pipe) && (pipe = Open()) < 0)
+        if (!_free.TryPop(out int pipe))
         {
-            return -1;
+            pipe = Open();
+            if (pipe < 0)
+            {
+                return -1;
+            }
         }
 
         this[pipe].Source = source;
@@ -259,8 +267,14 @@ internal sealed unsafe class PipePool(ShardContext shard) : IDisposable
                 continue;
             }
 
-            while (source->PipeBytes > 0 && read(this[pipe].Read, scratch, scratchSize) is > 0 and var count)
+            while (source->PipeBytes > 0)
             {
+                nint count = read(this[pipe].Read, scratch, scratchSize);
+                if (count <= 0)
+                {
+                    break;
+                }
+
                 source->Peer->Out = buffers.Append(source->Peer->Out, scratch, (int)count);
                 source->PipeBytes -= (int)count;
             }

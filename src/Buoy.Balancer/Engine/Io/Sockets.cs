@@ -183,7 +183,21 @@ internal static unsafe class Sockets
         room.Clear();
         *(ushort*)address = AF_UNIX;
         int n = Encoding.Latin1.GetBytes(path.AsSpan(0, Math.Min(path.Length, PathRoom - 1)), room[PathOffset..]);
-        int length = path is ['\0', .., '\0'] ? n - 1 : path.StartsWith('\0') ? PathRoom : n + 1;
+        int length;
+        if (path is ['\0', .., '\0'])
+        {
+            // An abnsz@ name is not padded.
+            length = n - 1;
+        }
+        else if (path.StartsWith('\0'))
+        {
+            length = PathRoom;
+        }
+        else
+        {
+            length = n + 1;
+        }
+
         return connect(fd, address, (uint)(PathOffset + length));
     }
 }

@@ -6,21 +6,23 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// io_uring behind the same readiness that shards know from epoll. Bytes are received by the kernel into provided
-/// buffers before anyone asks (one multishot receive per connection), and <see cref="Receive"/> hands them out, so that
-/// a message costs no system call of its own; registering, closing and the messages of a turn cost none either, they
-/// ride on the next wait. What must be sent before that, and splicing, are plain calls.
+/// Presents io_uring through the same readiness events that shards know from epoll. The kernel receives bytes into
+/// provided buffers in advance (one multishot receive per connection), and <see cref="Receive"/> hands them out, so a
+/// message costs no system call of its own. Registering, closing and the sends of a turn cost none either, because they
+/// are submitted with the next wait. Sends that cannot wait for that, and splicing, are plain system calls.
 ///
-/// What keeps the rules of the shard true: (1) while the shard waits, every connection has a receive armed or is
-/// polled, edge-triggered as epoll would do it: whoever lost its receive, for whatever reason, is loose, and
-/// <see cref="WatchLoose"/> polls it before the next wait. A polled connection stays so to its end; (2) a receiver that
-/// takes nothing (back-pressure) loses its receive as soon as <see cref="HeldLimit"/> buffers wait for it; (3) where
-/// all buffers are in use the kernel says so, and the connection is read directly; (4) one that is spliced from is
-/// polled, since its bytes must stay in the socket.
+/// These rules keep the behaviour that the shard expects:
+/// (1) While the shard waits, every connection has a receive armed or is polled, edge-triggered as with epoll. A
+/// connection that has lost its receive, for whatever reason, is called loose, and <see cref="WatchLoose"/> polls it
+/// before the next wait. A polled connection stays polled until it closes.
+/// (2) A connection whose data is not taken (back-pressure) loses its receive once it holds <see cref="HeldLimit"/>
+/// buffers.
+/// (3) If all buffers are in use, the kernel reports that, and the connection is read directly.
+/// (4) A connection that is spliced from is polled, since its bytes must stay in the socket.
 ///
-/// Listeners are watched by an epoll of their own, and the ring polls that. What a ring polls is held open until the
-/// kernel has taken the ring apart, up to 20 ms after a process was killed: its port would still take connections, and
-/// lose them.
+/// Listeners are watched by a separate epoll, which the ring polls. A socket that a ring polls directly stays open
+/// until the kernel has torn the ring down, up to 20 ms after the process was killed. A listener would still accept
+/// connections in that time, and lose them.
 /// </summary>
 internal unsafe struct UringPoller : IPoller
 {
@@ -729,10 +731,18 @@ internal unsafe struct UringPoller : IPoller
         if (cqe.Result > 0)
         {
             Hold(e, (int)(cqe.Flags >> 16), cqe.Result);
-            e->Repeats += (cqe.Flags & IoUring.CqeSocketNotEmpty) != 0 ? (byte)1 : (byte)0;
+            if ((cqe.Flags & IoUring.CqeSocketNotEmpty) != 0)
+            {
+                e->Repeats++;
+            }
+
             if ((e->Held >= Burst || e->Repeats >= MaxRepeats) && (e->Armed & Armed.Receive) != 0)
             {
-                e->Armed |= e->Held >= Burst ? Armed.Settling : Armed.None;
+                if (e->Held >= Burst)
+                {
+                    e->Armed |= Armed.Settling;
+                }
+
                 CancelReceive(fd, e);
             }
 

@@ -14,8 +14,8 @@ internal enum SocketRead : byte
 }
 
 /// <content>
-/// Where bytes come from and go to: a plain socket, by a direct call, or a link's channel. What is kept of a link
-/// (<see cref="Link.Out"/>, the outbox) has not yet been through its channel.
+/// Sends and receives either directly on a plain socket or through a link's channel. A link's buffered output
+/// (<see cref="Link.Out"/>, the outbox) has not been through its channel yet.
 /// </content>
 internal sealed unsafe partial class Wire<TPoller>
 {
@@ -34,8 +34,15 @@ internal sealed unsafe partial class Wire<TPoller>
         public nint Receive(byte* into, nint length)
         {
             nint read = wire._poller.Receive(fd, into, length);
-            wire._lastRead = read == -EAGAIN ? SocketRead.WouldBlock
-                : read > 0 && read < length ? SocketRead.Short : SocketRead.MayHaveMore;
+            if (read == -EAGAIN)
+            {
+                wire._lastRead = SocketRead.WouldBlock;
+            }
+            else
+            {
+                wire._lastRead = read > 0 && read < length ? SocketRead.Short : SocketRead.MayHaveMore;
+            }
+
             return read;
         }
 

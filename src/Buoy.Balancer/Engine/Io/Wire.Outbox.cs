@@ -4,10 +4,10 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <content>
-/// Small messages are not sent where they are made but at the end of the turn, one right behind the other: the process
-/// that receives them is then woken once for all of them, not once for each, and waking the receiver costs more than
-/// the send itself. A posted message counts as sent. What comes behind it on the same connection (a splice, a shutdown,
-/// a close) first calls <see cref="Deliver"/>.
+/// Small messages are not sent at once, but back to back at the end of the turn. The receiving process is then woken
+/// once for all of them, and waking it costs more than the send itself. A message queued in the outbox (a parcel)
+/// counts as sent. Whatever follows it on the same connection (a splice, a shutdown, a close) must first call
+/// <see cref="Deliver"/>.
 /// </content>
 internal sealed unsafe partial class Wire<TPoller>
 {

@@ -138,8 +138,14 @@ internal sealed unsafe partial class Wire<TPoller>(
     public nint TakeUnread(Link* c)
     {
         nint taken = 0;
-        for (int i = 0; i < FairReads && c->Fd >= 0 && Receive(c, _scratch, _scratchSize) is > 0 and var more; i++)
+        for (int i = 0; i < FairReads && c->Fd >= 0; i++)
         {
+            nint more = Receive(c, _scratch, _scratchSize);
+            if (more <= 0)
+            {
+                break;
+            }
+
             taken += more;
         }
 
@@ -276,8 +282,8 @@ internal sealed unsafe partial class Wire<TPoller>(
     public bool SendFirst(Link* s, byte* request, int length, bool whole)
     {
         Hurry(s);
-        nint r = whole && !s->Has(LinkFlags.Stream) && PostRequest(s, request, length) ? length
-            : Put(s, request, length);
+        bool isQueued = whole && !s->Has(LinkFlags.Stream) && PostRequest(s, request, length);
+        nint r = isQueued ? length : Put(s, request, length);
         if (r < 0 && r is not (-EAGAIN or -EINTR))
         {
             return false;
@@ -516,9 +522,14 @@ internal sealed unsafe partial class Wire<TPoller>(
             var c = _dead;
             _dead = c->ListNext;
             _runQueue.Forget(c);
-            if (c->Kind != LinkKind.Listener)
+            if (c->Kind == LinkKind.Server)
             {
-                (c->Kind != LinkKind.Server ? _shard.Clients : c->Has(LinkFlags.Plain) ? _plain : _servers).Return(c);
+                var slab = c->Has(LinkFlags.Plain) ? _plain : _servers;
+                slab.Return(c);
+            }
+            else if (c->Kind != LinkKind.Listener)
+            {
+                _shard.Clients.Return(c);
             }
         }
     }

@@ -161,11 +161,16 @@ internal sealed unsafe class ForwardedHeaders(
         bool packed = c->Client.Has(LinkFlags.Stream);
         var w = new HeaderWriter(_headOut, packed);
 
-        // Some HTTP/1.1 clients (h2load) fail without a reason phrase.
-        w.StatusLine(
-            _head.VersionIn(_scratch), _head.Status,
-            packed ? default : _head.TargetLength == 0 ? ReasonOf(_head.Status)
-                : new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength));
+        ReadOnlySpan<byte> reason = default;
+        if (!packed)
+        {
+            // Some HTTP/1.1 clients (h2load) fail without a reason phrase.
+            reason = _head.TargetLength == 0
+                ? ReasonOf(_head.Status)
+                : new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
+        }
+
+        w.StatusLine(_head.VersionIn(_scratch), _head.Status, reason);
         return w;
     }
 

@@ -150,8 +150,10 @@ internal sealed unsafe class Http1<TPoller>(
     {
         if (!_head.IsPacked)
         {
+            int backend = request ? -1 : c->Backend;
+            int server = request ? -1 : c->Server;
             _plane.State.Errors.Add(
-                request, c->Frontend, request ? -1 : c->Backend, request ? -1 : c->Server, Sockets.Read(&c->Address),
+                request, c->Frontend, backend, server, Sockets.Read(&c->Address),
                 new ReadOnlySpan<byte>(_scratch, have), _head.ErrorAt);
         }
     }
@@ -176,12 +178,18 @@ internal sealed unsafe class Http1<TPoller>(
     /// Whether the connection begins with the HTTP/2 preface or a prefix of it, so that its client uses HTTP/2 with
     /// prior knowledge.
     /// </summary>
-    private bool MayBeHttp2(Stream* c, int have) =>
-        !c->Has(StreamFlags.NotFirst) && !c->Client.Has(LinkFlags.Stream)
-        && !_config.Proxies[c->Frontend].RefusesHttp2 && _config.Binds[c->Bind].Protocol is null
-        && _streams.Of(c)?.SwitchedTo != "h1"
-        && Http2Connection.Preface.StartsWith(
+    private bool MayBeHttp2(Stream* c, int have)
+    {
+        if (c->Has(StreamFlags.NotFirst) || c->Client.Has(LinkFlags.Stream))
+        {
+            return false;
+        }
+
+        bool allowsHttp2 = !_config.Proxies[c->Frontend].RefusesHttp2 && _config.Binds[c->Bind].Protocol is null
+            && _streams.Of(c)?.SwitchedTo != "h1";
+        return allowsHttp2 && Http2Connection.Preface.StartsWith(
             new ReadOnlySpan<byte>(_scratch, Math.Min(have, Http2Connection.Preface.Length)));
+    }
 
     /// <summary>
     /// Sends "100 Continue" to a client whose body the balancer waits for, and removes the Expect header so that the
@@ -231,10 +239,11 @@ internal sealed unsafe class Http1<TPoller>(
     {
         if (_plane.Logs.Wants(c->Frontend))
         {
+            var version = c->Client.HttpMajor == 3 ? "HTTP/3.0"u8 : "HTTP/2.0"u8;
             var w = new HeaderWriter(_headOut);
             w.RequestLine(
                 new(_scratch + _head.Method, _head.MethodLength), new(_scratch + _head.Target, _head.TargetLength),
-                !_head.IsPacked ? _head.VersionIn(_scratch) : c->Client.HttpMajor == 3 ? "HTTP/3.0"u8 : "HTTP/2.0"u8);
+                _head.IsPacked ? version : _head.VersionIn(_scratch));
             _accounts.KeepRequestLine(c, _headOut, w.Length - "\r\n"u8.Length);
         }
     }
@@ -242,7 +251,8 @@ internal sealed unsafe class Http1<TPoller>(
     public void BeginRequest(Stream* c)
     {
         c->Flags |= StreamFlags.InTransaction;
-        c->StateSince = c->Begin = _shard.Now;
+        c->Begin = _shard.Now;
+        c->StateSince = _shard.Now;
         _accounts.NumberRequest(c);
 
         // A malformed request never reaches the rules, and must not be logged with the previous method.
@@ -369,7 +379,8 @@ internal sealed unsafe class Http1<TPoller>(
             }
 
             s->Flags &= ~LinkFlags.InFresh;
-            if (HttpHead.SkipEmptyLines(_scratch, have) is > 0 and var empty)
+            int empty = HttpHead.SkipEmptyLines(_scratch, have);
+            if (empty > 0)
             {
                 have -= empty;
                 Buffer.MemoryCopy(_scratch + empty, _scratch, _work.ScratchSize, have);
@@ -580,7 +591,8 @@ internal sealed unsafe class Http1<TPoller>(
 
         s->Mode = c->ResponseBody.Done ? InMode.Done : InMode.Body;
         bool sent = s->Has(LinkFlags.Filtered | LinkFlags.Stream)
-            ? _relay.SendPart(c, s, start, written, body) : _wire.Send(&c->Client, start, written + body);
+            ? _relay.SendPart(c, s, start, written, body)
+            : _wire.Send(&c->Client, start, written + body);
         if (!sent)
         {
             return Next.ClientGone;
@@ -625,7 +637,8 @@ internal sealed unsafe class Http1<TPoller>(
     {
         c->Flags |= StreamFlags.Tunnel;
         s->Flags |= LinkFlags.Tunnel;
-        c->Client.Mode = s->Mode = InMode.Raw;
+        s->Mode = InMode.Raw;
+        c->Client.Mode = InMode.Raw;
         if (!_wire.Send(&c->Client, data, length))
         {
             return Next.ClientGone;

@@ -53,7 +53,8 @@ internal sealed unsafe class HttpExchange<TPoller>(
         int backend = frontend.DefaultBackend ?? (frontend.HasBackend ? frontend.Index : -1);
         var method = new ReadOnlySpan<byte>(_scratch + _head.Method, _head.MethodLength);
         var target = new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
-        if (_pages.Asked(c, method, target, backend) is >= 0 and var page)
+        int page = _pages.Asked(c, method, target, backend);
+        if (page >= 0)
         {
             return new Outcome(Next.Serve, have, page);
         }
@@ -255,7 +256,8 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
         // An HTTP/2 connection that had other streams was not idle. One of those may have made it fail.
         bool isBlameless = s->Has(LinkFlags.Reused) || (s->Uses > 0 && c->Has(StreamFlags.Repeatable));
-        return isBlameless && !isStreamReset && c->Has(StreamFlags.NotFirst) && c->Retries == 0
+        bool clientCanRetry = c->Has(StreamFlags.NotFirst) && c->Retries == 0;
+        return isBlameless && !isStreamReset && clientCanRetry
             && (c->Has(StreamFlags.Repeatable) || HasCrossedClose(c, s));
     }
 
@@ -277,7 +279,11 @@ internal sealed unsafe class HttpExchange<TPoller>(
     public static Outcome Killed(Stream* c, char cause)
     {
         // An operator wants the client's connection closed, and an error page would keep it alive.
-        c->Client.Flags |= cause == 'K' && c->Has(StreamFlags.Http) ? LinkFlags.CloseAfter : 0;
+        if (cause == 'K' && c->Has(StreamFlags.Http))
+        {
+            c->Client.Flags |= LinkFlags.CloseAfter;
+        }
+
         if (c->State != StreamState.Joined)
         {
             return Outcome.Fail(503, cause, 'C');

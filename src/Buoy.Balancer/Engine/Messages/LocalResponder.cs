@@ -58,7 +58,11 @@ internal sealed unsafe class LocalResponder<TPoller>(
                 Encoding.Latin1.GetString(HttpHead.Value(_scratch, _head.Fields[i]))));
         }
 
-        c->FrontendCounters[(int)Counter.Intercepted] += proxy == c->Frontend ? 1 : 0;
+        if (proxy == c->Frontend)
+        {
+            c->FrontendCounters[(int)Counter.Intercepted]++;
+        }
+
         c->State = StreamState.Local;
         if (_head.Chunked || _head.IsUnsized || _head.ContentLength > _work.HeadLimit)
         {
@@ -159,8 +163,11 @@ internal sealed unsafe class LocalResponder<TPoller>(
     public Stream* Asker(int index, int generation)
     {
         var c = (Stream*)_shard.Clients[index];
-        if (c->Client.Kind != LinkKind.Client || c->Client.Generation != generation || c->Client.Has(LinkFlags.Dead)
-            || c->State != StreamState.Local || c->Has(StreamFlags.Answered) || c->Client.Mode == InMode.Collect)
+        bool isSameClient =
+            c->Client.Kind == LinkKind.Client && c->Client.Generation == generation && !c->Client.Has(LinkFlags.Dead);
+        bool awaitsResponse =
+            c->State == StreamState.Local && !c->Has(StreamFlags.Answered) && c->Client.Mode != InMode.Collect;
+        if (!isSameClient || !awaitsResponse)
         {
             return null;
         }
@@ -190,7 +197,8 @@ internal sealed unsafe class LocalResponder<TPoller>(
 
         c->Flags |= StreamFlags.Answered;
         c->Client.Flags |= close ? LinkFlags.CloseAfter : LinkFlags.None;
-        c->QueueAt = c->ConnectAt = c->RequestAt;
+        c->ConnectAt = c->RequestAt;
+        c->QueueAt = c->RequestAt;
         c->ResponseAt = _shard.Now;
         CountOwn(c, reply);
         fixed (byte* p = reply)

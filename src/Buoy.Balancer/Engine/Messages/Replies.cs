@@ -52,8 +52,15 @@ internal sealed unsafe class Replies<TPoller>(
         c->Client.Set(LinkFlags.CloseAfter, close);
         var w = new HeaderWriter(_headOut);
         w.Raw(page.Head);
-        w.Raw(page.Old ? default : close ? "connection: close\r\n"u8 : c->Has(StreamFlags.Http10)
-            ? "connection: keep-alive\r\n"u8 : default);
+        if (!page.Old && close)
+        {
+            w.Raw("connection: close\r\n"u8);
+        }
+        else if (!page.Old && c->Has(StreamFlags.Http10))
+        {
+            w.Raw("connection: keep-alive\r\n"u8);
+        }
+
         w.End();
         _heads.AdjustCase(c, w.Length);
         ReadOnlySpan<byte> body = c->Has(StreamFlags.HeadRequest) ? [] : page.Body;
@@ -185,13 +192,18 @@ internal sealed unsafe class Replies<TPoller>(
         }
 
         c->NoteEnd(cause, phase);
-        c->FrontendCounters[(int)Counter.Intercepted] += cause == 'L' && phase == 'R' ? 1 : 0;
+        if (cause == 'L' && phase == 'R')
+        {
+            c->FrontendCounters[(int)Counter.Intercepted]++;
+        }
+
         var body = _filters.OwnBody(c, run, st);
         int bodyLength = body.Length;
         bool framed = m.Find("content-length"u8) >= 0 || m.Find("transfer-encoding"u8) >= 0
             || m.Status is 204 or 304 or < 200;
-        bool close = m.Closes || m.HasClose || c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done
-            || !framed || _shard.Draining;
+        bool responseCloses = m.Closes || m.HasClose || !framed;
+        bool clientCloses = c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done;
+        bool close = responseCloses || clientCloses || _shard.Draining;
         c->Client.Set(LinkFlags.CloseAfter, close);
         if (m.HeadSize() + HeaderRewriter.Reserve > _work.ScratchSize)
         {
@@ -223,8 +235,9 @@ internal sealed unsafe class Replies<TPoller>(
         CountStatus(c, status, own: true, isMonitor: silent);
         bool redirects = cause == 'L' && phase == 'R' && m.Find("location"u8) >= 0
             && c->RequestBody.Kind != BodyKind.None;
-        CountOwn(
-            c, new ReadOnlySpan<byte>(_headOut, w.Length), (apart ? bodyLength : 0) + (redirects ? ClosingField : 0));
+        int separateBodyLength = apart ? bodyLength : 0;
+        int closingFieldLength = redirects ? ClosingField : 0;
+        CountOwn(c, new ReadOnlySpan<byte>(_headOut, w.Length), separateBodyLength + closingFieldLength);
         if (silent)
         {
             st.EndStream(c->BytesIn, c->BytesOut, _shard.Now);
@@ -233,7 +246,7 @@ internal sealed unsafe class Replies<TPoller>(
 
         fixed (byte* p = body)
         {
-            return Send(c, _headOut, w.Length, p, apart ? bodyLength : 0);
+            return Send(c, _headOut, w.Length, p, separateBodyLength);
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed unsafe class ResponseFilterStage(ShardContext shard, RuleStreams
             && CompressionChoice.Begin(run.Scope, algorithm, config, response: false))
         {
             _ = run.Stream.FiltersOf(response: false).Compress(algorithm, Encoded);
-            }
+        }
 
         if (backend >= 0 && _config.Proxies[backend].DropsRequestTrailers)
         {

@@ -15,7 +15,8 @@ internal sealed unsafe class CompositeMultiplexer(IMultiplexer sockets) : IMulti
 
     public Link* SendAll()
     {
-        if (sockets.SendAll() is var gone && gone != null)
+        var gone = sockets.SendAll();
+        if (gone != null)
         {
             return gone;
         }

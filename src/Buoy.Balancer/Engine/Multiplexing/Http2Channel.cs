@@ -58,8 +58,14 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     public bool IsUnread => Id == 0 || Id > Session.Connection.LastServed;
 
     /// <summary>The client has its whole response and still uploads, and no server has asked it to stop.</summary>
-    public bool IsUploading =>
-        LocalEnded && !_ended && !IsConnect && _error == 0 && _otherReason is null && !Session.HasEnded;
+    public bool IsUploading
+    {
+        get
+        {
+            bool wasStopped = _error != 0 || _otherReason is not null;
+            return LocalEnded && !_ended && !IsConnect && !wasStopped && !Session.HasEnded;
+        }
+    }
 
     /// <summary>
     /// Whether the stream waits for a WINDOW_UPDATE from a client that has closed, and so will never send one.
@@ -169,7 +175,17 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
                 return IMessageChannel.EndOfBody;
             }
 
-            return _ended && IsConnect ? 0 : _error != 0 ? -_error : Session.HasEnded ? 0 : -EAGAIN;
+            if (_ended && IsConnect)
+            {
+                return 0;
+            }
+
+            if (_error != 0)
+            {
+                return -_error;
+            }
+
+            return Session.HasEnded ? 0 : -EAGAIN;
         }
 
         // Headers do not count against the flow-control window.
@@ -251,10 +267,17 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
         // REFUSED_STREAM makes a client try again. For a message that was cut short, neither it nor NO_ERROR is true.
         bool refuses = !Session.Connection.IsClient && !_writer.IsBegun
             && (_otherReason == ErrorCode.RefusedStream || ((Stream*)Link)->MayBeRepeated);
-        Session.Connection.Leave(
-            this, refuses ? ErrorCode.RefusedStream
-                : _otherReason is { } code and not (ErrorCode.NoError or ErrorCode.RefusedStream) ? code
-                : ErrorCode.Cancel);
+        var resetCode = ErrorCode.Cancel;
+        if (refuses)
+        {
+            resetCode = ErrorCode.RefusedStream;
+        }
+        else if (_otherReason is { } code and not (ErrorCode.NoError or ErrorCode.RefusedStream))
+        {
+            resetCode = code;
+        }
+
+        Session.Connection.Leave(this, resetCode);
         _received.Clear();
         _trailers.Clear();
         _writer.Clear();

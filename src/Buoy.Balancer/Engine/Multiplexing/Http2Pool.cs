@@ -74,7 +74,7 @@ internal sealed unsafe class Http2Pool(ShardContext shard, SniNames names, Serve
         && !IsUsedUp(session) && names.Serves(session.MuxLink, c);
 
     private bool IsUsedUp(Http2Session session) => session.IsUnresponsive || sockets.IsRetired(session.MuxLink)
-        || (_config.Servers[session.MuxLink->Server].MaxReuse is >= 0 and var max && session.Connection.Opened > max);
+        || (_config.Servers[session.MuxLink->Server].MaxReuse is int max and >= 0 && session.Connection.Opened > max);
 
     private Stream* ConnectionOf(Stream* c)
     {

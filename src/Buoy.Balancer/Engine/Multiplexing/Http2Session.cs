@@ -34,7 +34,11 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     public Buoy.Tls.TlsConnection? Tls
     {
         get => field?.Generation == _tlsGeneration ? field : null;
-        init => (field, _tlsGeneration) = (value, value?.Generation ?? 0);
+        init
+        {
+            field = value;
+            _tlsGeneration = value?.Generation ?? 0;
+        }
     }
 
     /// <summary>Streams whose links are not closed.</summary>

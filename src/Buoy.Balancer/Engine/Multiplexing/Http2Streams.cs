@@ -58,8 +58,8 @@ internal sealed unsafe class Http2Streams<TPoller>(
         return usual with
         {
             WebSockets = !global.Tuning.HidesWebSockets,
-            Streams = global.Tuning.Http2Streams is > 0 and var streams ? streams : usual.Streams,
-            StreamWindow = global.Tuning.Http2Window is > 0 and var window ? window : usual.StreamWindow,
+            Streams = global.Tuning.Http2Streams is int streams and > 0 ? streams : usual.Streams,
+            StreamWindow = global.Tuning.Http2Window is int window and > 0 ? window : usual.StreamWindow,
         };
     }
 
@@ -98,11 +98,12 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
 
         ulong seed = ((ulong)_shard.Now << 32) ^ ((ulong)carrier->Generation * 0x9E3779B97F4A7C15);
-        var session = sessions[carrier->Index] = new Http2Session(
+        var session = new Http2Session(
             carrier, new Http2Connection(Tools, NewChannel, seed, _shard.Now, client), this)
         {
             IsSingle = single, Tls = _shard.Channels.TlsOf(carrier),
         };
+        sessions[carrier->Index] = session;
         carrier->Flags |= LinkFlags.Carrier;
         session.Touch();
         return session;
@@ -155,9 +156,16 @@ internal sealed unsafe class Http2Streams<TPoller>(
         _wire.Carry(s, channel);
         channel.Begin(s, session);
 
-        // A client's own word for it, where it has one.
-        channel.IsSecure = c->Client.Has(LinkFlags.Stream) ? _shard.Channels.StreamOf(&c->Client).IsSecure
-            : session.Tls is not null || _shard.Channels.TlsOf(&c->Client) is not null;
+        if (c->Client.Has(LinkFlags.Stream))
+        {
+            // A client with multiplexed streams has named the scheme itself.
+            channel.IsSecure = _shard.Channels.StreamOf(&c->Client).IsSecure;
+        }
+        else
+        {
+            channel.IsSecure = session.Tls is not null || _shard.Channels.TlsOf(&c->Client) is not null;
+        }
+
         channel.IsUpgrade = c->Has(StreamFlags.UpgradeRequest) && c->RequestBody.Kind == BodyKind.None;
         if (!session.OwesResponse)
         {

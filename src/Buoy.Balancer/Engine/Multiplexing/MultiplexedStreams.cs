@@ -28,7 +28,9 @@ internal sealed unsafe class MultiplexedStreams(
 
         // NotFirst is set because such a client retries by itself, as on a keep-alive connection.
         c->Flags = StreamFlags.Http | StreamFlags.NotFirst;
-        c->Client.LastActivity = c->Begin = c->StateSince = shard.Now;
+        c->StateSince = shard.Now;
+        c->Begin = shard.Now;
+        c->Client.LastActivity = shard.Now;
         c->IdleFrom = carrier->IdleFrom > 0 ? carrier->IdleFrom : shard.Now;
         c->Client.Flags = LinkFlags.Stream | LinkFlags.WriteReady;
         c->Client.Mode = InMode.Head;

@@ -19,9 +19,10 @@ internal sealed unsafe class TransportHost<TPoller>(
             var link = Shard.Clients.Take(LinkKind.Transport);
             link->Fd = fd;
             _watched[fd] = (nint)link;
-            if (wire.WatchReadable(link) is < 0 and var error)
+            int result = wire.WatchReadable(link);
+            if (result < 0)
             {
-                throw new LinuxException("epoll_ctl", -error);
+                throw new LinuxException("epoll_ctl", -result);
             }
         }
         else if (!on && _watched.Remove(fd, out nint link))

@@ -20,7 +20,8 @@ internal sealed unsafe class FilterEvents(BalancerConfig config)
             }
 
             run.Scope.CurrentProxy = proxy;
-            if (run.Continue(list, 0) is not RuleResult.Continue and var result)
+            var result = run.Continue(list, 0);
+            if (result != RuleResult.Continue)
             {
                 return result;
             }
@@ -43,7 +44,15 @@ internal sealed unsafe class FilterEvents(BalancerConfig config)
 
     private RuleList? ListOf(Stream* c, int step, out int proxy)
     {
-        proxy = step % 2 == 0 ? c->Frontend : c->Backend == c->Frontend ? -1 : c->Backend;
+        if (step % 2 == 0)
+        {
+            proxy = c->Frontend;
+        }
+        else
+        {
+            proxy = c->Backend == c->Frontend ? -1 : c->Backend;
+        }
+
         return proxy < 0 ? null : config.Proxies[proxy].Rules?.Events?[step / 2];
     }
 

@@ -14,15 +14,20 @@ internal sealed class HttpContentRules(RuleList rules, bool hasDelay)
     /// <summary>The rules that HAProxy would decide before the response has arrived.</summary>
     private readonly Rule[] _early = [.. rules.TakeWhile(r => !hasDelay || !WaitsForResponse(r))];
 
-    /// <summary>Up to 0.3.0 these saw the response without a delay too, and what they refused stays refused.</summary>
-    private readonly RuleList _verdicts = hasDelay || !rules.Any(WaitsForResponse) ? RuleList.Empty
+    /// <summary>
+    /// The rules that run a second time, with the response visible. Up to 0.3.0 they saw the response even without a
+    /// delay, and what they refused must stay refused.
+    /// </summary>
+    private readonly RuleList _verdicts = hasDelay || !rules.Any(WaitsForResponse)
+        ? RuleList.Empty
         : new([.. rules.Where(static r => r.Action is EndAction or SwitchModeAction or ResetTtlAction)]);
 
     public RuleResult Run(RuleRun run)
     {
         run.Scope.Response.Present = hasDelay;
         var result = run.Continue(rules, inspectDelay: 0);
-        run.Scope.Response.Present = run.Scope.Final = true;
+        run.Scope.Final = true;
+        run.Scope.Response.Present = true;
         if (result == RuleResult.Close && EndedEarly(run.Stream))
         {
             run.Reply = null;

@@ -97,14 +97,16 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         _stage.ApplySettings(c, run);
-        if (st.Phase >= RulePhase.BackendBody && c->Backend >= 0 && c->Backend != c->Frontend
-            && !c->Has(StreamFlags.InBackend)
-            && (replies || result is RuleResult.Reject or RuleResult.SilentDrop or RuleResult.Error))
+        bool hasSeparateBackend = st.Phase >= RulePhase.BackendBody && c->Backend >= 0 && c->Backend != c->Frontend;
+        bool isEnded = replies || result is RuleResult.Reject or RuleResult.SilentDrop or RuleResult.Error;
+        if (hasSeparateBackend && !c->Has(StreamFlags.InBackend) && isEnded)
         {
-            // The backend's rules ended it: it counts there.
+            // The backend's rules ended the request, so it is counted for that backend.
             _accounts.EnterBackend(c, c->Backend);
-            c->BackendCounters[(int)Counter.DeniedRequests] +=
-                result != RuleResult.Error && (run.ReplyCause == 'P' || !replies) ? 1 : 0;
+            if (result != RuleResult.Error && (run.ReplyCause == 'P' || !replies))
+            {
+                c->BackendCounters[(int)Counter.DeniedRequests]++;
+            }
         }
 
         if (replies && run.ReplyCause == 'P')
@@ -124,7 +126,11 @@ internal sealed unsafe class HttpRules<TPoller>(
                 _stage.PrepareChoice(run, st, c->Backend);
                 return Forward(c, run, m, have, c->Backend);
             case RuleResult.LocalServer:
-                c->FrontendCounters[(int)Counter.Intercepted] += run.Scope.CurrentProxy == c->Frontend ? 1 : 0;
+                if (run.Scope.CurrentProxy == c->Frontend)
+                {
+                    c->FrontendCounters[(int)Counter.Intercepted]++;
+                }
+
                 if (st.UsesExporter)
                 {
                     c->NoteEnd('L', 'R');
@@ -293,7 +299,11 @@ internal sealed unsafe class HttpRules<TPoller>(
     private Outcome Hold(Stream* c, StreamRules st, Link* from, byte* message, int length)
     {
         _wire.SaveIn(from, message, length);
-        c->State = from == &c->Client ? StreamState.Held : c->State;
+        if (from == &c->Client)
+        {
+            c->State = StreamState.Held;
+        }
+
         from->Mode = InMode.Head;
         _deadlines.Arm(c);
         if (from->Has(LinkFlags.ReadReady) && !st.IsParked)
@@ -312,7 +322,8 @@ internal sealed unsafe class HttpRules<TPoller>(
         if (!st.IsWaiting)
         {
             _accounts.EnterBackend(c, backend, withBytes: false);
-            c->QueueAt = c->ConnectAt = c->RequestAt;
+            c->ConnectAt = c->RequestAt;
+            c->QueueAt = c->RequestAt;
             c->ResponseAt = _shard.Now;
         }
 

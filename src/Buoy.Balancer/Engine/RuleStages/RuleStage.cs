@@ -241,12 +241,20 @@ internal sealed unsafe class RuleStage
                     st.Page = run.Scope.CurrentProxy;
                     st.Upgraded = null;
                     st.Phase = RulePhase.BackendRedirect;
-                    run.Scope.Backend = c->Backend =
-                        _config.Proxies[st.Page].HasBackend || st.Cached is not null ? st.Page : -1;
+                    c->Backend = _config.Proxies[st.Page].HasBackend || st.Cached is not null ? st.Page : -1;
+                    run.Scope.Backend = c->Backend;
                     break;
                 case RulePhase.FrontendContent or RulePhase.FrontendRedirect:
-                    run.Scope.Backend = c->Backend = st.Cached is not null ? c->Frontend
-                        : st.Upgraded is >= 0 and int chosen ? chosen : ChooseBackend(c, run);
+                    if (st.Cached is not null)
+                    {
+                        c->Backend = c->Frontend;
+                    }
+                    else
+                    {
+                        c->Backend = st.Upgraded is >= 0 and int chosen ? chosen : ChooseBackend(c, run);
+                    }
+
+                    run.Scope.Backend = c->Backend;
                     st.Upgraded = null;
                     if (c->Backend >= 0 && (_config.Proxies[c->Backend].Mode == ProxyMode.Http) != http)
                     {
@@ -256,8 +264,11 @@ internal sealed unsafe class RuleStage
                     bool hasOwnRules = c->Backend >= 0 && c->Backend != c->Frontend;
                     if (hasOwnRules)
                     {
-                        // What a listen section has set was for its own servers.
-                        st.ServerTimeout = st.TunnelTimeout = st.ConnectTimeout = st.QueueTimeout = null;
+                        // The timeouts that a listen section's rules have set were meant for its own servers.
+                        st.QueueTimeout = null;
+                        st.ConnectTimeout = null;
+                        st.TunnelTimeout = null;
+                        st.ServerTimeout = null;
                     }
 
                     st.Phase = hasOwnRules ? RulePhase.FrontendRedirect : RulePhase.BackendRedirect;
@@ -287,7 +298,12 @@ internal sealed unsafe class RuleStage
     public RuleResult RunResponse(Stream* c, RuleRun run, StreamRules st)
     {
         var last = c->Has(StreamFlags.Http) ? RulePhase.FrontendResponse : RulePhase.ResponseContent;
-        for (st.Phase = st.IsWaiting ? st.Phase : RulePhase.ResponseContent; ; st.Phase++)
+        if (!st.IsWaiting)
+        {
+            st.Phase = RulePhase.ResponseContent;
+        }
+
+        for (; ; st.Phase++)
         {
             var result = RunPhase(c, run, st);
             run.ClosesServer |= result == RuleResult.Close;
@@ -302,13 +318,16 @@ internal sealed unsafe class RuleStage
     /// <summary>Runs the rule list of the stream's current phase. Every list that may wait runs through here.</summary>
     private RuleResult RunPhase(Stream* c, RuleRun run, StreamRules st)
     {
-        if (Events.Any && Events.Run(c, run, st) is not RuleResult.Continue and var filtered)
+        var filtered = Events.Any ? Events.Run(c, run, st) : RuleResult.Continue;
+        if (filtered != RuleResult.Continue)
         {
             return filtered;
         }
 
         bool ofFrontend = st.Phase is < RulePhase.BackendBody or RulePhase.FrontendResponse || c->Backend < 0;
-        var proxy = _config.Proxies[run.Scope.CurrentProxy = ofFrontend ? c->Frontend : c->Backend];
+        int proxyIndex = ofFrontend ? c->Frontend : c->Backend;
+        run.Scope.CurrentProxy = proxyIndex;
+        var proxy = _config.Proxies[proxyIndex];
         var rules = proxy.Rules;
         bool http = c->Has(StreamFlags.Http);
         var list = st.Phase switch
@@ -400,7 +419,8 @@ internal sealed unsafe class RuleStage
     {
         Span<byte> digits = stackalloc byte[20];
         _ = System.Buffers.Text.Utf8Formatter.TryFormat(_head.ContentLength, digits, out int n);
-        var value = _head.Chunked ? "chunked"u8 : _head.ContentLength > 0 ? digits[..n] : default;
+        ReadOnlySpan<byte> length = _head.ContentLength > 0 ? digits[..n] : default;
+        var value = _head.Chunked ? "chunked"u8 : length;
         bool found = false;
         for (int i = m.Count - 1; i >= 0; i--)
         {
@@ -410,9 +430,11 @@ internal sealed unsafe class RuleStage
                 continue;
             }
 
-            bool right = !found && (line.Known == KnownField.TransferEncoding) == _head.Chunked
-                && (value.IsEmpty ? line.ValueBytes is [(byte)'0'] && !_head.IsUnsized
-                    : System.Text.Ascii.EqualsIgnoreCase(line.ValueBytes, value));
+            bool isRightField = (line.Known == KnownField.TransferEncoding) == _head.Chunked;
+            bool hasRightValue = value.IsEmpty
+                ? line.ValueBytes is [(byte)'0'] && !_head.IsUnsized
+                : System.Text.Ascii.EqualsIgnoreCase(line.ValueBytes, value);
+            bool right = !found && isRightField && hasRightValue;
             found |= right;
             if (!right)
             {
@@ -513,8 +535,10 @@ internal sealed unsafe class RuleStage
         Buffer.MemoryCopy(_headOut, _scratch, _work.ScratchSize, length);
         have = length + behind;
         _head.Trusted = true;
-        bool good = (response ? _head.ReadResponse(_scratch, have, _head.Framing)
-            : _head.ReadRequest(_scratch, have, _head.Framing)) == ParseResult.Complete && _head.Length == length;
+        var parsed = response
+            ? _head.ReadResponse(_scratch, have, _head.Framing)
+            : _head.ReadRequest(_scratch, have, _head.Framing);
+        bool good = parsed == ParseResult.Complete && _head.Length == length;
         _head.Trusted = false;
         return good;
     }
@@ -525,8 +549,12 @@ internal sealed unsafe class RuleStage
     /// </summary>
     private static bool RestrictNames(HttpMessage m, HeaderNamePolicy policy)
     {
-        for (int i = policy == HeaderNamePolicy.Preserve
-            ? 0 : m.Count - 1; i >= 0 && policy != HeaderNamePolicy.Preserve; i--)
+        if (policy == HeaderNamePolicy.Preserve)
+        {
+            return true;
+        }
+
+        for (int i = m.Count - 1; i >= 0; i--)
         {
             if (m.Lines[i].NameBytes.IndexOfAnyExcept(NameSigns) < 0)
             {

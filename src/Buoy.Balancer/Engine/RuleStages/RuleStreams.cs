@@ -89,8 +89,10 @@ internal sealed unsafe class RuleStreams
             Array.Resize(ref _streams, Math.Max((2 * c->Client.Index) + 1, _shard.Clients.Capacity));
         }
 
-        var st = _streams[c->Client.Index] = _free.TryPop(out var free) ? free : new StreamRules();
-        st.ConnectionSource = st.SessionSource = c->Address;
+        var st = _free.TryPop(out var free) ? free : new StreamRules();
+        _streams[c->Client.Index] = st;
+        st.SessionSource = c->Address;
+        st.ConnectionSource = c->Address;
         return st;
     }
 
@@ -154,15 +156,18 @@ internal sealed unsafe class RuleStreams
         s.ServerFd = c->ServerLink != null ? c->ServerLink->Fd : -1;
         s.ClientTls = _shard.Channels.TlsOf(&c->Client);
         s.ServerTls = _shard.Channels.TlsOf(c->ServerLink);
-        s.ServerSource = s.ServerDestination = default;
+        s.ServerDestination = default;
+        s.ServerSource = default;
         s.ClientMajor = c->Client.HttpMajor;
         s.ServerMajor = c->Server >= 0 && c->Has(StreamFlags.Http2Server) ? 2 : 1;
         s.Http = c->Has(StreamFlags.Http);
         s.FirstRequest = !c->Has(StreamFlags.NotFirst);
         s.Request.Present = false;
         s.Response.Present = false;
-        s.RequestBytes = s.ResponseBytes = null;
-        s.RequestLength = s.ResponseLength = 0;
+        s.ResponseBytes = null;
+        s.RequestBytes = null;
+        s.ResponseLength = 0;
+        s.RequestLength = 0;
         s.Final = true;
         s.IsResponse = false;
         s.SessionVariables = st.Session;

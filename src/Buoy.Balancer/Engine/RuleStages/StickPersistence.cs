@@ -151,8 +151,13 @@ internal sealed unsafe class StickPersistence
         for (int i = 0; i < rules.Length; i++)
         {
             var (table, rule) = rules[i];
-            if (!rule.Match || !KeyOf(c, st, i, own, out var key)
-                || Find(c, table, key) is not (>= 0 and var server))
+            if (!rule.Match || !KeyOf(c, st, i, own, out var key))
+            {
+                continue;
+            }
+
+            int server = Find(c, table, key);
+            if (server < 0)
             {
                 continue;
             }
@@ -285,7 +290,8 @@ internal sealed unsafe class StickPersistence
         var address = Sockets.Bytes(&c->Address);
         bool mapped = address.Length == 16 && address[..10].IndexOfAnyExcept((byte)0) < 0
             && address[10] == 0xff && address[11] == 0xff;
-        var v4 = mapped ? address[12..] : address.Length == 4 ? address : default;
+        var unmapped = mapped ? address[12..] : address;
+        var v4 = unmapped.Length == 4 ? unmapped : default;
         key = default;
         switch (table.Config.Type)
         {
@@ -310,7 +316,8 @@ internal sealed unsafe class StickPersistence
                     return address.Length == 16 && address.TryCopyTo(own);
                 }
 
-                own[10] = own[11] = 0xff;
+                own[10] = 0xff;
+                own[11] = 0xff;
                 v4.CopyTo(own[12..]);
                 return true;
         }

@@ -225,7 +225,8 @@ internal sealed unsafe class TcpRules<TPoller>(
         if (run.Checked(result) is not (RuleResult.Continue or RuleResult.LocalServer))
         {
             _streams.Count(c, Counter.InternalErrors);
-            (c->Backend, c->RequestAt) = (-1, 0);
+            c->Backend = -1;
+            c->RequestAt = 0;
             return Outcome.Drop('I', 'R');
         }
 
@@ -288,7 +289,8 @@ internal sealed unsafe class TcpRules<TPoller>(
     private Outcome Upgrade(Stream* c, StreamRules? st, int backend)
     {
         _accounts.Introduce(c);
-        (c->Backend, c->RequestAt) = (-1, 0);
+        c->Backend = -1;
+        c->RequestAt = 0;
         if (_config.Binds[c->Bind].Protocol == "none")
         {
             return Outcome.Drop('P', 'R');
@@ -303,7 +305,8 @@ internal sealed unsafe class TcpRules<TPoller>(
         c->Flags = (c->Flags | StreamFlags.Http) & ~StreamFlags.InTransaction;
         c->State = StreamState.Request;
         c->Client.Mode = InMode.Head;
-        c->StateSince = c->IdleFrom = _shard.Now;
+        c->IdleFrom = _shard.Now;
+        c->StateSince = _shard.Now;
         c->Client.Set(LinkFlags.InFresh, c->Client.InLength > 0);
         _deadlines.Arm(c);
         if (c->Client.Has(LinkFlags.InFresh | LinkFlags.ReadReady))

@@ -43,7 +43,8 @@ internal readonly unsafe record struct Cacheability(bool Response, bool Cookies)
                 switch (directive.Split('=', 2))
                 {
                     case ["public"]:
-                        allowed = cookies = true;
+                        allowed = true;
+                        cookies = true;
                         break;
                     case ["no-cache", var fields] when fields.StartsWith("\"set-cookie", StringComparison.Ordinal):
                         cookies = false;

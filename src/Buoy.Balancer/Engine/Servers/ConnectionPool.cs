@@ -5,12 +5,13 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Which server connections are kept after an answer, and who gets them. One list per server, the last used first.
+/// Decides which server connections are kept after a response, and which streams reuse them. There is one list per
+/// server, with the most recently used connection first.
 /// <para>
-/// Kept connections move to where they are needed (manual 3.2, "tune.idle-pool.shared"): a shard that has none for a
-/// request asks those whose counters show some, by mailbox. So the pool of each shard stays its own, and who finds a
-/// connection at home pays nothing for the others. With epoll, a lender that waits for events is not woken: the
-/// borrower takes the connection itself.
+/// Idle connections move to where they are needed (manual 3.2, "tune.idle-pool.shared"). A shard that has none for a
+/// request asks, by mailbox, the shards whose counters show some. So each shard's pool stays private, and a shard that
+/// finds a connection in its own pool pays nothing for the sharing. With epoll, a lender that waits for events is not
+/// woken: the borrower takes the connection itself.
 /// </para>
 /// </summary>
 internal sealed unsafe class ConnectionPool<TPoller>(
@@ -74,11 +75,15 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
         var server = _config.Servers[c->Server];
         if (_servers[c->Server].Eligible == 0 || c->ServerLink->Has(LinkFlags.Stream)
-            || _sockets.IsRetired(c->ServerLink)
-            || server.ProxyValues.Length > 0
-            || (server.SendProxy == 2 && (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0))
+            || _sockets.IsRetired(c->ServerLink))
         {
-            // The last: its PROXY header named one request.
+            return false;
+        }
+
+        bool proxyHeaderIsPerRequest = server.ProxyValues.Length > 0
+            || (server.SendProxy == 2 && (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0);
+        if (proxyHeaderIsPerRequest)
+        {
             return false;
         }
 
@@ -292,7 +297,11 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
         _idle[s->Server] = (nint)s;
         counters[(int)Counter.IdleConnections]++;
-        counters[(int)Counter.ProvenConnections] += s->Has(LinkFlags.Reused) ? 1 : 0;
+        if (s->Has(LinkFlags.Reused))
+        {
+            counters[(int)Counter.ProvenConnections]++;
+        }
+
         _wheel.FileNoLaterThan(s, _shard.Now + Limit(s));
     }
 
@@ -312,10 +321,14 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             s->ListNext->ListPrevious = s->ListPrevious;
         }
 
-        s->ListNext = s->ListPrevious = null;
+        s->ListPrevious = null;
+        s->ListNext = null;
         s->Flags &= ~LinkFlags.Idle;
         counters[(int)Counter.IdleConnections]--;
-        counters[(int)Counter.ProvenConnections] -= s->Has(LinkFlags.Reused) ? 1 : 0;
+        if (s->Has(LinkFlags.Reused))
+        {
+            counters[(int)Counter.ProvenConnections]--;
+        }
     }
 
     /// <summary>An idle server connection is closed after that time, ms (pool-purge-delay).</summary>
@@ -442,11 +455,15 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         var reuse = _config.Proxies[c->Backend].HttpReuse;
         bool first = !c->Has(StreamFlags.NotFirst);
         var server = _config.Servers[c->Server];
-        if (!_plane.SharesIdle || IsPrivate(c) || (first && reuse == HttpReuse.Safe)
-            || _sockets.IsClientsOwn(c->Server) || _names.HasKey(&c->Client) || server.Gateway is not null
+        if (!_plane.SharesIdle || IsPrivate(c) || (first && reuse == HttpReuse.Safe))
+        {
+            return false;
+        }
+
+        if (_sockets.IsClientsOwn(c->Server) || _names.HasKey(&c->Client) || server.Gateway is not null
             || server.Tls.IsOn)
         {
-            // The last: a TLS connection stays with the thread that made it.
+            // TLS is excluded because a TLS connection stays with the thread that made it.
             return false;
         }
 
@@ -458,7 +475,10 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         }
 
         var loan = _spareLoans.TryPop(out var spare) ? spare : new BorrowRequest { Borrower = _id };
-        (loan.Stream, loan.Generation, loan.Server, loan.Fd) = (c->Client.Index, c->Client.Generation, c->Server, -1);
+        loan.Stream = c->Client.Index;
+        loan.Generation = c->Client.Generation;
+        loan.Server = c->Server;
+        loan.Fd = -1;
         loan.Proven = first && reuse == HttpReuse.Aggressive;
         loan.StaleUntil = StaleUntil(c);
         if (TPoller.ReleasesWhileWaiting && _plane.Mailboxes[lender].TryLend(loan))
@@ -499,8 +519,14 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     public void Lend(BorrowRequest loan)
     {
         int next = Fill(loan) ? -1 : Lender(loan.Server, _id, loan.Borrower);
-        _plane.Mailboxes[next >= 0 ? next : loan.Borrower].Post(
-            new Command(next >= 0 ? CommandKind.Lend : CommandKind.Lent, Payload: loan));
+        if (next >= 0)
+        {
+            _plane.Mailboxes[next].Post(new Command(CommandKind.Lend, Payload: loan));
+        }
+        else
+        {
+            _plane.Mailboxes[loan.Borrower].Post(new Command(CommandKind.Lent, Payload: loan));
+        }
     }
 
     /// <summary>Gives up a connection that fits. It may run on the borrower's thread, while this shard waits.</summary>
@@ -517,7 +543,9 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             }
 
             Unlink(s, CountersOf(loan.Server));
-            (loan.Fd, loan.Uses, loan.Epoch) = (s->Fd, s->Uses, _sockets.EpochOf(s));
+            loan.Fd = s->Fd;
+            loan.Uses = s->Uses;
+            loan.Epoch = _sockets.EpochOf(s);
             loan.HasNoDelay = s->Has(LinkFlags.Hurries);
             loan.IdleSince = s->LastActivity;
             _wire.Bury(s);

@@ -6,18 +6,19 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Connects to other servers beside the one that does not answer. A machine that vanished says nothing, and whoever
-/// waits for it waits as long as <c>timeout connect</c>. Where the balancing is free to choose, a connect without an
-/// answer after a few round trips (<see cref="ServerLatency"/>) is joined by one to the next server. Who answers first
-/// has the stream, which counts as a redispatch. A hedge saves time and decides nothing: a slow connect is no failure.
+/// Connects to other servers in parallel when the chosen one does not respond. A machine that has vanished sends
+/// nothing, so its clients would wait for the whole <c>timeout connect</c>. If the balancing is free to choose, and a
+/// connect has no response after a few round trips (<see cref="ServerLatency"/>), a second one (a hedge) goes to the
+/// next server. The server that responds first gets the stream, which counts as a redispatch. A hedge only saves time:
+/// a slow connect is not a failure.
 /// <code>
-///   the stream's own ──── answers ────► Connected; the others are closed
-///        │ silent, or refuses
-///        └► another one ── answers ──► the stream's own; the former is late
-///                                        └─ answers, or never does ─► closed: so a far server is told from a dead one
+///   the stream's attempt ── succeeds ──► Connected; the other attempts are closed
+///        │ no response, or refused
+///        └► another attempt ── succeeds ──► becomes the stream's attempt; the former one is "late"
+///                                             └─ succeeds or times out ─► closed (server is distant, or dead)
 /// </code>
-/// Attempts beside <see cref="Stream.ServerLink"/> are chained at the client's <see cref="Link.ListNext"/>, the last
-/// one first. Each has a place at its server, also a late one.
+/// The attempts other than <see cref="Stream.ServerLink"/> are chained at the client's <see cref="Link.ListNext"/>,
+/// newest first. Each holds a connection slot at its server, even a late one.
 /// </summary>
 internal sealed unsafe class HedgedConnects<TPoller>(
     ShardContext shard, ServerChooser chooser, ServerSockets sockets, SniNames names, Wire<TPoller> wire,
@@ -129,12 +130,19 @@ internal sealed unsafe class HedgedConnects<TPoller>(
     }
 
     /// <summary>
-    /// Neither persistence nor a rule wants this server, and it is asked itself: the silence of a proxy on the way to
-    /// it says nothing of it.
+    /// Whether the stream may move to another server. Neither persistence nor a rule may have chosen this one, and the
+    /// connect must be direct, because the silence of a SOCKS proxy proves nothing about the server behind it.
     /// </summary>
-    private bool MayMove(Stream* c) => _reach is not null && _free[c->Backend] && c->Persist < 0
-        && _streams.RetriesOf(c) > 0 && _config.Servers[c->Server].Socks4 is null
-        && !(c->LastServer > 0 && _config.Proxies[c->Backend].PreferLastServer);
+    private bool MayMove(Stream* c)
+    {
+        if (_reach is null || !_free[c->Backend] || c->Persist >= 0)
+        {
+            return false;
+        }
+
+        bool prefersLast = c->LastServer > 0 && _config.Proxies[c->Backend].PreferLastServer;
+        return _streams.RetriesOf(c) > 0 && _config.Servers[c->Server].Socks4 is null && !prefersLast;
+    }
 
     /// <summary>Starts an attempt to another server if a connecting stream has waited long enough.</summary>
     public void Check(Stream* c)
@@ -277,7 +285,11 @@ internal sealed unsafe class HedgedConnects<TPoller>(
 
         // The server may ignore only the floating IP. It would then lose every race, and be blamed for that.
         bool wasFloating = c->Has(StreamFlags.MayLeave);
-        _ = wasFloating ? _plane.Splices!.Sources.Doubt(c) : null;
+        if (wasFloating)
+        {
+            _ = _plane.Splices!.Sources.Doubt(c);
+        }
+
         Replace(c, s);
         if (wasFloating || !KeepForObserver(former))
         {
@@ -370,9 +382,13 @@ internal sealed unsafe class HedgedConnects<TPoller>(
     public bool Repeats(Stream* c)
     {
         var s = c->ServerLink;
-        if (c->HoldLength == 0 || c->BytesOut > 0 || c->Has(StreamFlags.Http | StreamFlags.Logged) || s == null
-            || c->Client.Mode != InMode.Raw || c->Client.Has(LinkFlags.InEnd | LinkFlags.Error)
-            || c->Retries >= _streams.RetriesOf(c) || !MayMove(c))
+        if (c->HoldLength == 0 || c->BytesOut > 0 || c->Has(StreamFlags.Http | StreamFlags.Logged) || s == null)
+        {
+            return false;
+        }
+
+        bool isClientOpen = c->Client.Mode == InMode.Raw && !c->Client.Has(LinkFlags.InEnd | LinkFlags.Error);
+        if (!isClientOpen || c->Retries >= _streams.RetriesOf(c) || !MayMove(c))
         {
             return false;
         }

@@ -57,7 +57,8 @@ internal sealed unsafe class PersistenceCookies
     public void TakeCookie(Stream* c, int backend)
     {
         c->Persist = -1;
-        c->RequestCookie = c->ResponseCookie = 0;
+        c->ResponseCookie = 0;
+        c->RequestCookie = 0;
         if (_plans[backend] is not { } plan)
         {
             return;
@@ -66,7 +67,8 @@ internal sealed unsafe class PersistenceCookies
         plan.Refresh(_servers);
         c->RequestCookie = (byte)'N';
         c->ResponseCookie = (byte)'N';
-        c->CookieFirst = c->CookieLast = 0;
+        c->CookieLast = 0;
+        c->CookieFirst = 0;
         for (int i = 0; i < _head.Count; i++)
         {
             ref var f = ref _head.Fields[i];
@@ -271,9 +273,13 @@ internal sealed unsafe class PersistenceCookies
     /// <summary>Adds the persistence cookie to the response where it is due.</summary>
     private void InsertCookie(ref HeaderWriter w, Stream* c)
     {
-        if (_plans[c->Backend] is not { Config.Mode: CookieMode.Insert } plan || c->ResponseCookie == 'P'
-            || c->Server < 0 || (plan.Config.PostOnly && !c->Has(StreamFlags.PostRequest))
-            || _streams.Of(c) is { UsesExporter: true })
+        if (_plans[c->Backend] is not { Config.Mode: CookieMode.Insert } plan || c->ResponseCookie == 'P')
+        {
+            return;
+        }
+
+        bool isExcludedMethod = plan.Config.PostOnly && !c->Has(StreamFlags.PostRequest);
+        if (c->Server < 0 || isExcludedMethod || _streams.Of(c) is { UsesExporter: true })
         {
             return;
         }
@@ -293,9 +299,9 @@ internal sealed unsafe class PersistenceCookies
 
         bool stays = _streams.Of(c) is { IgnorePersist: true } || c->Persist == c->Server;
         long now = UnixSeconds;
-        bool update = stays
-            && (((plan.Config.MaxIdle > 0 || c->CookieLast != 0) && c->CookieLast >> 2 != now >> 2)
-                || (plan.Config.MaxLife > 0 ? c->CookieFirst == 0 : c->CookieFirst != 0));
+        bool isLastSeenStale = (plan.Config.MaxIdle > 0 || c->CookieLast != 0) && c->CookieLast >> 2 != now >> 2;
+        bool isFirstSeenWrong = plan.Config.MaxLife > 0 ? c->CookieFirst == 0 : c->CookieFirst != 0;
+        bool update = stays && (isLastSeenStale || isFirstSeenWrong);
         if (stays && !update)
         {
             return;

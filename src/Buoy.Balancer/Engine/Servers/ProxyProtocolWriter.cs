@@ -73,13 +73,15 @@ internal static class ProxyProtocolWriter
         int at = 16;
         if (source is null || destination is null)
         {
-            (into[12], into[13]) = (0x20, 0);
+            into[12] = 0x20;
+            into[13] = 0;
         }
         else
         {
             bool six = source.AddressFamily == AddressFamily.InterNetworkV6
                 || destination.AddressFamily == AddressFamily.InterNetworkV6;
-            (into[12], into[13]) = (0x21, (byte)(six ? 0x21 : 0x11));
+            into[12] = 0x21;
+            into[13] = (byte)(six ? 0x21 : 0x11);
             at += Bytes(source.Address, six, into[at..]);
             at += Bytes(destination.Address, six, into[at..]);
             BinaryPrimitives.WriteUInt16BigEndian(into[at..], (ushort)source.Port);
@@ -150,7 +152,13 @@ internal static class ProxyProtocolWriter
         const byte IsTls = 1, ShowedNow = 2, ShowedEver = 4;
         bool showed = tls.HasPeerCertificate;
         into[0] = 0x20;
-        into[3] = (byte)(IsTls | (showed ? ShowedEver | (tls.IsResumed ? 0 : ShowedNow) : 0));
+        int flags = IsTls;
+        if (showed)
+        {
+            flags |= tls.IsResumed ? ShowedEver : ShowedEver | ShowedNow;
+        }
+
+        into[3] = (byte)flags;
         BinaryPrimitives.WriteUInt32BigEndian(into[4..], (uint)tls.VerifyResult);
         int at = 8 + Text(into[8..], 0x21, tls.Version);
         if ((options & ProxyHeaderOptions.ClientName) != 0 && showed)
@@ -223,9 +231,13 @@ internal static class ProxyProtocolWriter
             return header[..WriteBinary(header, source, to, default, null)].ToArray();
         }
 
-        string family = from?.Address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6
-            ? "TCP6" : "TCP4";
-        return System.Text.Encoding.ASCII.GetBytes(from is null || to is null ? "PROXY UNKNOWN\r\n"
-            : FormattableString.Invariant($"PROXY {family} {from.Address} {to.Address} {from.Port} {to.Port}\r\n"));
+        if (from is null || to is null)
+        {
+            return System.Text.Encoding.ASCII.GetBytes("PROXY UNKNOWN\r\n");
+        }
+
+        string family = from.Address.AddressFamily == AddressFamily.InterNetworkV6 ? "TCP6" : "TCP4";
+        return System.Text.Encoding.ASCII.GetBytes(
+            FormattableString.Invariant($"PROXY {family} {from.Address} {to.Address} {from.Port} {to.Port}\r\n"));
     }
 }

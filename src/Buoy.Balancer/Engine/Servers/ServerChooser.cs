@@ -144,19 +144,28 @@ internal sealed unsafe class ServerChooser
     public int Choose(Stream* c)
     {
         var picker = _pickers[c->Backend]!;
-        if (c->State == StreamState.Queued && c->Persist >= 0 && Volatile.Read(ref _servers[c->Persist].Eligible) == 0
-            && picker.Any && _config.Proxies[c->Backend] is { Persist: false } backend
-            && (backend.Redispatch != 0 || _servers[c->Persist].InMaintenance)
-            && _streams.Of(c) is not { ForcePersist: true })
+        bool queuedForDownServer = c->State == StreamState.Queued && c->Persist >= 0
+            && Volatile.Read(ref _servers[c->Persist].Eligible) == 0;
+        if (queuedForDownServer && picker.Any && _config.Proxies[c->Backend] is { Persist: false } backend)
         {
-            // Its server has gone down while it waited.
-            c->Persist = -1;
-            c->RequestCookie = c->RequestCookie == 'V' ? (byte)'D' : c->RequestCookie;
+            bool mayRedispatch = backend.Redispatch != 0 || _servers[c->Persist].InMaintenance;
+            if (mayRedispatch && _streams.Of(c) is not { ForcePersist: true })
+            {
+                c->Persist = -1;
+                if (c->RequestCookie == 'V')
+                {
+                    c->RequestCookie = (byte)'D';
+                }
+            }
         }
 
-        if (c->Persist >= 0 && c->Avoid < 0 && Ask(c, c->Persist) is var server && server != ServerPicker.None)
+        if (c->Persist >= 0 && c->Avoid < 0)
         {
-            return server;
+            int persistent = Ask(c, c->Persist);
+            if (persistent != ServerPicker.None)
+            {
+                return persistent;
+            }
         }
 
         if (c->LastServer > 0 && c->Avoid < 0 && PrefersLast(c))
@@ -177,7 +186,7 @@ internal sealed unsafe class ServerChooser
             }
         }
 
-        server = picker.Pick(_plane, Key(c) with { Seed = NextSeed() });
+        int server = picker.Pick(_plane, Key(c) with { Seed = NextSeed() });
         if (server >= ServerPicker.None)
         {
             return server;
@@ -237,7 +246,7 @@ internal sealed unsafe class ServerChooser
     /// Whether the server's <c>maxqueue</c> is reached. A stream that is already queued is not turned away.
     /// </summary>
     private bool IsWaitedForTooMuch(int server, Stream* c) =>
-        c->State != StreamState.Queued && _config.Servers[server].MaxQueue is > 0 and var max
+        c->State != StreamState.Queued && _config.Servers[server].MaxQueue is int max and > 0
         && Volatile.Read(ref _plane.ServerQueue(server)) >= max;
 
     /// <summary>
@@ -248,8 +257,9 @@ internal sealed unsafe class ServerChooser
     private bool PrefersLast(Stream* c)
     {
         int server = c->LastServer - 1;
-        return (_config.Proxies[c->Backend] is { PreferLastServer: true, HttpReuse: HttpReuse.Never }
-                || c->Has(StreamFlags.Authenticates)) && !c->HasKey
+        bool holdsConnection = _config.Proxies[c->Backend] is { PreferLastServer: true, HttpReuse: HttpReuse.Never }
+            || c->Has(StreamFlags.Authenticates);
+        return holdsConnection && !c->HasKey
             && _config.Servers[server].Proxy == c->Backend
             && Volatile.Read(ref _servers[server].Eligible) == 1
             && _plane.HasCapacity(server);
@@ -318,7 +328,12 @@ internal sealed unsafe class ServerChooser
     /// </summary>
     public void JudgePersistence(RuleRun run, StreamRules st, int backend)
     {
-        foreach (var rule in backend < 0 ? [] : _config.Proxies[backend].Rules?.Persists ?? [])
+        if (backend < 0 || _config.Proxies[backend].Rules?.Persists is not { } rules)
+        {
+            return;
+        }
+
+        foreach (var rule in rules)
         {
             if (rule.Condition.Evaluate(run.Scope) == AclResult.True)
             {
