@@ -12,7 +12,7 @@ namespace Buoy.Balancer.Control.Cli;
 /// </summary>
 internal static class CliMaps
 {
-    /// <summary>Lists them, or one's elements: number, pattern, value.</summary>
+    /// <summary>Lists the maps or ACLs or, if one is named, its elements with their id, pattern and value.</summary>
     public static CliReply Show(CliContext context, string[] words, bool map)
     {
         int at = 2;
@@ -45,7 +45,9 @@ internal static class CliMaps
         return new CliReply(s.ToString());
     }
 
-    /// <summary>What a value finds, one line per set of the reference.</summary>
+    /// <summary>
+    /// Looks up a value and prints the result, one line for each pattern set that uses the map or ACL.
+    /// </summary>
     public static CliReply Get(CliContext context, string[] words, bool map)
     {
         if (words.Length < 4)
@@ -66,15 +68,21 @@ internal static class CliMaps
             bool good = sample.SetCopy(scope, ByteText.Bytes(words[3]))
                 && SampleCasts.Apply(scope, ref sample, set.Method.Input());
             var entry = good ? set.Find(sample) : null;
+            string caseMode = set.IgnoreCase ? "insensitive" : "sensitive";
+            string resultLabel = map ? ", found=" : ", match=";
             s.Append("type=").Append(set.Method.Text())
-                .Append(", case=").Append(set.IgnoreCase ? "insensitive" : "sensitive")
-                .Append(map ? ", found=" : ", match=").Append(entry is null ? "no" : "yes");
+                .Append(", case=").Append(caseMode)
+                .Append(resultLabel).Append(entry is null ? "no" : "yes");
             if (entry is not null)
             {
                 bool tree = set.Index.IsTree && entry.Bits >= 0;
+                string patternLabel = map ? ", key=\"" : ", pattern=\"";
                 s.Append(", idx=").Append(tree ? "tree" : "list")
-                    .Append(map ? ", key=\"" : ", pattern=\"").Append(entry.Element.Pattern).Append('"');
-                s.Append(map ? Value(set, entry) : "");
+                    .Append(patternLabel).Append(entry.Element.Pattern).Append('"');
+                if (map)
+                {
+                    s.Append(Value(set, entry));
+                }
             }
 
             s.Append('\n');
@@ -92,11 +100,14 @@ internal static class CliMaps
         bool enough = words.Length > at && (payload is not null || words.Length > at + (map ? 2 : 1));
         if (!enough)
         {
-            return CliReply.Error(map
-                ? "'add map' expects three parameters (map identifier, key and value) or one parameter (map "
-                    + "identifier) "
-                    + "and a payload"
-                : "'add acl' expects two parameters: ACL identifier and pattern.");
+            if (map)
+            {
+                return CliReply.Error(
+                    "'add map' expects three parameters (map identifier, key and value) or one parameter (map "
+                    + "identifier) and a payload");
+            }
+
+            return CliReply.Error("'add acl' expects two parameters: ACL identifier and pattern.");
         }
 
         if (wrong || Store(context).Find(words[at]) is not { } reference)
@@ -245,7 +256,7 @@ internal static class CliMaps
     private static CliReply Unknown(bool map) =>
         CliReply.Error($"Unknown {Kind(map)} identifier. Please use #<id> or <file>.");
 
-    /// <summary>Reads <c>@VERSION</c>; null where there is none.</summary>
+    /// <summary>Reads an optional <c>@VERSION</c> argument. Returns null if there is none.</summary>
     private static uint? Version(string[] words, ref int at, out bool wrong)
     {
         wrong = false;
@@ -259,7 +270,7 @@ internal static class CliMaps
         return version;
     }
 
-    /// <summary><c>#0x…</c> as shown.</summary>
+    /// <summary>Parses an element id written as <c>#0x…</c>. Returns null if it is not a hexadecimal number.</summary>
     internal static long? Number(string word)
     {
         if (!long.TryParse(word.Replace("#0x", "", StringComparison.Ordinal), NumberStyles.AllowHexSpecifier,

@@ -17,7 +17,7 @@ internal static class CliSessions
     /// </summary>
     private const int TimeoutMs = 1000;
 
-    /// <summary>show sess [ID | all]: one line per stream, or all there is to say.</summary>
+    /// <summary><c>show sess [ID | all]</c> prints one line per stream or, with an argument, all details.</summary>
     public static CliReply Show(CliContext c, string[] words)
     {
         string which = words.Length > 2 ? words[2] : "";
@@ -67,14 +67,24 @@ internal static class CliSessions
         return new CliReply(s.ToString());
     }
 
-    /// <summary>Scripts shut down what is listed, so a filter that is wrong lists nothing. Gives its error.</summary>
+    /// <summary>
+    /// Parses the filters and returns an error message, or null if they are valid. Scripts shut down the listed
+    /// sessions, so an invalid filter must list nothing.
+    /// </summary>
     private static string? ReadFilters(CliContext c, string[] words, List<Predicate<SessionInfo>> filters)
     {
         var config = c.Plane.State.Config;
         for (int i = 2; i < words.Length; i++)
         {
             string kind = words[i];
-            string value = kind is "older" or "frontend" or "backend" or "server" && ++i < words.Length ? words[i] : "";
+            bool takesValue = kind is "older" or "frontend" or "backend" or "server";
+            string value = "";
+            if (takesValue)
+            {
+                i++;
+                value = i < words.Length ? words[i] : "";
+            }
+
             switch (kind)
             {
                 case "older" when value.Length > 0
@@ -225,8 +235,16 @@ internal static class CliSessions
             s.Append(x.ServerLocal is null ? "\n" : $" addr={Address(x.ServerLocal)}\n");
         }
 
-        s.Append(x.Server < 0 ? "  server=<NONE> (id=-1)\n" : FormattableString.Invariant(
-            $"  server={ServerName(c, x)} (id={config.Servers[x.Server].Id}) addr={ServerAddress(c, x.Server)}\n"));
+        if (x.Server < 0)
+        {
+            s.Append("  server=<NONE> (id=-1)\n");
+        }
+        else
+        {
+            s.Append(FormattableString.Invariant(
+                $"  server={ServerName(c, x)} (id={config.Servers[x.Server].Id}) addr={ServerAddress(c, x.Server)}\n"));
+        }
+
         s.Append(CultureInfo.InvariantCulture, $"  task=0x{x.Id:x} (state=0x00 nice=0 calls=0 rate=0 ");
         s.Append(CultureInfo.InvariantCulture, $"exp={(x.Expires < 0 ? "<NEVER>" : Seconds(x.Expires))} tmask=0x");
         s.Append(CultureInfo.InvariantCulture, $"{1L << (int)((x.Id >> 48) - 1):x} age={Seconds(x.Age)})\n");

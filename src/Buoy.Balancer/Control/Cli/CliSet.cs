@@ -48,7 +48,7 @@ internal static class CliSet
             case "ssl" when s.Config.Dynamic:
                 return CliReply.Error("'set server <srv> ssl' not supported on dynamic servers");
             case "ssl" when s.Config.Tls.Exit is not null && value is "on" or "off":
-                // Checks go on as before: they have settings of their own.
+                // Health checks are not affected, because they have their own TLS settings.
                 var line = c.Plane.State.Config.Servers[s.Config.Index];
                 line = line with { Tls = line.Tls with { IsOn = value == "on" } };
 
@@ -65,7 +65,7 @@ internal static class CliSet
         }
     }
 
-    /// <summary>enable server: out of maintenance, drain stays.</summary>
+    /// <summary><c>enable server</c> takes a server out of maintenance. A drain state stays.</summary>
     public static CliReply EnableServer(CliContext c, string[] words)
     {
         if (!FindServer(c, At(words, 2), out var s, out var error))
@@ -199,7 +199,10 @@ internal static class CliSet
         return CliReply.Done;
     }
 
-    /// <summary>"clear counters": the maxima; "all" (administrators only): everything but what is open now.</summary>
+    /// <summary>
+    /// <c>clear counters</c> resets the maximum values. With <c>all</c> (admin level only) it resets everything except
+    /// the gauges of what is currently open.
+    /// </summary>
     public static CliReply ClearCounters(CliContext c, string[] words)
     {
         bool all = At(words, 2) == "all";
@@ -232,7 +235,8 @@ internal static class CliSet
 
         foreach (var p in c.Plane.Proxies)
         {
-            p.FrontendSessionsMax = p.BackendSessionsMax = 0;
+            p.BackendSessionsMax = 0;
+            p.FrontendSessionsMax = 0;
             p.FrontendRate.ClearMax();
             p.ConnectionRate.ClearMax();
             p.RequestRate.ClearMax();
@@ -353,7 +357,9 @@ internal static class CliSet
         return CliReply.Done;
     }
 
-    /// <summary>N = absolute, 0…256; N% = of the initial weight.</summary>
+    /// <summary>
+    /// Sets the weight. <c>N</c> is an absolute weight from 0 to 256, and <c>N%</c> is relative to the initial weight.
+    /// </summary>
     private static CliReply Weight(CliContext c, ServerRuntime s, string value, long now)
     {
         if (value.Length == 0)
@@ -365,7 +371,7 @@ internal static class CliSet
         bool relative = rest == "%";
         if (rest.Length > 0 && !relative)
         {
-            // HAProxy's texts as they are, without a line end of their own.
+            // These are HAProxy's exact messages, which have no trailing newline.
             return new CliReply(rest == value ? "Empty weight string empty or preceded by garbage"
                 : "Trailing garbage in weight string", 3);
         }
@@ -405,7 +411,8 @@ internal static class CliSet
         }
 
         bool sameAddress = address.Equals(s.Address);
-        string text = sameAddress ? "no need to change the addr"
+        string text = sameAddress
+            ? "no need to change the addr"
             : $"IP changed from '{s.Address?.ToString() ?? "(none)"}' to '{address}'";
         int port = s.Port;
         if (At(words, 5) == "port")
@@ -417,11 +424,17 @@ internal static class CliSet
                 return CliReply.Note($"{text}, problem converting port '{p}' to an int" + By);
             }
 
-            // What follows the digits, and what is above 16 bits, is cut off without a word, as in the original.
+            // Like HAProxy, silently ignore any text after the digits and any bits above the lowest 16.
             port = (int)(number & ushort.MaxValue);
 
-            text += port == s.Port ? ", no need to change the port"
-                : FormattableString.Invariant($", port changed from '{s.Port}' to '{port}'");
+            if (port == s.Port)
+            {
+                text += ", no need to change the port";
+            }
+            else
+            {
+                text += FormattableString.Invariant($", port changed from '{s.Port}' to '{port}'");
+            }
         }
 
         if (!sameAddress || port != s.Port)
@@ -452,9 +465,13 @@ internal static class CliSet
             return CliReply.Error("set server <b>/<s> fqdn failed because no resolution is configured.");
         }
 
-        return CliReply.Note(old == value
-            ? $"no need to change the FDQN by 'stats socket command'"
-            : $"{s.FullName} changed its FQDN from {old ?? "(null)"} to {value} by 'stats socket command'");
+        if (old == value)
+        {
+            return CliReply.Note("no need to change the FDQN by 'stats socket command'");
+        }
+
+        return CliReply.Note(
+            $"{s.FullName} changed its FQDN from {old ?? "(null)"} to {value} by 'stats socket command'");
     }
 
     private static CliReply CheckPort(ServerRuntime s, string value)
@@ -530,9 +547,12 @@ internal static class CliSet
         }
 
         string wanted = name[(slash + 1)..];
-        var found = backend.Servers.FirstOrDefault(s => s.Config.Name == wanted)
-            ?? (int.TryParse(wanted, NumberStyles.None, CultureInfo.InvariantCulture, out int id)
-                ? backend.Servers.FirstOrDefault(s => s.Config.Id == id) : null);
+        var found = backend.Servers.FirstOrDefault(s => s.Config.Name == wanted);
+        if (found is null && int.TryParse(wanted, NumberStyles.None, CultureInfo.InvariantCulture, out int id))
+        {
+            found = backend.Servers.FirstOrDefault(s => s.Config.Id == id);
+        }
+
         error = found is null ? CliReply.Error("No such server.") : CliReply.Done;
         server = found!;
         return found is not null;
@@ -553,7 +573,10 @@ internal static class CliSet
         return found is not null;
     }
 
-    /// <summary>A time in ms from text in HAProxy's units (default here: seconds); null = not one, or zero.</summary>
+    /// <summary>
+    /// Parses a time in HAProxy's units (seconds by default) into ms. Returns null if the text is not a valid time, or
+    /// is zero.
+    /// </summary>
     private static int? Delay(string text)
     {
         int digits = text.TakeWhile(char.IsAsciiDigit).Count();

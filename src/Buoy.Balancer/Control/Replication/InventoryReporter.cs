@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Control.Replication;
 /// <summary>Reports this balancer's <see cref="Inventory"/> to one daemon. Control thread only.</summary>
 internal sealed class InventoryReporter(ControlPlane plane)
 {
-    /// <summary>With more certificates than this, it looks less often.</summary>
+    /// <summary>With more certificates than this, the inventory is read less often than once a second.</summary>
     private const int CertificatesPerSecond = 200;
     private const int MaxDamagedFiles = 20;
 
@@ -27,10 +27,10 @@ internal sealed class InventoryReporter(ControlPlane plane)
         let hasBackend = proxy.Servers.Count > 0 || proxy.DefaultBackend is not null || proxy.Rules?.Backends is [_, ..]
         select new PortSettings(bind.EndPoint!.Port, bind.Tls is not null, bind.AcceptProxy, hasBackend)).Distinct());
 
-    /// <summary>Another daemon listens, and knows nothing yet.</summary>
+    /// <summary>Called when a new daemon has connected, which needs the whole inventory again.</summary>
     public void Restart() => _sent = null;
 
-    /// <summary>Once a second. Null: there is no news.</summary>
+    /// <summary>Called once a second. Returns null if there is nothing new to report.</summary>
     public Frame? Report()
     {
         if (++_seconds * CertificatesPerSecond < _sent?.Certificates.Count)
@@ -63,13 +63,23 @@ internal sealed class InventoryReporter(ControlPlane plane)
     private IEnumerable<BoundAddress> Addresses() => (
         from bind in Binds.Concat<ListenerConfig>(Config.UdpBinds)
             .Concat(Config.LogForwards.SelectMany(static f => f.Datagrams.Concat(f.Streams)))
-        let at = bind.EndPoint ?? (bind as BindConfig)?.Quic?.EndPoint
-        let address = bind.Fd is not null || bind.Transparent ? IPAddress.IPv6Any : at?.Address
+        let address = AddressOf(bind)
         where address is not null
         let isWildcard = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)
         let mustBeLocal = !isWildcard && bind is { Interface: null, Namespace: null, EndPoint: not null }
         select new BoundAddress(address, $"{bind.Place}", mustBeLocal))
         .DistinctBy(static b => (b.Address, b.MustBeLocal));
+
+    private static IPAddress? AddressOf(ListenerConfig bind)
+    {
+        if (bind.Fd is not null || bind.Transparent)
+        {
+            return IPAddress.IPv6Any;
+        }
+
+        var endPoint = bind.EndPoint ?? (bind as BindConfig)?.Quic?.EndPoint;
+        return endPoint?.Address;
+    }
 
     private List<LoadedCertificate> Certificates()
     {
@@ -98,7 +108,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
 
         return [.. found.Values];
 
-        // A file is the label of a metric, so it has one entry, with its first end.
+        // The file name is a metric's label, so each file has one entry, with its earliest expiry.
         void Add(LoadedCertificate next)
         {
             var known = found.GetValueOrDefault(next.File, next);

@@ -6,8 +6,8 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Maps and ACLs in the journal, under list, version and pattern. What rules write into them is traffic, and stays on
-/// its node.
+/// Records changes of maps and ACLs in the journal, keyed by list, version and pattern. Elements that rules write come
+/// from traffic, and stay on their node.
 /// </summary>
 internal sealed class ListChanges(PatternStore store)
 {
@@ -39,11 +39,7 @@ internal sealed class ListChanges(PatternStore store)
             ("add", _) when payload is not null && words[1] == "map" =>
                 new Change(key + Journal.KeyOf(""), versioned) { Appends = true, Payload = payload },
             ("add", [var pattern, ..]) => new(key + Journal.KeyOf(pattern), versioned) { Appends = true },
-            ("del" or "set", [['#', ..] id, .. var value]) =>
-                CliMaps.Number(id) is { } order && list.Locate(order) is var (pattern, nth)
-                    ? new(key + Journal.KeyOf(pattern),
-                        ["_element", name, pattern, $"{nth}", .. value.Take(verb == "set" ? 1 : 0)]) { Appends = true }
-                    : null,
+            ("del" or "set", [['#', ..] id, .. var value]) => ChangeById(list, key, id, value, isSet: verb == "set"),
             ("del", [var pattern, ..]) => new(key + Journal.KeyOf(pattern), [.. words[..2], name, .. rest]),
             ("set", [var pattern, ..]) => new(key + Journal.KeyOf(pattern, "value"), [.. words[..2], name, .. rest]),
             ("clear", _) => new(key, versioned),
@@ -55,7 +51,25 @@ internal sealed class ListChanges(PatternStore store)
         return change is null ? null : () => change;
     }
 
-    /// <summary>The entry that prepared a change's version may have been replaced by a later one.</summary>
+    /// <summary>
+    /// Describes a <c>del</c> or <c>set</c> that names its element by id. Returns null if none has it.
+    /// </summary>
+    private static Change? ChangeById(PatternReference list, string key, string id, string[] value, bool isSet)
+    {
+        if (CliMaps.Number(id) is not { } order || list.Locate(order) is not { } element)
+        {
+            return null;
+        }
+
+        var (pattern, nth) = element;
+        string[] words = ["_element", NameOf(list), pattern, $"{nth}", .. value.Take(isSet ? 1 : 0)];
+        return new(key + Journal.KeyOf(pattern), words) { Appends = true };
+    }
+
+    /// <summary>
+    /// Creates the list version that a command names. The entry that prepared this version may have been replaced by a
+    /// later one.
+    /// </summary>
     public void Prepare(string[] words)
     {
         if (words is [_, _, ['@', .. var digits], var name, ..] && store.Find(name) is { } list
@@ -100,8 +114,8 @@ internal sealed class ListChanges(PatternStore store)
     }
 
     /// <summary>
-    /// For an entry that is older than the list's file. True: it must run all the same, because later commands name the
-    /// versions that it makes. A commit then gets the file's content.
+    /// Called for an entry that is older than the list's file. Returns true if the entry must run anyway, because later
+    /// commands name the versions that it creates. A commit then gets the file's content.
     /// </summary>
     public bool KeepVersions(string key, string[] words)
     {
@@ -111,10 +125,12 @@ internal sealed class ListChanges(PatternStore store)
             return true;
         }
 
-        return Find(key) is var (list, version) && version > list.Current.Number;
+        return Find(key) is { } found && found.Version > found.List.Current.Number;
     }
 
-    /// <summary>The list and version that an entry is about; null: it is about something else.</summary>
+    /// <summary>
+    /// Returns the list and version that an entry's key refers to, or null if it refers to something else.
+    /// </summary>
     public (PatternReference List, uint Version)? Find(string key)
     {
         if (key.Split(Journal.Separator, 4) is ["list", var name, var digits, _]
@@ -126,9 +142,9 @@ internal sealed class ListChanges(PatternStore store)
         return null;
     }
 
-    /// <summary>The pattern that an entry is about is in its list.</summary>
-    public bool Contains(string key) => Find(key) is var (list, version) && version == list.Current.Number
-        && list.IdOf(key.Split(Journal.Separator)[3], 0) is not null;
+    /// <summary>Whether the pattern that an entry's key refers to is in the current version of its list.</summary>
+    public bool Contains(string key) => Find(key) is { } found && found.Version == found.List.Current.Number
+        && found.List.IdOf(key.Split(Journal.Separator)[3], 0) is not null;
 
     public static Change Content(PatternReference list, uint version) => new(KeyOf(NameOf(list), version),
     [

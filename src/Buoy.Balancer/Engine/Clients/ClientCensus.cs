@@ -13,15 +13,15 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
     /// <summary>A transparent bind can have any number of destinations.</summary>
     private const int MaxDestinations = 4096;
 
-    /// <summary>A client that leaves sooner has not waited for a response, as a port check does not.</summary>
+    /// <summary>A client that leaves sooner than this, such as a port check, was not waiting for a response.</summary>
     private const int WaitedMs = 900;
 
     private readonly Dictionary<(int Bind, ushort Port, UInt128 Address, bool IsProbe), nint> _entrances = [];
 
-    /// <summary>For the clients that are not counted.</summary>
+    /// <summary>A dummy tally for the clients that are not counted.</summary>
     public ClientTally* Uncounted { get; } = tallies.Add(null);
 
-    /// <summary>A request or a TCP stream ends.</summary>
+    /// <summary>Called when a request or a TCP stream ends.</summary>
     public static void End(Stream* c, BalancerConfig config, long now)
     {
         bool hasWaited = now - c->Begin >= WaitedMs, isClients = (char)c->EndCause is '\0' or 'C' or 'c';
@@ -29,22 +29,30 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
             && ((char)c->EndCause is 'S' or 's' or 'R' or 'I' || (isClients && hasWaited)))
         {
             // Scanners ask for what no backend serves, and for backends that are down by design.
-            if (c->Server >= 0 || c->EndPhase == 'Q' || (c->Backend >= 0
+            bool reachedServerOrQueue = c->Server >= 0 || c->EndPhase == 'Q';
+            if (reachedServerOrQueue || (c->Backend >= 0
                 && c->Backend == (config.Proxies[c->Frontend].DefaultBackend ?? c->Frontend)
                 && config.Proxies[c->Backend].Servers.Count > 0))
             {
                 c->ListenerContext->Tally->Failed++;
             }
+
+            return;
         }
-        else if (hasWaited && (isClients || c->EndCause == 's') && c->BytesOut == 0 && !c->Has(StreamFlags.NotFirst)
-            && (c->BytesIn > 0 || TcpSequenceState.DataSegmentsIn(c->Client.Fd) > 0))
+
+        bool gaveUp = hasWaited && (isClients || c->EndCause == 's');
+        bool gotNothing = c->BytesOut == 0 && !c->Has(StreamFlags.NotFirst);
+        if (gaveUp && gotNothing && (c->BytesIn > 0 || TcpSequenceState.DataSegmentsIn(c->Client.Fd) > 0))
         {
             // Behind an MTU black hole only a request's last segment arrives, which cannot be read.
             c->ListenerContext->Tally->Silent++;
         }
     }
 
-    /// <summary>A connection fails before its first request. One that is only closed is a port check.</summary>
+    /// <summary>
+    /// Called when a connection fails before its first request. One that is merely closed is a port check, and is not
+    /// counted.
+    /// </summary>
     public static void Refuse(Stream* c, ConnectionError error)
     {
         if (error is >= ConnectionError.TlsAuthority or ConnectionError.ProxyNotHeader)
@@ -53,7 +61,7 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         }
     }
 
-    /// <summary>The balancer itself responds to a request.</summary>
+    /// <summary>Called when the balancer itself responds to a request.</summary>
     public static void RespondItself(Stream* c, int status)
     {
         bool hasNoBackend = status == 503 && c->EndCause == 'S' && c->Server < 0
@@ -68,14 +76,14 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         }
     }
 
-    /// <summary>A request gets its response, or a TCP stream its first byte.</summary>
+    /// <summary>Called when a request gets its response, or a TCP stream gets its first byte.</summary>
     public static void Serve(Stream* c)
     {
         c->ListenerContext->Tally->Served++;
         c->ListenerContext->Tally->LastServed = ClientOf(c);
     }
 
-    /// <summary>Counts an accepted client, and gives it the entrance of its destination.</summary>
+    /// <summary>Counts an accepted client, and gives it the listener context of its destination address.</summary>
     public void Accept(Stream* c)
     {
         SocketAddressBytes local;
@@ -96,11 +104,20 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
                 return;
             }
 
-            _entrances[key] = entrance = (nint)NativeMemory.Alloc((nuint)sizeof(ListenerContext));
-            *(ListenerContext*)entrance = *c->ListenerContext;
-            ((ListenerContext*)entrance)->IsForProbes = isProbe;
-            ((ListenerContext*)entrance)->Tally = isProbe ? Uncounted
-                : tallies.Add(at.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(at.Address.MapToIPv4(), at.Port) : at);
+            entrance = (nint)NativeMemory.Alloc((nuint)sizeof(ListenerContext));
+            _entrances[key] = entrance;
+            var context = (ListenerContext*)entrance;
+            *context = *c->ListenerContext;
+            context->IsForProbes = isProbe;
+            if (isProbe)
+            {
+                context->Tally = Uncounted;
+            }
+            else
+            {
+                var unmapped = at.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(at.Address.MapToIPv4(), at.Port) : at;
+                context->Tally = tallies.Add(unmapped);
+            }
         }
 
         c->ListenerContext = (ListenerContext*)entrance;
@@ -129,11 +146,18 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
     }
 
     /// <summary>An IPv4 address is the same number on a socket of either family.</summary>
-    private static UInt128? AddressOf(SocketAddressBytes* socket) => *(ushort*)socket switch
+    private static UInt128? AddressOf(SocketAddressBytes* socket)
     {
-        DataSyscalls.AF_INET => BinaryPrimitives.ReadUInt32BigEndian(new((byte*)socket + 4, 4)),
-        DataSyscalls.AF_INET6 when BinaryPrimitives.ReadUInt128BigEndian(new((byte*)socket + 8, 16)) is var wide =>
-            wide >> 32 == 0xFFFF ? (uint)wide : wide,
-        _ => null,
-    };
+        switch (*(ushort*)socket)
+        {
+            case DataSyscalls.AF_INET:
+                return BinaryPrimitives.ReadUInt32BigEndian(new((byte*)socket + 4, 4));
+            case DataSyscalls.AF_INET6:
+                var wide = BinaryPrimitives.ReadUInt128BigEndian(new((byte*)socket + 8, 16));
+                bool isMappedIPv4 = wide >> 32 == 0xFFFF;
+                return isMappedIPv4 ? (uint)wide : wide;
+            default:
+                return null;
+        }
+    }
 }

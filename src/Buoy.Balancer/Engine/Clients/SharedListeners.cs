@@ -21,7 +21,9 @@ internal sealed unsafe class SharedListeners(BalancerConfig config)
         }
     }
 
-    /// <summary>Before the shards accept again. False: an address is taken by now, and stays so.</summary>
+    /// <summary>
+    /// Called before the shards accept again. Returns false if something else has bound one of the addresses meanwhile.
+    /// </summary>
     public bool Resume(int proxy)
     {
         lock (_lock)
@@ -30,7 +32,9 @@ internal sealed unsafe class SharedListeners(BalancerConfig config)
         }
     }
 
-    /// <summary>After the shards stopped accepting; not where the proxy was resumed meanwhile.</summary>
+    /// <summary>
+    /// Called after the shards have stopped accepting. It does nothing if the proxy was resumed meanwhile.
+    /// </summary>
     public void Pause(int proxy)
     {
         lock (_lock)
@@ -46,18 +50,21 @@ internal sealed unsafe class SharedListeners(BalancerConfig config)
                 {
                     ListenerFactory.Pause(fd);
                 }
-                else if (IsAbstract(bind)
-                    && socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) is >= 0 and var empty)
+                else if (IsAbstract(bind))
                 {
-                    // The name is free when its socket is closed; the number stays ours.
-                    _ = dup3(empty, fd, SOCK_CLOEXEC);
-                    _ = close(empty);
+                    int empty = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+                    if (empty >= 0)
+                    {
+                        // Closing the socket frees its name. An unbound socket keeps the descriptor number reserved.
+                        _ = dup3(empty, fd, SOCK_CLOEXEC);
+                        _ = close(empty);
+                    }
                 }
             }
         }
     }
 
-    /// <summary>The proxy is about to be paused.</summary>
+    /// <summary>Records that the proxy is about to be paused.</summary>
     public void Announce(int proxy)
     {
         lock (_lock)

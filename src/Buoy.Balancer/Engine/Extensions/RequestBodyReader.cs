@@ -18,12 +18,13 @@ internal struct RequestBodyReader
 
     public readonly bool IsComplete => _isChunked ? _chunks.Done : _left == 0;
 
-    /// <summary>Takes some of the bytes, and gives the content among them.</summary>
+    /// <summary>Consumes some of the bytes, and returns the body content among them.</summary>
     public ReadOnlySpan<byte> Read(scoped ref ReadOnlySpan<byte> bytes)
     {
         var content = bytes[..(int)Math.Min(_left, bytes.Length)];
         _left -= content.Length;
-        bytes = bytes[(_isChunked ? _chunks.Read(bytes, out content) : content.Length)..];
+        int consumed = _isChunked ? _chunks.Read(bytes, out content) : content.Length;
+        bytes = bytes[consumed..];
         return content;
     }
 }

@@ -3,7 +3,7 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Moves the bytes of a shard's side links, and gives their owners their turns.</summary>
+/// <summary>Reads and writes for a shard's side links, and calls their owners' <see cref="SideLink.OnTurn"/>.</summary>
 internal sealed unsafe class SideLinks<TPoller>(
     ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue, Workspace work, Wire<TPoller> wire,
     ServerChooser chooser, ServerQueue queue)
@@ -32,13 +32,18 @@ internal sealed unsafe class SideLinks<TPoller>(
         int fd = socket(path is null ? *(ushort*)&target : AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
         link->Fd = fd;
         Context.NoteDescriptor(fd);
-        if (fd >= 0 && ((path is null ? connect(fd, &target, size) : Sockets.ConnectUnix(fd, path)) == 0
-            || Context.Errno == EINPROGRESS) && wire.Watch(link, connecting: true))
+        if (fd >= 0)
         {
-            return;
+            int result = path is null ? connect(fd, &target, size) : Sockets.ConnectUnix(fd, path);
+            bool isConnecting = result == 0 || Context.Errno == EINPROGRESS;
+            if (isConnecting && wire.Watch(link, connecting: true))
+            {
+                return;
+            }
+
+            _ = close(fd);
         }
 
-        _ = fd < 0 ? 0 : close(fd);
         link->Fd = -1;
         owner.HasEnded = true;
         owner.WakeSoon();
@@ -46,7 +51,8 @@ internal sealed unsafe class SideLinks<TPoller>(
 
     public override bool WatchDatagrams(SideLink owner, int fd)
     {
-        (LinkOf(owner)->Fd, owner.HasDatagrams) = (fd, true);
+        LinkOf(owner)->Fd = fd;
+        owner.HasDatagrams = true;
         Context.NoteDescriptor(fd);
         return wire.WatchReadable(owner.Link) == 0;
     }
@@ -55,7 +61,7 @@ internal sealed unsafe class SideLinks<TPoller>(
 
     public override void Close(SideLink owner)
     {
-        // A shard that ends frees its links in any order.
+        // A shard that is stopping frees its links in any order.
         if (owner.Link != null && owner.Link->Kind != LinkKind.Free)
         {
             if (owner.HasDatagrams)
@@ -74,8 +80,8 @@ internal sealed unsafe class SideLinks<TPoller>(
         owner.Due = long.MaxValue;
     }
 
-    /// <summary>An event, a timer or a turn.</summary>
-    /// <param name="failed">Bytes that were posted could not be sent.</param>
+    /// <summary>Handles an event, a timer or a run-queue turn of a side link.</summary>
+    /// <param name="failed">Whether output that was queued in the outbox could not be sent.</param>
     public void Serve(Link* link, bool failed)
     {
         var owner = _owners[link->Index];
@@ -120,7 +126,8 @@ internal sealed unsafe class SideLinks<TPoller>(
         nint result = link->Has(LinkFlags.Channeled) ? wire.Open(link) : 0;
         owner.HasEnded = result is not (0 or -EAGAIN);
         link->Flags |= LinkFlags.ReadReady;
-        return owner.WasConnected = result == 0;
+        owner.WasConnected = result == 0;
+        return owner.WasConnected;
     }
 
     private void Read(SideLink owner, Link* link)

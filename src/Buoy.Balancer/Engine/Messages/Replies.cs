@@ -8,8 +8,8 @@ using static Buoy.Balancer.Engine.StreamCounters;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Answers of the balancer's own: errors, what rules ask for, redirects. Each is written, counted, logged and sent
-/// here.
+/// The responses that the balancer generates itself: errors, replies of rules, and redirects. Each is written, counted,
+/// logged and sent here.
 /// </summary>
 internal sealed unsafe class Replies<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, ServerQueue queue,
@@ -31,8 +31,8 @@ internal sealed unsafe class Replies<TPoller>(
     private readonly Wire<TPoller> _wire = wire;
 
     /// <summary>
-    /// An error for a request that was read: the connection stays, unless its page, the client or what is left of the
-    /// request says otherwise.
+    /// Sends an error for a request that was parsed. The connection stays open, unless the error page, the client or an
+    /// unread rest of the request requires a close.
     /// </summary>
     public Outcome SendError(Stream* c, int status)
     {
@@ -52,8 +52,15 @@ internal sealed unsafe class Replies<TPoller>(
         c->Client.Set(LinkFlags.CloseAfter, close);
         var w = new HeaderWriter(_headOut);
         w.Raw(page.Head);
-        w.Raw(page.Old ? default : close ? "connection: close\r\n"u8 : c->Has(StreamFlags.Http10)
-            ? "connection: keep-alive\r\n"u8 : default);
+        if (!page.Old && close)
+        {
+            w.Raw("connection: close\r\n"u8);
+        }
+        else if (!page.Old && c->Has(StreamFlags.Http10))
+        {
+            w.Raw("connection: keep-alive\r\n"u8);
+        }
+
         w.End();
         _heads.AdjustCase(c, w.Length);
         ReadOnlySpan<byte> body = c->Has(StreamFlags.HeadRequest) ? [] : page.Body;
@@ -68,8 +75,8 @@ internal sealed unsafe class Replies<TPoller>(
     }
 
     /// <summary>
-    /// An error for what was never a request. It counts no bytes, in the original it ends below the stream; nor does
-    /// the connection go on.
+    /// Sends an error for input that never became a request, and closes the connection. No bytes are counted, because
+    /// in HAProxy such input never reaches a stream.
     /// </summary>
     public Outcome SendUnread(Stream* c, int status)
     {
@@ -88,7 +95,7 @@ internal sealed unsafe class Replies<TPoller>(
     }
 
     /// <summary>
-    /// option abortonclose: the log tells of an answer that nobody waits for any more, as in the original.
+    /// For <c>option abortonclose</c>: as in HAProxy, the log shows a response that the client no longer waits for.
     /// </summary>
     public void NoteUnsent(Stream* c, int status)
     {
@@ -97,7 +104,10 @@ internal sealed unsafe class Replies<TPoller>(
         c->Status = (short)status;
     }
 
-    /// <summary>A server with <c>redir</c> has the stream, whose request is held: it is sent elsewhere.</summary>
+    /// <summary>
+    /// Redirects the client of a stream that was given a server with <c>redir</c>. The request is in the stream's hold
+    /// buffer.
+    /// </summary>
     public Outcome Redirect(Stream* c)
     {
         var path = new TargetParts(new StoredHeaders(new(c->Hold, c->HoldLength)).Second).OriginForm;
@@ -120,7 +130,9 @@ internal sealed unsafe class Replies<TPoller>(
         return Send(c, _headOut, w.Length);
     }
 
-    /// <summary>A failure of a ruled stream that is answered: its pages and its after-response rules apply.</summary>
+    /// <summary>
+    /// Sends the error response for a stream with rules, so that its error pages and after-response rules apply.
+    /// </summary>
     public Outcome SendRuledError(Stream* c, StreamRules st, int status)
     {
         var run = _streams.FillScope(c, st);
@@ -128,7 +140,7 @@ internal sealed unsafe class Replies<TPoller>(
         if (c->HoldLength > 0 && c->Has(StreamFlags.Http)
             && _head.ReadStoredRequest(c->Hold, c->HoldLength) == ParseResult.Complete)
         {
-            // The request was not sent yet: its page may speak of it.
+            // The request has not been sent yet, so the error page can use samples from it.
             run.Scope.Request.LoadRequest(_head, c->Hold);
         }
 
@@ -149,12 +161,12 @@ internal sealed unsafe class Replies<TPoller>(
         }
     }
 
-    /// <summary>The answer stands in the scope's response: after-response rules, then it is sent.</summary>
+    /// <summary>Runs the after-response rules on the response in the scope, and then sends it.</summary>
     /// <param name="c">The stream.</param>
     /// <param name="st">Its rules.</param>
-    /// <param name="cause">For the log, as <paramref name="phase"/>.</param>
-    /// <param name="phase">See there.</param>
-    /// <param name="silent">It is not logged.</param>
+    /// <param name="cause">The first letter of the log's termination state.</param>
+    /// <param name="phase">The second letter of the log's termination state.</param>
+    /// <param name="silent">Whether to leave the request out of the log.</param>
     public Outcome SendWithRules(Stream* c, StreamRules st, char cause, char phase, bool silent = false)
     {
         var run = _streams.Run!;
@@ -167,7 +179,8 @@ internal sealed unsafe class Replies<TPoller>(
             return Next.Close;
         }
 
-        // What was asked for is logged and counted, whatever the page says (an errorfile, a redirect by errorloc).
+        // The requested status is logged and counted, even if the page has another (an errorfile, or a redirect by
+        // errorloc).
         int status = run.ReplyStatus > 0 ? run.ReplyStatus : m.Status;
         if (!_stage.RunAfterResponse(c, run, st))
         {
@@ -179,13 +192,18 @@ internal sealed unsafe class Replies<TPoller>(
         }
 
         c->NoteEnd(cause, phase);
-        c->FrontendCounters[(int)Counter.Intercepted] += cause == 'L' && phase == 'R' ? 1 : 0;
+        if (cause == 'L' && phase == 'R')
+        {
+            c->FrontendCounters[(int)Counter.Intercepted]++;
+        }
+
         var body = _filters.OwnBody(c, run, st);
         int bodyLength = body.Length;
         bool framed = m.Find("content-length"u8) >= 0 || m.Find("transfer-encoding"u8) >= 0
             || m.Status is 204 or 304 or < 200;
-        bool close = m.Closes || m.HasClose || c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done
-            || !framed || _shard.Draining;
+        bool responseCloses = m.Closes || m.HasClose || !framed;
+        bool clientCloses = c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done;
+        bool close = responseCloses || clientCloses || _shard.Draining;
         c->Client.Set(LinkFlags.CloseAfter, close);
         if (m.HeadSize() + HeaderRewriter.Reserve > _work.ScratchSize)
         {
@@ -217,8 +235,9 @@ internal sealed unsafe class Replies<TPoller>(
         CountStatus(c, status, own: true, isMonitor: silent);
         bool redirects = cause == 'L' && phase == 'R' && m.Find("location"u8) >= 0
             && c->RequestBody.Kind != BodyKind.None;
-        CountOwn(
-            c, new ReadOnlySpan<byte>(_headOut, w.Length), (apart ? bodyLength : 0) + (redirects ? ClosingField : 0));
+        int separateBodyLength = apart ? bodyLength : 0;
+        int closingFieldLength = redirects ? ClosingField : 0;
+        CountOwn(c, new ReadOnlySpan<byte>(_headOut, w.Length), separateBodyLength + closingFieldLength);
         if (silent)
         {
             st.EndStream(c->BytesIn, c->BytesOut, _shard.Now);
@@ -227,7 +246,7 @@ internal sealed unsafe class Replies<TPoller>(
 
         fixed (byte* p = body)
         {
-            return Send(c, _headOut, w.Length, p, apart ? bodyLength : 0);
+            return Send(c, _headOut, w.Length, p, separateBodyLength);
         }
     }
 

@@ -12,9 +12,9 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Rules on the way of a request (connection, session, content, the frontend's, the choice of a backend, the backend's)
-/// and of its answer: runs the lists and writes what they made of a head. What a result means for the stream is not
-/// decided here.
+/// Runs the rule lists of a request (connection, session, content, the frontend's, the choice of a backend, the
+/// backend's) and of its response, and writes out the headers as the rules changed them. The caller decides what a
+/// result means for the stream.
 /// </summary>
 internal sealed unsafe class RuleStage
 {
@@ -28,7 +28,9 @@ internal sealed unsafe class RuleStage
     private readonly StickPersistence _sticks;
     private readonly ServerChooser _chooser;
     private readonly LocalPages _pages;
-    /// <summary>By backend: waits for the body, which the frontend did not know to be needed.</summary>
+    /// <summary>
+    /// For each backend, a rule that waits for the request body, which the frontend could not know would be needed.
+    /// </summary>
     private readonly RuleList?[] _bodyWaits;
     private readonly HttpContentRules?[] _contentRules;
     private readonly Dictionary<string, int> _backendNames = [];
@@ -126,7 +128,10 @@ internal sealed unsafe class RuleStage
         }
     }
 
-    /// <summary>capture cookie: the pair whose beginning is as asked for, cut.</summary>
+    /// <summary>
+    /// For <c>capture cookie</c>: captures the first cookie that begins with the configured prefix, cut to the length
+    /// limit.
+    /// </summary>
     public void CaptureCookie(CaptureSlot slot, HttpMessage m, ReadOnlySpan<byte> field, RetainedText into)
     {
         into.Clear();
@@ -149,7 +154,10 @@ internal sealed unsafe class RuleStage
         }
     }
 
-    /// <summary>A server reads <c>http://host</c> as the path "/", so rules must too. False: no room.</summary>
+    /// <summary>
+    /// A server reads <c>http://host</c> as the path "/", so rules must too. Returns false if there is no temporary
+    /// memory for the new URI.
+    /// </summary>
     public static bool AddRootPath(SampleScope scope, HttpMessage m)
     {
         if (new TargetParts(m.UriBytes) is not { IsAbsolute: true, PathAndQuery.IsEmpty: true }
@@ -170,7 +178,10 @@ internal sealed unsafe class RuleStage
         return true;
     }
 
-    /// <summary>monitor-uri: answered before all HTTP rules, and not logged.</summary>
+    /// <summary>
+    /// Answers a request for <c>monitor-uri</c>, and returns true if it did. This comes before all HTTP rules, and is
+    /// not logged.
+    /// </summary>
     private bool Monitor(Stream* c, RuleRun run, HttpMessage m)
     {
         var rules = _config.Proxies[c->Frontend].Rules;
@@ -190,8 +201,8 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>
-    /// Runs the request's lists from the stream's cursor on, in HTTP and in TCP. The backend that they choose is the
-    /// stream's.
+    /// Runs the request's rule lists from where the stream left off, in HTTP and in TCP mode. The backend that they
+    /// choose becomes the stream's backend.
     /// </summary>
     public RuleResult RunRequest(Stream* c, RuleRun run, StreamRules st)
     {
@@ -225,16 +236,25 @@ internal sealed unsafe class RuleStage
                     return RuleResult.Reply;
                 case RulePhase.Frontend or RulePhase.Backend
                     when _pages.IsPage(run.Scope.CurrentProxy, run.Message.MethodBytes, run.Message.UriBytes):
-                    // The page comes before the section's "redirect" lines, and a frontend's before any backend.
+                    // The statistics page takes precedence over the section's "redirect" lines, and a frontend's page
+                    // over any backend.
                     st.Page = run.Scope.CurrentProxy;
                     st.Upgraded = null;
                     st.Phase = RulePhase.BackendRedirect;
-                    run.Scope.Backend = c->Backend =
-                        _config.Proxies[st.Page].HasBackend || st.Cached is not null ? st.Page : -1;
+                    c->Backend = _config.Proxies[st.Page].HasBackend || st.Cached is not null ? st.Page : -1;
+                    run.Scope.Backend = c->Backend;
                     break;
                 case RulePhase.FrontendContent or RulePhase.FrontendRedirect:
-                    run.Scope.Backend = c->Backend = st.Cached is not null ? c->Frontend
-                        : st.Upgraded is >= 0 and int chosen ? chosen : ChooseBackend(c, run);
+                    if (st.Cached is not null)
+                    {
+                        c->Backend = c->Frontend;
+                    }
+                    else
+                    {
+                        c->Backend = st.Upgraded is >= 0 and int chosen ? chosen : ChooseBackend(c, run);
+                    }
+
+                    run.Scope.Backend = c->Backend;
                     st.Upgraded = null;
                     if (c->Backend >= 0 && (_config.Proxies[c->Backend].Mode == ProxyMode.Http) != http)
                     {
@@ -244,8 +264,11 @@ internal sealed unsafe class RuleStage
                     bool hasOwnRules = c->Backend >= 0 && c->Backend != c->Frontend;
                     if (hasOwnRules)
                     {
-                        // What a listen section has set was for its own servers.
-                        st.ServerTimeout = st.TunnelTimeout = st.ConnectTimeout = st.QueueTimeout = null;
+                        // The timeouts that a listen section's rules have set were meant for its own servers.
+                        st.QueueTimeout = null;
+                        st.ConnectTimeout = null;
+                        st.TunnelTimeout = null;
+                        st.ServerTimeout = null;
                     }
 
                     st.Phase = hasOwnRules ? RulePhase.FrontendRedirect : RulePhase.BackendRedirect;
@@ -259,7 +282,10 @@ internal sealed unsafe class RuleStage
         }
     }
 
-    /// <summary>The request has passed: notes what the choice of a server needs while the scope is there.</summary>
+    /// <summary>
+    /// Called when the rules have passed a request. Records what the choice of a server needs, while the scope is still
+    /// valid.
+    /// </summary>
     public void PrepareChoice(RuleRun run, StreamRules st, int backend)
     {
         _chooser.JudgePersistence(run, st, backend);
@@ -268,11 +294,16 @@ internal sealed unsafe class RuleStage
         _chooser.NoteHashKey(run, st, backend);
     }
 
-    /// <summary>Runs the response's lists from the stream's cursor on.</summary>
+    /// <summary>Runs the response's rule lists from where the stream left off.</summary>
     public RuleResult RunResponse(Stream* c, RuleRun run, StreamRules st)
     {
         var last = c->Has(StreamFlags.Http) ? RulePhase.FrontendResponse : RulePhase.ResponseContent;
-        for (st.Phase = st.IsWaiting ? st.Phase : RulePhase.ResponseContent; ; st.Phase++)
+        if (!st.IsWaiting)
+        {
+            st.Phase = RulePhase.ResponseContent;
+        }
+
+        for (; ; st.Phase++)
         {
             var result = RunPhase(c, run, st);
             run.ClosesServer |= result == RuleResult.Close;
@@ -284,16 +315,19 @@ internal sealed unsafe class RuleStage
         }
     }
 
-    /// <summary>The one driver of all lists that may wait.</summary>
+    /// <summary>Runs the rule list of the stream's current phase. Every list that may wait runs through here.</summary>
     private RuleResult RunPhase(Stream* c, RuleRun run, StreamRules st)
     {
-        if (Events.Any && Events.Run(c, run, st) is not RuleResult.Continue and var filtered)
+        var filtered = Events.Any ? Events.Run(c, run, st) : RuleResult.Continue;
+        if (filtered != RuleResult.Continue)
         {
             return filtered;
         }
 
         bool ofFrontend = st.Phase is < RulePhase.BackendBody or RulePhase.FrontendResponse || c->Backend < 0;
-        var proxy = _config.Proxies[run.Scope.CurrentProxy = ofFrontend ? c->Frontend : c->Backend];
+        int proxyIndex = ofFrontend ? c->Frontend : c->Backend;
+        run.Scope.CurrentProxy = proxyIndex;
+        var proxy = _config.Proxies[proxyIndex];
         var rules = proxy.Rules;
         bool http = c->Has(StreamFlags.Http);
         var list = st.Phase switch
@@ -339,7 +373,9 @@ internal sealed unsafe class RuleStage
         return _bodyWaits[backend.Index] ??= new([new Rule(new WaitForBodyAction(time, 0), null, backend.Place)]);
     }
 
-    /// <summary>use_backend, else the default; -1 = none.</summary>
+    /// <summary>
+    /// Returns the backend that <c>use_backend</c> selects, else the default backend, or -1 if there is none.
+    /// </summary>
     private int ChooseBackend(Stream* c, RuleRun run)
     {
         var frontend = _config.Proxies[c->Frontend];
@@ -359,7 +395,8 @@ internal sealed unsafe class RuleStage
                 return rule.Backend;
             }
 
-            // A name that no backend has: the default, and no further rule (manual 4.2, "use_backend").
+            // If no backend has this name, the default backend is used and no further rule is tried (manual 4.2,
+            // "use_backend").
             var name = run.FormatName(rule.Format);
             if (_backendNames.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out int found)
                 && (_config.Proxies[found].Mode == frontend.Mode || _config.Proxies[found].Mode == ProxyMode.Http))
@@ -374,15 +411,16 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>
-    /// Where a request's body ends is not for rules to say: a length or a coding that they took away or changed stands
-    /// again, or the body would be read as the next request. An answer may lose its length: then the connection ends
-    /// it.
+    /// Rules must not change where a request's body ends. A Content-Length or Transfer-Encoding that they removed or
+    /// changed is restored, or else the body would be read as the next request. A response may lose its length, and is
+    /// then delimited by the connection's close.
     /// </summary>
     public bool KeepFraming(RuleRun run, HttpMessage m, bool response = false)
     {
         Span<byte> digits = stackalloc byte[20];
         _ = System.Buffers.Text.Utf8Formatter.TryFormat(_head.ContentLength, digits, out int n);
-        var value = _head.Chunked ? "chunked"u8 : _head.ContentLength > 0 ? digits[..n] : default;
+        ReadOnlySpan<byte> length = _head.ContentLength > 0 ? digits[..n] : default;
+        var value = _head.Chunked ? "chunked"u8 : length;
         bool found = false;
         for (int i = m.Count - 1; i >= 0; i--)
         {
@@ -392,9 +430,11 @@ internal sealed unsafe class RuleStage
                 continue;
             }
 
-            bool right = !found && (line.Known == KnownField.TransferEncoding) == _head.Chunked
-                && (value.IsEmpty ? line.ValueBytes is [(byte)'0'] && !_head.IsUnsized
-                    : System.Text.Ascii.EqualsIgnoreCase(line.ValueBytes, value));
+            bool isRightField = (line.Known == KnownField.TransferEncoding) == _head.Chunked;
+            bool hasRightValue = value.IsEmpty
+                ? line.ValueBytes is [(byte)'0'] && !_head.IsUnsized
+                : System.Text.Ascii.EqualsIgnoreCase(line.ValueBytes, value);
+            bool right = !found && isRightField && hasRightValue;
             found |= right;
             if (!right)
             {
@@ -416,13 +456,13 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>
-    /// The page of a status: of the backend where it is chosen, of the frontend, or the built-in one.
+    /// Returns the error page for a status: the backend's if one is chosen, else the frontend's, else the built-in one.
     /// </summary>
     public Reply ErrorPage(Stream* c, int status) =>
         (c->Backend >= 0 ? PageOf(_config.Proxies[c->Backend], status) : null)
             ?? PageOf(_config.Proxies[c->Frontend], status) ?? StatusTexts.Page(status);
 
-    /// <summary>A section's own page; one without rules has only files.</summary>
+    /// <summary>Returns a section's own error page, or null. A section without rules has only errorfiles.</summary>
     private static Reply? PageOf(ProxyConfig proxy, int status)
     {
         if (proxy.Rules is { } rules && rules.Errors.TryGetValue(status, out var page))
@@ -438,7 +478,9 @@ internal sealed unsafe class RuleStage
         return null;
     }
 
-    /// <summary>Runs http-after-response rules of both sides on the response; false where one fails.</summary>
+    /// <summary>
+    /// Runs the backend's and the frontend's <c>http-after-response</c> rules. Returns false if one fails.
+    /// </summary>
     public bool RunAfterResponse(Stream* c, RuleRun run, StreamRules st)
     {
         run.Scope.IsResponse = true;
@@ -453,8 +495,8 @@ internal sealed unsafe class RuleStage
         || _config.Proxies[c->Backend].Rules is { AfterResponse: [_, ..] };
 
     /// <summary>
-    /// Puts the head as rules left it before the bytes behind it in the scratch buffer, and reads it: what follows
-    /// works as if it had come so. False where it does not fit or is no head any more.
+    /// Replaces the headers in the scratch buffer by those that the rules left, and parses them, so that later steps
+    /// work as if the message had arrived that way. Returns false if they do not fit or are no longer valid.
     /// </summary>
     public bool RewriteHead(HttpMessage m, bool response, ref int have)
     {
@@ -478,7 +520,9 @@ internal sealed unsafe class RuleStage
         return ReplaceHead(w.Length, response, ref have);
     }
 
-    /// <summary>Likewise for a head of that length in <see cref="Workspace.HeadOut"/>.</summary>
+    /// <summary>
+    /// Like <see cref="RewriteHead"/>, for headers of that length that are already in <see cref="Workspace.HeadOut"/>.
+    /// </summary>
     public bool ReplaceHead(int length, bool response, ref int have)
     {
         int behind = have - _head.Length;
@@ -491,19 +535,26 @@ internal sealed unsafe class RuleStage
         Buffer.MemoryCopy(_headOut, _scratch, _work.ScratchSize, length);
         have = length + behind;
         _head.Trusted = true;
-        bool good = (response ? _head.ReadResponse(_scratch, have, _head.Framing)
-            : _head.ReadRequest(_scratch, have, _head.Framing)) == ParseResult.Complete && _head.Length == length;
+        var parsed = response
+            ? _head.ReadResponse(_scratch, have, _head.Framing)
+            : _head.ReadRequest(_scratch, have, _head.Framing);
+        bool good = parsed == ParseResult.Complete && _head.Length == length;
         _head.Trusted = false;
         return good;
     }
 
     /// <summary>
-    /// option http-restrict-req-hdr-names, when a section's rules have passed the request. False where it is refused.
+    /// Applies <c>option http-restrict-req-hdr-names</c> after a section's rules have passed the request. Returns false
+    /// if the request is rejected.
     /// </summary>
     private static bool RestrictNames(HttpMessage m, HeaderNamePolicy policy)
     {
-        for (int i = policy == HeaderNamePolicy.Preserve
-            ? 0 : m.Count - 1; i >= 0 && policy != HeaderNamePolicy.Preserve; i--)
+        if (policy == HeaderNamePolicy.Preserve)
+        {
+            return true;
+        }
+
+        for (int i = m.Count - 1; i >= 0; i--)
         {
             if (m.Lines[i].NameBytes.IndexOfAnyExcept(NameSigns) < 0)
             {

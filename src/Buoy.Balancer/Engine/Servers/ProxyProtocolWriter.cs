@@ -11,7 +11,7 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>What goes behind the addresses of a version 2 header (<c>proxy-v2-options</c>).</summary>
+/// <summary>The fields that follow the addresses in a version 2 header (<c>proxy-v2-options</c>).</summary>
 [Flags]
 internal enum ProxyHeaderOptions
 {
@@ -26,7 +26,8 @@ internal enum ProxyHeaderOptions
     Authority = 8,
 
     /// <summary>
-    /// More of its TLS: the name in its certificate, the cipher, our certificate's signature and key.
+    /// This and the next values add more TLS details: the name in the client's certificate, the cipher, and the
+    /// signature and key algorithms of the balancer's certificate.
     /// </summary>
     ClientName = 0x10,
     Cipher = 0x20,
@@ -41,7 +42,7 @@ internal static class ProxyProtocolWriter
     /// <summary>Longest header: IPv6 addresses, checksum, an id, TLS fields.</summary>
     public const int MaxLength = 2048;
 
-    /// <summary>Names come from clients: longer ones are left out.</summary>
+    /// <summary>The longest name that is sent. Names come from clients, so longer ones are left out.</summary>
     private const int MaxName = 512;
 
     private const int MaxId = 128;
@@ -72,13 +73,15 @@ internal static class ProxyProtocolWriter
         int at = 16;
         if (source is null || destination is null)
         {
-            (into[12], into[13]) = (0x20, 0);
+            into[12] = 0x20;
+            into[13] = 0;
         }
         else
         {
             bool six = source.AddressFamily == AddressFamily.InterNetworkV6
                 || destination.AddressFamily == AddressFamily.InterNetworkV6;
-            (into[12], into[13]) = (0x21, (byte)(six ? 0x21 : 0x11));
+            into[12] = 0x21;
+            into[13] = (byte)(six ? 0x21 : 0x11);
             at += Bytes(source.Address, six, into[at..]);
             at += Bytes(destination.Address, six, into[at..]);
             BinaryPrimitives.WriteUInt16BigEndian(into[at..], (ushort)source.Port);
@@ -121,7 +124,7 @@ internal static class ProxyProtocolWriter
         return at;
     }
 
-    /// <summary>The server's own TLVs; null if they cannot be made whole.</summary>
+    /// <summary>Returns the TLVs of the server's <c>set-proxy-v2-tlv-fmt</c>, or null if they do not fit.</summary>
     public static unsafe byte[]? Values(ServerConfig server, SampleScope scope)
     {
         var all = new ScratchText(scope).Space;
@@ -142,14 +145,20 @@ internal static class ProxyProtocolWriter
     }
 
     /// <summary>
-    /// What is known of the client's TLS (the protocol's own text, 2.2.6), with fields of its own inside.
+    /// Writes the TLV about the client's TLS, with its sub-TLVs (PROXY protocol specification, 2.2.6).
     /// </summary>
     private static int Tls(Span<byte> into, TlsConnection tls, ProxyHeaderOptions options)
     {
         const byte IsTls = 1, ShowedNow = 2, ShowedEver = 4;
         bool showed = tls.HasPeerCertificate;
         into[0] = 0x20;
-        into[3] = (byte)(IsTls | (showed ? ShowedEver | (tls.IsResumed ? 0 : ShowedNow) : 0));
+        int flags = IsTls;
+        if (showed)
+        {
+            flags |= tls.IsResumed ? ShowedEver : ShowedEver | ShowedNow;
+        }
+
+        into[3] = (byte)flags;
         BinaryPrimitives.WriteUInt32BigEndian(into[4..], (uint)tls.VerifyResult);
         int at = 8 + Text(into[8..], 0x21, tls.Version);
         if ((options & ProxyHeaderOptions.ClientName) != 0 && showed)
@@ -222,9 +231,13 @@ internal static class ProxyProtocolWriter
             return header[..WriteBinary(header, source, to, default, null)].ToArray();
         }
 
-        string family = from?.Address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6
-            ? "TCP6" : "TCP4";
-        return System.Text.Encoding.ASCII.GetBytes(from is null || to is null ? "PROXY UNKNOWN\r\n"
-            : FormattableString.Invariant($"PROXY {family} {from.Address} {to.Address} {from.Port} {to.Port}\r\n"));
+        if (from is null || to is null)
+        {
+            return System.Text.Encoding.ASCII.GetBytes("PROXY UNKNOWN\r\n");
+        }
+
+        string family = from.Address.AddressFamily == AddressFamily.InterNetworkV6 ? "TCP6" : "TCP4";
+        return System.Text.Encoding.ASCII.GetBytes(
+            FormattableString.Invariant($"PROXY {family} {from.Address} {to.Address} {from.Port} {to.Port}\r\n"));
     }
 }
