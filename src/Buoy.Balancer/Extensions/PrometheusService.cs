@@ -12,7 +12,9 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Extensions;
 
-/// <summary>The Prometheus exporter in a server's place. The control thread reads its values.</summary>
+/// <summary>
+/// The Prometheus exporter, which takes the place of a server. The control thread collects its values.
+/// </summary>
 internal sealed class PrometheusService : ConfigurationExtension, IGateway
 {
     public override IExtension? FindService(string name, bool http)
@@ -57,7 +59,7 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
 
         public nint Receive(byte* into, nint length)
         {
-            // The engine takes a short read for the last one.
+            // Fill the buffer if possible, because the engine takes a short read to mean that no more data is ready.
             while (_response.Length < length && _parts?.MoveNext() == true)
             {
                 _response.Append(_parts.Current.Span);
@@ -79,7 +81,9 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
             _parts = null;
         }
 
-        /// <summary>The response marks its own end, so the channel reports none.</summary>
+        /// <summary>
+        /// Accepts the generated response. Its framing marks its end, so the channel never reports end of file.
+        /// </summary>
         public void Take(IEnumerable<ReadOnlyMemory<byte>> response)
         {
             if (!_isClosed)

@@ -9,7 +9,10 @@ internal sealed class RuntimeVariables
     private const int MaxName = 512;
     private readonly Dictionary<string, VariableName> _known = [];
 
-    /// <summary>Null and no error: the name is new, and <c>create</c> is false.</summary>
+    /// <summary>
+    /// Looks up or creates a variable name. Returns null without an error if the name is new and <c>create</c> is
+    /// false.
+    /// </summary>
     public VariableName? Find(string prefix, ReadOnlySpan<byte> name, bool create, out string error)
     {
         error = name.Length > MaxName ? $"a variable's name has at most {MaxName} characters" : "";

@@ -7,7 +7,7 @@ using static Buoy.Balancer.Engine.StreamCounters;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>A stream's way to a server: backend, choice, connection, retries.</summary>
+/// <summary>Takes a stream to a server: enters the backend, chooses the server, connects and retries.</summary>
 internal sealed unsafe class ServerConnector<TPoller>(
     ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams streams,
     SessionAccounting accounts, StickPersistence sticks,
@@ -17,7 +17,9 @@ internal sealed unsafe class ServerConnector<TPoller>(
     ConnectionPool<TPoller> pool, IMultiplexer carriers, HedgedConnects<TPoller> hedges, ShardServices services)
     where TPoller : struct, IPoller
 {
-    /// <summary>Retries of a stream that failed for want of something here: more would change nothing.</summary>
+    /// <summary>
+    /// The retry count of a stream that failed for lack of local resources, where retrying would not help.
+    /// </summary>
     private const int NoMore = int.MaxValue - 1;
 
     private readonly ShardContext _shard = shard;
@@ -41,9 +43,11 @@ internal sealed unsafe class ServerConnector<TPoller>(
     private readonly HedgedConnects<TPoller> _hedges = hedges;
     private readonly IMultiplexer _multiplexer = carriers;
 
-    // Step 5: a server.
+    // Step 5: choosing a server.
 
-    /// <summary>A stream whose first bytes are given enters a backend, -1 = there is none.</summary>
+    /// <summary>
+    /// Enters a backend with the stream's first bytes. If <paramref name="backend"/> is -1, the stream fails with 503.
+    /// </summary>
     public Outcome Enter(Stream* c, int backend, byte* payload, int length)
     {
         if (backend < 0)
@@ -64,7 +68,8 @@ internal sealed unsafe class ServerConnector<TPoller>(
 
         if (_streams.Of(c) is { Server: >= 0 and int wanted })
         {
-            // Like one that persistence wants, before which it goes: it waits where that server is full.
+            // Treated like a server that persistence selects, which it overrides: the stream queues if that server is
+            // full.
             c->Persist = wanted;
             c->RequestCookie = c->RequestCookie is 0 or (byte)'N' ? c->RequestCookie : (byte)'U';
         }
@@ -78,7 +83,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
         return Dispatch(c, payload, length);
     }
 
-    /// <summary>Chooses a server, or a place in the queue, or the answer that there is none.</summary>
+    /// <summary>Chooses a server, queues the stream, or fails with 503 if no server is available.</summary>
     public Outcome Dispatch(Stream* c, byte* payload, int length)
     {
         if (!_chooser.HasAny(c->Backend)
@@ -101,7 +106,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
             sticks ? Volatile.Read(ref _plane.ServerQueue(server)) > 0 : _plane.Queues.IsAnyAwaited(c->Backend);
         if (server >= 0 && (isBehind || !_plane.TakePlace(server)))
         {
-            // The place is on its way to somebody who waits, or another shard was faster.
+            // The free slot is meant for a queued stream, or another shard took it first.
             server = sticks ? ServerPicker.WaitFor(server) : ServerPicker.None;
         }
 
@@ -124,15 +129,17 @@ internal sealed unsafe class ServerConnector<TPoller>(
 
     /// <param name="c">The stream.</param>
     /// <param name="server">Its server.</param>
-    /// <param name="payload">What it sends first; null = what it holds.</param>
-    /// <param name="length">Of that.</param>
-    /// <param name="chosen">By the algorithm; not by persistence, a rule or its place in the queue.</param>
-    /// <param name="taken">Its place at the server is.</param>
+    /// <param name="payload">The bytes to send first, or null to send the bytes that the stream holds.</param>
+    /// <param name="length">The length of the payload.</param>
+    /// <param name="chosen">
+    /// True if the balancing algorithm chose the server, and not persistence, a rule or the queue.
+    /// </param>
+    /// <param name="taken">True if a connection slot at the server has already been taken for the stream.</param>
     public Outcome Assign(Stream* c, int server, byte* payload, int length, bool chosen = false, bool taken = false)
     {
         if (c->Avoid >= 0 && server != c->Avoid)
         {
-            // By its key it may be the same.
+            // A redispatch that hashes a key may choose the same server again, which is not counted.
             NoteRedispatch(c);
         }
 
@@ -187,14 +194,14 @@ internal sealed unsafe class ServerConnector<TPoller>(
         return SendRequest(c, payload, length);
     }
 
-    /// <summary>GET and HEAD can be sent elsewhere, others go to the server.</summary>
+    /// <summary>Only GET and HEAD requests can be redirected. Other methods go to the server.</summary>
     private static bool IsPage(byte* request, int length)
     {
         var method = new StoredHeaders(new(request, length)).First;
         return method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8);
     }
 
-    /// <summary>A server was chosen for a stream that had another one.</summary>
+    /// <summary>Counts that a stream was moved from its previous server to another one.</summary>
     private static void NoteRedispatch(Stream* c)
     {
         CountRedispatch(c, c->ServerCounters);
@@ -205,9 +212,9 @@ internal sealed unsafe class ServerConnector<TPoller>(
         }
     }
 
-    // Step 6: a connection to it.
+    // Step 6: connecting to the server.
 
-    /// <summary>To a connection that is kept for the server, or to a new one.</summary>
+    /// <summary>Sends the request over an idle connection to the server, or over a new one.</summary>
     private Outcome SendRequest(Stream* c, byte* payload, int length)
     {
         _names.Choose(c, payload, length);
@@ -234,14 +241,16 @@ internal sealed unsafe class ServerConnector<TPoller>(
             return GoOnWith(c, borrowed);
         }
 
-        // Without a peer until another shard answers.
+        // The stream has no server connection until another shard replies to the request for an idle one.
         c->State = StreamState.Connecting;
         c->StateSince = _shard.Now;
         _deadlines.Arm(c);
         return Next.Wait;
     }
 
-    /// <summary>Another shard answered: the stream goes on with its connection, or makes one of its own.</summary>
+    /// <summary>
+    /// Continues with the connection borrowed from another shard, or opens a new one if there is none that works.
+    /// </summary>
     public Outcome GoOnWith(Stream* c, Link* borrowed)
     {
         if (borrowed != null && Reuse(c, borrowed, c->Hold, c->HoldLength))
@@ -253,7 +262,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
     }
 
     /// <summary>
-    /// False where the kept connection turns out to be dead before a byte was sent: another one is tried.
+    /// Returns false if the idle connection turns out to be dead before a byte was sent. The caller then tries another.
     /// </summary>
     private bool Reuse(Stream* c, Link* s, byte* payload, int length)
     {
@@ -290,7 +299,9 @@ internal sealed unsafe class ServerConnector<TPoller>(
         return true;
     }
 
-    /// <summary>What a stream has for its server so far, as this connection takes it.</summary>
+    /// <summary>
+    /// Returns the stream's pending bytes in the form in which they are sent on this server connection.
+    /// </summary>
     private byte* AsSent(Stream* c, Link* s, byte* payload, ref int length)
     {
         if (c->Client.Has(LinkFlags.Stream))
@@ -336,7 +347,9 @@ internal sealed unsafe class ServerConnector<TPoller>(
         return Next.Wait;
     }
 
-    /// <summary>A stream's timer has fired before its deadline. Null: it goes on waiting.</summary>
+    /// <summary>
+    /// Called when a stream's timer fires before its deadline. Returns null if the stream keeps waiting.
+    /// </summary>
     public Outcome? OnEarlyTimer(Stream* c)
     {
         if (c->State == StreamState.Connecting)
@@ -360,7 +373,8 @@ internal sealed unsafe class ServerConnector<TPoller>(
     private static bool IsFromFloatingIp(Stream* c) => c->Has(StreamFlags.MayLeave) && c->ServerLink != null;
 
     /// <summary>
-    /// The attempt that would have been made without protection. It has the whole time-out, and is no retry.
+    /// Connects from the node's own address, as without connection protection. This attempt gets the whole timeout and
+    /// does not count as a retry.
     /// </summary>
     private Outcome ConnectFromNode(Stream* c)
     {
@@ -411,7 +425,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
     }
 
     /// <summary>
-    /// An attempt failed: another one, at the same server or at another, or the answer that there is none.
+    /// Handles a failed connection attempt: retries on the same or another server, or fails with 503.
     /// </summary>
     public Outcome ConnectFailed(Stream* c, bool timedOut, bool resources)
     {
@@ -446,7 +460,9 @@ internal sealed unsafe class ServerConnector<TPoller>(
         return RetryOrFail(c, cause: resources ? 'R' : 'S');
     }
 
-    /// <param name="cause">As the log has it: a time-out (s), a refusal (S), or a lack of resources here (R).</param>
+    /// <param name="cause">
+    /// The log's termination code: a timeout (s), a refusal (S), or a lack of local resources (R).
+    /// </param>
     private Outcome RetryOrFail(Stream* c, char cause)
     {
         Settle(c, _shard.Now);
@@ -478,8 +494,8 @@ internal sealed unsafe class ServerConnector<TPoller>(
     }
 
     /// <summary>
-    /// The server has sent nothing, and has closed or is out of service. True: another one is asked
-    /// (<see cref="HedgedConnects{TPoller}.Repeats"/>).
+    /// Called when the server has sent nothing, and has closed or is out of service. Returns true if another server is
+    /// tried (<see cref="HedgedConnects{TPoller}.Repeats"/>).
     /// </summary>
     public bool GoesOnElsewhere(Stream* c)
     {
@@ -494,14 +510,16 @@ internal sealed unsafe class ServerConnector<TPoller>(
         return true;
     }
 
-    /// <summary>The stream leaves its server, whatever it has begun there.</summary>
+    /// <summary>Detaches the stream from its server, and cancels any connection attempts in progress.</summary>
     public void Leave(Stream* c)
     {
         _hedges.End(c);
         Settle(c, _shard.Now);
     }
 
-    /// <summary>The server's socket answers. Where it has a channel, that opens first.</summary>
+    /// <summary>
+    /// Called when the server's socket is ready. If the connection has a channel, such as TLS, that is opened first.
+    /// </summary>
     public Outcome Reached(Link* s)
     {
         var c = (Stream*)s->Peer;
@@ -565,7 +583,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
             CountTls(c, Counter.TlsResumed);
         }
 
-        // Its first bytes may be in the channel, of which the socket will not tell.
+        // The server's first bytes may already be buffered in the channel, and the socket will not signal them.
         s->Flags |= LinkFlags.ReadReady;
         return Connected(s);
     }
@@ -576,7 +594,10 @@ internal sealed unsafe class ServerConnector<TPoller>(
         c->BackendCounters[(int)counter]++;
     }
 
-    /// <summary>The connection stands: what the server has to know first, then what the stream holds for it.</summary>
+    /// <summary>
+    /// Called once the connection is established. Sends the PROXY header, if any, and then the bytes that the stream
+    /// holds.
+    /// </summary>
     private Outcome Connected(Link* s)
     {
         var c = (Stream*)s->Peer;
@@ -607,7 +628,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
         }
         else if (_config.Servers[c->Server] is { Gateway: IGateway gateway } server)
         {
-            // A PROXY header must leave before the channel is in its way.
+            // A PROXY header must be sent before the gateway's channel wraps the connection.
             if (!_wire.Deliver(s))
             {
                 return Next.ServerGone;
@@ -643,7 +664,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
         return Next.Connected;
     }
 
-    /// <summary>For rules and the log: the connection stands.</summary>
+    /// <summary>Records for rules and the log that the connection is established.</summary>
     private void NoteConnected(Stream* c, Link* s, bool reused, bool http2)
     {
         c->Set(StreamFlags.Http2Server, http2);
@@ -660,7 +681,9 @@ internal sealed unsafe class ServerConnector<TPoller>(
         _accounts.Reach(c, Logging.LogStep.Connect);
     }
 
-    /// <summary>A SOCKS4 proxy took the connection, or responded. Null once the server is reached.</summary>
+    /// <summary>
+    /// Called when a SOCKS4 proxy has accepted the connection or has replied. Returns null once the server is reached.
+    /// </summary>
     public Outcome? AskSocksProxy(Link* s) => _preambles.AskSocksProxy(s) switch
     {
         SocksProgress.Granted => (Outcome?)null,
@@ -671,14 +694,14 @@ internal sealed unsafe class ServerConnector<TPoller>(
 
     // Requests that are kept until the response has begun, and sent once more (retry-on).
 
-    /// <summary>Is this request to be kept for another attempt? Only one that is here to the end.</summary>
+    /// <summary>Whether the request is kept for another attempt. Only a completely received request can be.</summary>
     private bool MayReplay(Stream* c) =>
         c->Has(StreamFlags.Http) && (_config.Proxies[c->Backend].RetryOn & RetryOn.NeedsRequest) != 0
         && c->Client.Mode == InMode.Done && _streams.Of(c) is not { NoReplay: true };
 
     /// <summary>
-    /// After a failure behind the connection: tries again, on the same server or on another, where the configuration
-    /// and the number of retries allow it. False = the failure stands.
+    /// Retries a request that failed after the connection was established, on the same or another server, if the
+    /// configuration and the retry count allow it. Returns false if there is no retry.
     /// </summary>
     public bool Replay(Stream* c, RetryOn failure, out Outcome next)
     {
@@ -686,7 +709,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
         return MayReplay(c) && Retry(c, failure, out next);
     }
 
-    /// <summary>Has the stream's server said that it did not process the request?</summary>
+    /// <summary>Whether the stream's server has reported that it did not process the request.</summary>
     public bool IsRefused(Stream* c) =>
         c->ServerLink->Has(LinkFlags.Stream) && _shard.Channels.StreamOf(c->ServerLink).IsRefused;
 
@@ -714,7 +737,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
 
         Part(c);
 
-        // The answer is not the client's.
+        // This response is not sent to the client, so its bytes are not counted.
         CountOut(c, (nint)(-c->BytesOut));
         c->Retries++;
         c->Status = 0;
@@ -730,7 +753,8 @@ internal sealed unsafe class ServerConnector<TPoller>(
     }
 
     /// <summary>
-    /// A kept connection was dead before a byte of the request went out: the request goes to another.
+    /// Sends the request over another connection, because the reused one was dead before a byte of the request was
+    /// sent.
     /// </summary>
     public Outcome AskAnother(Stream* c)
     {
@@ -738,7 +762,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
         return SendRequest(c, c->Hold, c->HoldLength);
     }
 
-    /// <summary>The stream goes on without this connection to its server.</summary>
+    /// <summary>Closes the stream's connection to its server. The stream itself continues.</summary>
     private void Part(Stream* c)
     {
         var s = c->ServerLink;

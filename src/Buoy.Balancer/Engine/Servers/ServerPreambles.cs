@@ -2,13 +2,15 @@ namespace Buoy.Balancer.Engine;
 
 internal enum SocksProgress { Waiting, Granted, Failed, Gone }
 
-/// <summary>What precedes a stream's bytes on a new connection to a server: SOCKS4 and the PROXY header.</summary>
+/// <summary>
+/// Sends what precedes a stream's bytes on a new server connection: the SOCKS4 request and the PROXY header.
+/// </summary>
 internal sealed unsafe class ServerPreambles<TPoller>(
     ShardContext shard, ClientDestinations destinations, SessionAccounting accounts, ServerSockets sockets,
     SniNames names, Wire<TPoller> wire)
     where TPoller : struct, IPoller
 {
-    /// <summary>Sends the PROXY header before anything else; false where the connection did not survive it.</summary>
+    /// <summary>Sends the PROXY header before anything else. Returns false if it could not be built or sent.</summary>
     public bool SendProxyHeader(Stream* c, Link* s)
     {
         var server = shard.Config.Servers[c->Server];
@@ -34,7 +36,7 @@ internal sealed unsafe class ServerPreambles<TPoller>(
             : ProxyProtocolWriter.WriteBinary(into, source, destination, server.ProxyOptions, id,
                 shard.Channels.TlsOf(&c->Client), values);
 
-        // It stands before the channel's first byte.
+        // The header precedes the channel's first byte, such as the TLS handshake.
         if (s->Has(LinkFlags.Channeled))
         {
             return wire.SendBelow(s, header, length);
@@ -44,8 +46,8 @@ internal sealed unsafe class ServerPreambles<TPoller>(
     }
 
     /// <summary>
-    /// The SOCKS4 proxy on the way to a server took the connection, or answered: asks it for the server, then reads its
-    /// answer.
+    /// Called when the SOCKS4 proxy has accepted the connection or has replied. Sends the request for the server, then
+    /// reads the reply.
     /// </summary>
     public SocksProgress AskSocksProxy(Link* s)
     {

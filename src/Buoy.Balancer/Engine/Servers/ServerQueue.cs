@@ -2,7 +2,9 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Streams of this shard that wait for a server with room (manual, server "maxconn"), by backend.</summary>
+/// <summary>
+/// The streams of this shard that wait for a free server slot (manual, server "maxconn"), in one queue per backend.
+/// </summary>
 internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams)
 {
     private readonly ShardContext _shard = shard;
@@ -49,7 +51,7 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
         c->QueuePosition = Volatile.Read(ref _plane.Served(c->Backend, c->WaitsFor));
     }
 
-    /// <summary>By the priorities that rules set, then by time.</summary>
+    /// <summary>Returns the stream's sort key: first the priorities that rules set, then the time of arrival.</summary>
     private long OrderOf(Stream* c)
     {
         var st = _streams.Of(c);
@@ -63,7 +65,7 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
         Count(request.Backend, waitsFor, 1);
     }
 
-    /// <summary>It does nothing if the request does not wait.</summary>
+    /// <summary>Removes the request from its queue. Does nothing if it is not queued.</summary>
     public void Leave(SideRequest request)
     {
         if (request.Entry.List is { } list)
@@ -75,10 +77,10 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
 
     public SideRequest? FirstSide(int backend) => _sides[backend]?.First?.Value;
 
-    /// <summary>Is the request served before the stream, which may be null?</summary>
+    /// <summary>Whether the request is served before the stream, which may be null.</summary>
     public bool IsBefore(SideRequest request, Stream* c) => c == null || request.Wait.Order < OrderOf(c);
 
-    /// <summary>Shows the other shards and the statistics that one has joined or left.</summary>
+    /// <summary>Publishes to the other shards and the statistics that an entry has joined or left the queue.</summary>
     private void Count(int backend, int waitsFor, int change)
     {
         var first = First(backend);
@@ -131,9 +133,11 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
         c->State = StreamState.Connecting;
     }
 
-    /// <summary>Who waits longest, or matters most.</summary>
+    /// <summary>
+    /// Returns the first stream of the queue: the one with the highest priority that has waited longest.
+    /// </summary>
     public Stream* First(int backend) => (Stream*)_first[backend];
 
-    /// <summary>Who is behind it; null = nobody.</summary>
+    /// <summary>Returns the next stream in the queue, or null.</summary>
     public static Stream* Behind(Stream* c) => (Stream*)c->Client.ListNext;
 }

@@ -7,8 +7,8 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Sockets on their way to servers: where they go to and come from, when that is not the server's address and the
-/// kernel's choice: the client's port or destination (configuration manual 4.2 "server"), and <c>source</c>.
+/// Opens sockets to servers. It handles destinations taken from the client's port or destination address (configuration
+/// manual 4.2 "server"), and source addresses set by <c>source</c>.
 /// </summary>
 internal sealed unsafe class ServerSockets(
     ShardContext shard, ClientDestinations destinations, RuleStreams streams, SniNames names)
@@ -19,19 +19,19 @@ internal sealed unsafe class ServerSockets(
     private readonly ServerTable _servers = shard.Servers;
     private readonly ClientDestinations _destinations = destinations;
 
-    /// <summary>In place of a socket: all local ports towards that server are in use.</summary>
+    /// <summary>Returned instead of a socket when all local ports towards that server are in use.</summary>
     public const int NoFreePort = int.MinValue;
 
-    /// <summary>Ports of a range that are tried for one connection.</summary>
+    /// <summary>The maximum number of ports of a source range that are tried for one connection.</summary>
     private const int MaxPorts = 64;
 
-    /// <summary>Next port of ranges, as an offset; shards begin at different ones.</summary>
+    /// <summary>The offset of the next port to try in a source port range.</summary>
     private uint _nextPort;
 
-    /// <summary>Until then (ms) a refusal of the kernel is not logged again.</summary>
+    /// <summary>Until this time (ms), another failure to bind a source is not logged.</summary>
     private long _sourceQuietUntil;
 
-    /// <summary>By connection that may be kept: its server's epoch when it was opened.</summary>
+    /// <summary>For each reusable connection, the epoch that its server had when it was opened.</summary>
     private int[] _epochs = [];
 
     /// <summary>The epoch of the socket that was opened last.</summary>
@@ -54,12 +54,12 @@ internal sealed unsafe class ServerSockets(
         _epochs[s->Index] = epoch;
     }
 
-    /// <summary>Its server's address or TLS settings have changed since it was opened.</summary>
+    /// <summary>Whether the server's address or TLS settings have changed since the connection was opened.</summary>
     public bool IsRetired(Link* s) => EpochOf(s) != Volatile.Read(ref _servers[s->Server].Epoch);
 
     /// <summary>
-    /// The address to connect to for a server that takes its port, or its address, from where the client connected to;
-    /// 0 where there is none (a Unix socket's client).
+    /// Writes the address to connect to for a server that takes its port or address from the client's destination.
+    /// Returns the address's size, or 0 if there is no destination (a client on a Unix socket).
     /// </summary>
     private uint FollowedTarget(Stream* c, in State.ServerSlot slot, SocketAddressBytes* into)
     {
@@ -81,15 +81,15 @@ internal sealed unsafe class ServerSockets(
     }
 
     /// <summary>
-    /// A socket on its way to the server of a stream. Negative where that failed; <paramref name="resources"/> tells
-    /// whether it failed here, so that trying again is of no use.
+    /// Opens a socket and starts connecting it to the stream's server. Returns a negative value on failure;
+    /// <paramref name="resources"/> is then true if the cause is local, so that retrying is useless.
     /// </summary>
-    /// <param name="fromNode">Not from a floating IP.</param>
+    /// <param name="fromNode">True to connect from the node's own address, and not from a floating IP.</param>
     public int Open(Stream* c, out bool resources, bool fromNode = false)
     {
         ref var slot = ref _servers[c->Server];
 
-        // Before the address is read: an old address must never get the new epoch.
+        // The epoch is read before the address, because an old address must never get the new epoch.
         LastEpoch = Volatile.Read(ref slot.Epoch);
         SocketAddressBytes address = default;
         uint size = 0;
@@ -130,8 +130,8 @@ internal sealed unsafe class ServerSockets(
     }
 
     /// <summary>
-    /// A socket on its way to the server of a stream. Negative where that failed; <paramref name="resources"/> tells
-    /// whether it failed here, so that trying again is of no use.
+    /// Opens a socket and starts connecting it to the given address. Returns a negative value on failure;
+    /// <paramref name="resources"/> is then true if the cause is local, so that retrying is useless.
     /// </summary>
     private int Open(Stream* c, int family, SocketAddressBytes* address, uint size, bool fromNode, out bool resources)
     {
@@ -152,8 +152,7 @@ internal sealed unsafe class ServerSockets(
             _shard.NoteDescriptor(fd);
             if (c->HoldLength > 0)
             {
-                // What is in hand acknowledges the server's answer to connect, right after: one packet and one waking
-                // less.
+                // The pending data will acknowledge the server's SYN-ACK, which saves one packet and one wakeup.
                 int off = 0;
                 _ = setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &off, sizeof(int));
             }
@@ -202,12 +201,13 @@ internal sealed unsafe class ServerSockets(
                 return fd;
             }
 
-            // A port of the range that has a connection to this server already.
+            // EADDRNOTAVAIL: this port of the range already has a connection to this server.
             bool isTaken = _shard.Errno == EADDRNOTAVAIL;
             bool next = (isTaken && left > 1) || c->Has(StreamFlags.MayLeave);
             if (c->Has(StreamFlags.MayLeave))
             {
-                // Or the floating IP has no route there: the kernel chooses, and the stream stays here.
+                // The port is taken, or the floating IP has no route to the server. The kernel then chooses the source,
+                // and the stream is not spliced.
                 SpliceSources.Withdraw(c, isTaken ? Splice.UnprotectedReason.Full : Splice.UnprotectedReason.NoAnswer);
             }
 
@@ -224,7 +224,7 @@ internal sealed unsafe class ServerSockets(
         }
     }
 
-    /// <summary>Ports that are tried: those of the range, or the one that the kernel chooses.</summary>
+    /// <summary>Returns how many source ports are tried: those of the range, or 1 if the kernel chooses.</summary>
     private static int Range(SourceConfig? source)
     {
         if (source is null || source.Port == 0)
@@ -242,7 +242,8 @@ internal sealed unsafe class ServerSockets(
     }
 
     /// <summary>
-    /// Before connect: interface and own address. False, with the reason logged, where the kernel refuses.
+    /// Binds the socket to the source interface and address before connect. Logs the reason and returns false if the
+    /// kernel refuses.
     /// </summary>
     private bool BindSource(Stream* c, int fd, int family, SourceConfig source)
     {
@@ -331,7 +332,9 @@ internal sealed unsafe class ServerSockets(
         return Refuse(c, "bind to source address before connect()", errno);
     }
 
-    /// <summary>Logs once a second at most why connections of a backend cannot be made; always false.</summary>
+    /// <summary>
+    /// Logs, at most once a second, why a backend's connections cannot be made. Always returns false.
+    /// </summary>
     private bool Refuse(Stream* c, string what, int errno)
     {
         if (_shard.Now >= _sourceQuietUntil)
@@ -346,7 +349,7 @@ internal sealed unsafe class ServerSockets(
         return false;
     }
 
-    /// <summary>One line about exhausted descriptors in that time, ms.</summary>
+    /// <summary>The minimum time (ms) between two log lines about exhausted descriptors.</summary>
     private const int ExhaustedQuiet = 10_000;
 
     public void LogExhausted(int proxy, int errno)
@@ -373,7 +376,7 @@ internal sealed unsafe class ServerSockets(
             $"Proxy {_config.Proxies[proxy].Name} reached {what}. Please check 'ulimit-n' and restart.");
     }
 
-    /// <summary>Where the server of a stream is.</summary>
+    /// <summary>Returns the address and port of the stream's server.</summary>
     public IPEndPoint? TargetOf(Stream* c)
     {
         ref var slot = ref _servers[c->Server];
@@ -392,8 +395,8 @@ internal sealed unsafe class ServerSockets(
     }
 
     /// <summary>
-    /// A connection to this server is one client's own: it was told of that client, comes from its address or goes
-    /// where it went to.
+    /// Whether connections to this server are private to one client: they carry its PROXY header, come from its
+    /// address, or go to its destination.
     /// </summary>
     public bool IsClientsOwn(int server)
     {

@@ -7,8 +7,8 @@ using Buoy.Http;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The names that servers are asked for over TLS (<c>sni</c>), which may come from the client's request. A connection
-/// that is kept serves requests for its own name only. Where no server has such an expression nothing is looked at.
+/// Tracks the names that are sent to servers in TLS (<c>sni</c>), which may come from the client's request. An idle
+/// connection is reused only by requests for the same name. If no server has such an expression, nothing is evaluated.
 /// </summary>
 internal sealed unsafe class SniNames(
 ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams streams)
@@ -16,10 +16,12 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
     private readonly BalancerConfig _config = shard.Config;
     private readonly SessionAccounting _accounts = accounts;
 
-    /// <summary>What it reads has passed the checks of its frontend, which may be the more lenient ones.</summary>
+    /// <summary>
+    /// Parses in relaxed mode, because the request has already passed its frontend's checks, which may be relaxed.
+    /// </summary>
     private readonly HttpHead _head = new(work.Head.Fields.Length) { Relaxed = true };
 
-    /// <summary>By stream, and by connection to a server.</summary>
+    /// <summary>The key that each stream wants, and the key that each server connection was opened with.</summary>
     private Key[] _wanted = [];
     private Key[] _given = [];
 
@@ -27,7 +29,7 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
     private readonly record struct Key(
         string? Sni, string? PoolName, uint? Mark, byte? Tos, IPAddress? Source = null, bool HasFailed = false);
 
-    /// <summary>A stream has a server: which name is it asked for? The request as it will be sent tells.</summary>
+    /// <summary>Computes the stream's key once it has a server, from the request as it will be sent.</summary>
     public void Choose(Stream* c, byte* payload, int length)
     {
         var server = _config.Servers[c->Server];
@@ -52,7 +54,7 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
         }
     }
 
-    /// <summary>The stream's scope, with the request that it has for its server.</summary>
+    /// <summary>Returns the stream's sample scope, loaded with the request that will be sent to its server.</summary>
     public SampleScope ScopeOf(Stream* c, byte* payload, int length)
     {
         var scope = _accounts.ScopeOf(c);
@@ -75,11 +77,14 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
     }
 
     /// <summary>
-    /// Keys do not travel between shards, so neither a stream nor a connection with one takes part in loans.
+    /// Keys are not shared between shards, so a stream with a key borrows no connection, and a connection with one is
+    /// not lent.
     /// </summary>
     public bool HasKey(Link* link) => Of(link->Kind == LinkKind.Client ? _wanted : _given, link->Index) != default;
 
-    /// <summary>The name could not be evaluated. Without it, any certificate of the right CA would pass.</summary>
+    /// <summary>
+    /// Whether evaluating the name failed. Without a name, any certificate of the right CA would pass.
+    /// </summary>
     public bool HasFailed(Stream* c) => Of(_wanted, c->Client.Index).HasFailed;
 
     /// <summary>The address of <c>usesrc hdr_ip</c>, if the request has one.</summary>
@@ -94,7 +99,7 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
         }
     }
 
-    /// <summary>The stream's connection to its server is made for this name.</summary>
+    /// <summary>Records that the server connection is opened with the stream's key, and returns the SNI name.</summary>
     public string? Note(Stream* c, Link* s)
     {
         var name = Of(_wanted, c->Client.Index);

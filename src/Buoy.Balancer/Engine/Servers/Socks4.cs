@@ -5,24 +5,22 @@ using System.Net.Sockets;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// A way to a server through a SOCKS4 proxy (configuration manual 5.2 <c>socks4</c>): one request, one answer of eight
-/// bytes, then the connection is as if the server itself had taken it.
+/// Connects to a server through a SOCKS4 proxy (configuration manual 5.2 <c>socks4</c>). After one request and a reply
+/// of eight bytes, the connection behaves like a direct one.
 /// </summary>
 internal static class Socks4
 {
-    /// <summary>Bytes of the answer.</summary>
     public const int ReplyLength = 8;
 
-    /// <summary>Bytes of a request.</summary>
     public const int RequestLength = 8 + 8;
 
     private const byte Version = 4, Connect = 1, Granted = 90;
 
-    /// <summary>The id of the user that the original sends.</summary>
+    /// <summary>The user ID that HAProxy sends.</summary>
     private static ReadOnlySpan<byte> User => "HAProxy\0"u8;
 
     /// <summary>
-    /// Asks for a connection to an address; false where it is not IPv4, which is all that SOCKS4 knows.
+    /// Writes a CONNECT request. Returns false if the address is not IPv4, the only family that SOCKS4 supports.
     /// </summary>
     public static bool Write(Span<byte> into, IPEndPoint target)
     {

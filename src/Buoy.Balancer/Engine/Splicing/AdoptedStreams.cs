@@ -19,19 +19,25 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
     private readonly Dictionary<long, ulong> _tags = [];
     private readonly Dictionary<ulong, ServerConfig> _servers = [];
 
-    /// <summary>A balancer that begins to serve first corrects what it found out while it stood by.</summary>
+    /// <summary>
+    /// How long (ms) a balancer that starts serving gets to correct the server states that it determined on standby.
+    /// </summary>
     private const int SettleMs = 1000;
     private int _listed = -1;
 
-    /// <summary>The same for the same names in every process and release (FNV-1a).</summary>
+    /// <summary>
+    /// Hashes the backend's and the server's name (FNV-1a). The result is the same in every process and release.
+    /// </summary>
     public static ulong KeyOf(BalancerConfig config, ServerConfig server) =>
         Encoding.UTF8.GetBytes($"{config.Proxies[server.Proxy].Name}/{server.Name}")
             .Aggregate(0xCBF29CE484222325ul, static (hash, b) => (hash ^ b) * 0x100000001B3);
 
-    /// <summary>What the daemon calls a stream.</summary>
+    /// <summary>Returns the tag by which the daemon identifies the stream.</summary>
     public ulong TagOf(Stream* c) => _tags.GetValueOrDefault(sessions.NameOf(c), (ulong)sessions.NameOf(c));
 
-    /// <summary>The stream of a tag, for the last time; null: it is gone.</summary>
+    /// <summary>
+    /// Returns the stream with this tag and forgets the tag. Returns null if the stream no longer exists.
+    /// </summary>
     public Stream* Take(ulong tag)
     {
         if ((tag & SpliceMessage.Adopted) == 0)
@@ -47,14 +53,16 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         return null;
     }
 
-    /// <summary>The daemon is gone, and its tags with it.</summary>
+    /// <summary>Forgets all tags. Called when the connection to the daemon is lost.</summary>
     public void Forget()
     {
         _names.Clear();
         _tags.Clear();
     }
 
-    /// <summary>Makes a stream of it. A server that this configuration does not have stays unnamed.</summary>
+    /// <summary>
+    /// Creates a stream for the connection. If its server is not in this configuration, the stream has none.
+    /// </summary>
     public void Adopt(SpliceMessage m)
     {
         if (m.Entries.Select(static e => new IPEndPoint(e.Address.Address, e.Number)).ToArray()
@@ -74,7 +82,8 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         destinations.Keep(c, local);
         long age = m.Settings.BegunAt > 0 ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - m.Settings.BegunAt : 0;
 
-        // It may be older than this machine's clock, and a time that is not above 0 means "not yet".
+        // The connection may be older than this machine's monotonic clock, and a time that is not above 0 means "not
+        // yet".
         c->Begin = c->IdleFrom = shard.Now - Math.Max(0, age);
         c->RequestAt = c->QueueAt = c->ConnectAt = Math.Max(1, c->Begin);
         c->State = StreamState.Spliced;
@@ -91,7 +100,7 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
             c->Flags |= StreamFlags.HoldsServer;
         }
 
-        // The log has all its bytes, the counters only those from here on.
+        // The log shows all bytes of the connection, while the counters count only those after the adoption.
         c->BytesIn = (long)m.End.FromClient;
         c->BytesOut = (long)m.End.FromServer;
         accounts.Adopt(c, source, to);
@@ -99,14 +108,16 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         _tags[sessions.NameOf(c)] = m.Tag;
         CloseIf(m.Tag, SettleMs, 'D', () => server is not null && WasShutDown(server));
 
-        // The process before a reload may have accepted for a moment longer.
+        // The old process may have accepted connections for a moment after the reload.
         if (shard.Config.Global.HardStopAfter is > 0 and var limit && shard.Plane.State.ReloadedAt is { } reload)
         {
             CloseIf(m.Tag, (long)limit, 'K', () => m.Settings.BegunAt < reload + SettleMs);
         }
     }
 
-    /// <summary>A change of state would have ended the connection, had it been here by then.</summary>
+    /// <summary>
+    /// Whether a server's change of state would have closed the connection, had it been adopted by then.
+    /// </summary>
     private bool WasShutDown(ServerConfig server) => shard.Servers[server.Index].HasEndedSessions || (server.Backup
         && shard.Config.Proxies[server.Proxy].Servers.Any(s => shard.Servers[s.Index].HasEndedBackups));
 
@@ -147,7 +158,7 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
             }
         }
 
-        // Generated lists give a name to another machine, and earlier releases name no server.
+        // A generated server list may give the name to another machine, and earlier releases send no server key.
         bool IsThere(ServerConfig s) => at.Equals(SpliceProbes.AddressOf(shard.Servers[s.Index]));
         if (_servers.GetValueOrDefault(key) is { } named)
         {

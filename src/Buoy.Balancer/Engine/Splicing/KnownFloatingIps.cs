@@ -3,13 +3,13 @@ using Buoy.Splice;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>What the daemon last said about the floating IPs. Shards read it without allocating.</summary>
+/// <summary>The daemon's latest report about the floating IPs. Shards read it without allocating.</summary>
 internal sealed class KnownFloatingIps
 {
     private readonly Dictionary<WireAddress, Local> _here = [];
     private readonly Dictionary<WireAddress, Arrival> _elsewhere = [];
 
-    /// <param name="former">What it said before. A floating IP that stays keeps its trials.</param>
+    /// <param name="former">The previous report. A floating IP that stays keeps its probe results.</param>
     public KnownFloatingIps(ProtectionScope fronts, bool namesPaths, int servers, KnownFloatingIps? former, long now)
     {
         Fronts = fronts;
@@ -41,7 +41,9 @@ internal sealed class KnownFloatingIps
     /// <summary>The floating IPs that only this node has.</summary>
     public SpliceProbes.ProbedIp[] Own { get; }
 
-    /// <summary>A program on this node has the floating IP as its own address too.</summary>
+    /// <summary>
+    /// The addresses that a program on a node can connect from: the nodes' own, and the floating IPs on this node.
+    /// </summary>
     public HashSet<WireAddress> Nodes { get; }
 
     public bool IsEmpty => _here.Count + _elsewhere.Count == 0;
@@ -61,7 +63,9 @@ internal sealed class KnownFloatingIps
         return false;
     }
 
-    /// <summary>Whether a client of this address should wait for the daemon to say that it is here.</summary>
+    /// <summary>
+    /// Whether a client of this floating IP should wait for the daemon to report that the address is on this node.
+    /// </summary>
     public bool IsArriving(WireAddress address, long now) =>
         _elsewhere.TryGetValue(address, out var arrival) && arrival.IsAwaited(now);
 
@@ -69,7 +73,9 @@ internal sealed class KnownFloatingIps
     /// The first clients of a floating IP can be faster than the daemon's message. If the message does not come, only
     /// the first clients after a pause have waited. Shards race here; that costs one wait at most.
     /// </summary>
-    /// <param name="leftAt">The last clients of a floating IP that leaves have nothing to wait for.</param>
+    /// <param name="leftAt">
+    /// When the floating IP left this node, if it did. Its last clients have nothing to wait for.
+    /// </param>
     private sealed class Arrival(long? leftAt)
     {
         private const int WaitMs = 50, PauseMs = 1000;

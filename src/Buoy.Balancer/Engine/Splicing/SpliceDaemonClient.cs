@@ -7,8 +7,9 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The balancer's end of the channel to the node's daemon, which has the kernel pass streams on and keeps them alive
-/// when this process or the node is not (<see cref="Buoy.Splice"/>). Shared by all shards, with a thread of its own.
+/// The balancer's end of the channel to the node's daemon. The daemon has the kernel forward streams, and keeps them
+/// alive when this process or the node fails (<see cref="Buoy.Splice"/>). Shared by all shards, with a thread of its
+/// own.
 /// </summary>
 internal sealed unsafe class SpliceDaemonClient : IDisposable
 {
@@ -21,13 +22,18 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
     private readonly Thread _thread;
     private readonly byte[] _buffer = new byte[SpliceChannel.BufferBytes];
 
-    /// <summary>Shards send offers themselves, and must not meet a descriptor that was closed meanwhile.</summary>
+    /// <summary>
+    /// Shards send offers themselves. The lock keeps them from using a descriptor that was closed meanwhile.
+    /// </summary>
     private readonly Lock _sending = new();
     private int _channel = -1;
     private SpliceOutbox? _outbox;
     private SpliceEntry[] _binds = [];
 
-    /// <summary>Until when streams wait for the daemon to name its addresses; 0: it has, or there is none.</summary>
+    /// <summary>
+    /// Until when streams wait for the daemon to report its floating IPs. It is 0 after the report, or without a
+    /// daemon.
+    /// </summary>
     private long _untoldUntil;
 
     private SpliceDaemonClient(Plane plane, int listener)
@@ -44,10 +50,10 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
         _thread.Start();
     }
 
-    /// <summary>From where streams connect to their servers.</summary>
+    /// <summary>Chooses the source addresses from which streams connect to their servers.</summary>
     public SpliceSources Sources { get; }
 
-    /// <summary>Where a daemon started this process; null: streams stay here.</summary>
+    /// <summary>Returns a client if a daemon started this process. Returns null if streams cannot be spliced.</summary>
     public static SpliceDaemonClient? Open(Plane plane)
     {
         if (!int.TryParse(Environment.GetEnvironmentVariable(Variable), CultureInfo.InvariantCulture, out int fd)
@@ -56,7 +62,7 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
             return null;
         }
 
-        // A daemon of release 0.1.0 gives a connected socket, and speaks another version.
+        // A daemon of release 0.1.0 passes a connected socket, and uses another protocol version.
         if (TcpSequenceState.Option(fd, SOL_SOCKET, IsListening) == 0 || ControlSocket.Adopt(fd) != 0)
         {
             return null;
@@ -71,11 +77,16 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
         return null;
     }
 
-    /// <summary>The stream had better connect in a moment: then it is known whether it can leave.</summary>
+    /// <summary>
+    /// Whether the stream should delay its connect for a moment, until it is known whether it can be spliced.
+    /// </summary>
     public bool IsAboutToKnow(Stream* c, long now) => SpliceSources.IsPlain(c)
         && (now < Volatile.Read(ref _untoldUntil) || Sources.IsPending(c, now));
 
-    /// <summary>Hands two sockets over; the caller closes its own descriptors then. False: the stream stays.</summary>
+    /// <summary>
+    /// Hands two sockets to the daemon; the caller then closes its own descriptors. Returns false if the stream stays
+    /// in the balancer.
+    /// </summary>
     public bool Offer(SpliceMessage offer)
     {
         if (!Sources.Ports.Reserve(offer.Path, offer.Ports.First))
@@ -95,10 +106,13 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
         return false;
     }
 
-    /// <summary>Tells the daemon something; from any thread.</summary>
+    /// <summary>Sends a message to the daemon. May be called from any thread.</summary>
     public void Send(SpliceMessage message) => _loop.Post(() => _outbox?.Send(message));
 
-    /// <summary>This balancer adopts the connections of its ports, or it leaves them to the next one.</summary>
+    /// <summary>
+    /// Reports to the daemon whether this balancer adopts the connections of its ports, or leaves them to the next
+    /// balancer.
+    /// </summary>
     public void Serve(bool serves) => _loop.Post(() =>
     {
         var config = _plane.State.Config;
@@ -178,7 +192,10 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
         }
     }
 
-    /// <summary>The streams go on in the kernel. The next daemon has them adopted again.</summary>
+    /// <summary>
+    /// Called when the daemon has closed the channel. The streams continue in the kernel, and the next daemon has them
+    /// adopted again.
+    /// </summary>
     private void Lose()
     {
         _loop.Remove(_channel);
@@ -210,7 +227,9 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
     }
 }
 
-/// <summary>Unprotected streams by address and reason. The last shard that adds its own tells the daemon.</summary>
+/// <summary>
+/// Counts unprotected streams by address and reason. The last shard to add its counts sends the total to the daemon.
+/// </summary>
 internal sealed class SpliceTally(SpliceDaemonClient desk, int shards)
 {
     private readonly List<SpliceEntry> _entries = [];

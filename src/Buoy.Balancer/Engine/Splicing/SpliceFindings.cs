@@ -6,13 +6,13 @@ using Buoy.Splice;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Tells the daemon for which sections no connection would be protected, so that <c>buoy check</c> need not predict it.
-/// It runs on the loop of the trials, and only after a trial or a change of the floating IPs.
+/// Reports to the daemon for which sections no connection would be protected, so that <c>buoy check</c> need not
+/// predict it. It runs on the event loop of the probes, and only after a probe or a change of the floating IPs.
 /// </summary>
 internal sealed class SpliceFindings(
     BalancerConfig config, SpliceSources sources, EventLoop loop, Action<SpliceMessage> send)
 {
-    /// <summary>A report reads each trial. So the pause before it grows with their number.</summary>
+    /// <summary>A report reads every probe result, so the delay before it grows with the number of probes.</summary>
     private const int MinPauseMs = 100, ProbesPerMs = 100;
 
     private EventLoop.LoopTimer? _due;

@@ -7,21 +7,26 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Finds out, with one short connection each, which servers respond to which floating IP. A stream that connects
-/// without that knowledge ends with its node, and many come just when it is missing: after a start or a failover, and
-/// when a server is back. There may be thousands of trials. So they are paced, and a stream's own trial goes first.
+/// Probes, with one short connection each, which servers respond to which floating IP. A stream that connects without
+/// that knowledge is lost with its node, and many streams arrive just when it is missing: after a start or a failover,
+/// and when a server comes back. There may be thousands of probes, so they are paced, and a probe that a stream waits
+/// for goes first.
 /// </summary>
-/// <param name="loop">Where the trials run. Any thread may ask for them.</param>
-/// <param name="nextPort">A port that this node may give away.</param>
-/// <param name="isWanted">Whether a server, by index and address, may still be connected from a floating IP.</param>
+/// <param name="loop">The event loop on which the probes run. Any thread may request them.</param>
+/// <param name="nextPort">Returns a free source port from this node's range.</param>
+/// <param name="isWanted">
+/// Whether a server, given by index and address, may still be connected to from a floating IP.
+/// </param>
 internal sealed unsafe class SpliceProbes(
     BalancerState state, EventLoop loop, Func<IPAddress, IPEndPoint, int> nextPort,
     Func<SpliceProbes.ProbedIp, int, IPAddress, bool> isWanted)
 {
-    /// <summary>How long streams wait for a response, ms. A firewall that drops it costs that once.</summary>
+    /// <summary>
+    /// How long (ms) streams wait for a probe's response. A firewall that drops the response causes this delay once.
+    /// </summary>
     private const int WaitMs = 50;
 
-    /// <summary>How long they wait in all, if the loop is late.</summary>
+    /// <summary>The longest total wait (ms) of a stream, in case the event loop is late.</summary>
     private const int MaxWaitMs = 250;
 
     /// <summary>Only the route to an address of this node has so large an MTU.</summary>
@@ -32,7 +37,7 @@ internal sealed unsafe class SpliceProbes(
     private readonly Queue<SourceProbe> _due = [];
     private EventLoop.LoopTimer? _nextBatch;
 
-    /// <summary>Called on the loop when a trial has a result.</summary>
+    /// <summary>Called on the event loop when a probe has a result.</summary>
     public Action? Concluded { get; set; }
 
     /// <summary>A floating IP, from its arrival on this node until it leaves.</summary>
@@ -40,41 +45,48 @@ internal sealed unsafe class SpliceProbes(
     {
         public IPAddress Address => address;
 
-        /// <summary>By server.</summary>
+        /// <summary>The probes, indexed by server.</summary>
         public SourceProbe?[] Trials { get; } = new SourceProbe?[servers];
     }
 
-    /// <summary>A server, while it keeps its address.</summary>
+    /// <summary>A server at one address. A new instance is made when the address changes.</summary>
     public sealed class Target(int server, IPEndPoint? at)
     {
         /// <summary>Changes with the server's state.</summary>
         public volatile int Generation;
 
-        /// <summary>The last trial's connection: the server's TCP options and MSS.</summary>
+        /// <summary>The state of the last probe's connection, with the server's TCP options and MSS.</summary>
         public TcpInfo Info;
 
         public int Server => server;
 
-        /// <summary>Null: its streams never leave.</summary>
+        /// <summary>The server's address, or null if its streams are never spliced.</summary>
         public IPEndPoint? At => at;
     }
 
-    /// <summary>Whether one server responds to one floating IP. It is repeated until the server does.</summary>
+    /// <summary>
+    /// A probe of whether one server responds to one floating IP. It is repeated until the server responds.
+    /// </summary>
     public sealed class SourceProbe(ProbedIp front, Target target)
     {
         public volatile bool Responds;
         public volatile bool IsWorthWaiting = true;
 
-        /// <summary>NAT leads from an address of this node to the server, as to a container's published port.</summary>
+        /// <summary>
+        /// Whether NAT forwards an address of this node to the server, as for a container's published port.
+        /// </summary>
         public volatile bool IsTranslated;
 
-        /// <summary>When a stream first waited for it; 0: none has.</summary>
+        /// <summary>When a stream first waited for this probe, or 0 if none has.</summary>
         public long AwaitedSince;
 
         /// <summary>When the server responded.</summary>
         public long RespondedAt;
 
-        /// <summary>It follows a connect without a response, so it may fail only because the server is down.</summary>
+        /// <summary>
+        /// Whether the probe follows an unanswered connect, in which case it may fail merely because the server is
+        /// down.
+        /// </summary>
         public bool FollowsSilence { get; init; }
 
         public ProbedIp ProbedIp => front;
@@ -88,7 +100,7 @@ internal sealed unsafe class SpliceProbes(
         public int PauseMs { get; set; } = FirstPauseMs;
     }
 
-    /// <summary>A server's address; null: it has none that is fixed.</summary>
+    /// <summary>Returns a server's address, or null if it has no fixed IP address and port.</summary>
     public static IPEndPoint? AddressOf(ServerSlot slot)
     {
         if (slot is not { Family: AF_INET or AF_INET6, MapPort: 0, AnyAddress: 0 })
@@ -100,7 +112,7 @@ internal sealed unsafe class SpliceProbes(
             new IPAddress(new ReadOnlySpan<byte>(slot.Address, slot.Family == AF_INET ? 4 : 16)), slot.Port);
     }
 
-    /// <summary>Tries all servers from a floating IP that has arrived.</summary>
+    /// <summary>Probes all servers from a floating IP that has arrived on this node.</summary>
     public void TryAll(ProbedIp front)
     {
         for (int server = 0; server < Math.Min(_targets.Length, state.Config.Servers.Count); server++)
@@ -109,7 +121,7 @@ internal sealed unsafe class SpliceProbes(
         }
     }
 
-    /// <summary>Whether a stream should wait for a trial. If so, the trial begins at once.</summary>
+    /// <summary>Whether a stream should wait for the probe. If so, the probe starts at once.</summary>
     public bool Await(SourceProbe trial, long now)
     {
         if (!trial.IsWorthWaiting)
@@ -145,7 +157,10 @@ internal sealed unsafe class SpliceProbes(
         return Volatile.Read(ref _targets[server])!;
     }
 
-    /// <summary>What is known now; null: the server is not to be connected from that floating IP.</summary>
+    /// <summary>
+    /// Returns the current probe, and schedules one if needed. Returns null if the server is not to be connected to
+    /// from that floating IP.
+    /// </summary>
     public SourceProbe? Of(ProbedIp front, Target target)
     {
         if (target.At?.Address is not { } at || at.AddressFamily != front.Address.AddressFamily
@@ -163,7 +178,9 @@ internal sealed unsafe class SpliceProbes(
         return Renew(old, new SourceProbe(front, target));
     }
 
-    /// <summary>A connect from the floating IP has no response. An older result is void.</summary>
+    /// <summary>
+    /// Called when a connect from the floating IP gets no response. Replaces an older successful probe by a new one.
+    /// </summary>
     /// <param name="since">When that connect began.</param>
     public SourceProbe? Doubt(SourceProbe trial, long since)
     {
@@ -175,7 +192,10 @@ internal sealed unsafe class SpliceProbes(
         return trial;
     }
 
-    /// <summary>The server has accepted the node's address in place of the floating IP, so it is up.</summary>
+    /// <summary>
+    /// Called when the server has accepted a connect from the node's address instead of the floating IP, so it is up.
+    /// Repeats the probe if its result is in doubt.
+    /// </summary>
     /// <param name="since">When that connect began.</param>
     public void Recheck(SourceProbe trial, long since)
     {
@@ -232,7 +252,7 @@ internal sealed unsafe class SpliceProbes(
         _nextBatch = begun > 0 ? loop.Schedule(BatchMs, BeginBatch) : null;
     }
 
-    /// <summary>False: it has begun already, or is not needed any more.</summary>
+    /// <summary>Starts the probe. Returns false if it has already started or is no longer needed.</summary>
     private bool Begin(SourceProbe trial)
     {
         if (!trial.IsDue || trial.Responds || trial.IsTranslated)
@@ -243,7 +263,7 @@ internal sealed unsafe class SpliceProbes(
         trial.IsDue = false;
         if (Of(trial.ProbedIp, TargetOf(trial.Target.Server)) != trial)
         {
-            // Nobody repeats this trial. If it is wanted again, a new one is made.
+            // This probe is not repeated. If it is needed again, a new one is created.
             _ = Interlocked.CompareExchange(ref trial.ProbedIp.Trials[trial.Target.Server], null, trial);
             return false;
         }
@@ -274,7 +294,7 @@ internal sealed unsafe class SpliceProbes(
         EventLoop.LoopTimer? patience = null;
         patience = loop.Schedule(WaitMs, () =>
         {
-            // A busy loop may not have seen a response that is there.
+            // A busy event loop may not yet have seen a response that has arrived.
             Conclude();
             patience = loop.Schedule(ProbeMs - WaitMs, End);
         });

@@ -10,31 +10,35 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Decides before a stream's connect whether it could go on at another node. Then its server must see the floating IP
-/// as its client, from a port that no other node uses, and with the client's TCP options. Shared by all shards.
+/// Decides before a stream connects whether it could continue on another node. For that, its server must see the
+/// floating IP as the source, from a port that no other node uses, and with the client's TCP options. Shared by all
+/// shards.
 /// </summary>
 internal sealed unsafe class SpliceSources
 {
-    /// <summary>On a busy frontend a connection that lives shorter is not worth the hand-over, ms.</summary>
+    /// <summary>On a busy frontend, a connection that lives shorter than this (ms) is not worth handing over.</summary>
     private const int WorthMs = 1000;
 
-    /// <summary>Connections a second above which a frontend is busy.</summary>
+    /// <summary>The number of connections per second above which a frontend is busy.</summary>
     private const int BusyRate = 100;
 
-    /// <summary>What a socket may hold unsent until the hand-over: a slow reader must take all of it first.</summary>
+    /// <summary>
+    /// The most unsent bytes that a socket may hold before the handover, because a slow reader must first receive them
+    /// all.
+    /// </summary>
     private const int MaxUnsent = 1 << 16;
     private const int MaxTries = 8;
 
-    /// <summary>A connect is late after so many round trips, but not before so many ms.</summary>
+    /// <summary>A connect is late after this many round trips, but not before this many ms.</summary>
     private const int LateTrips = 3, LateMs = 100;
 
-    /// <summary>The kernel has repeated a lost SYN by then, ms.</summary>
+    /// <summary>The time (ms) by which the kernel has retransmitted a lost SYN.</summary>
     private const int RepeatedMs = 1100;
     private readonly BalancerState _state;
     private readonly SpliceProbes _trials;
     private readonly bool[] _sensitive, _kubernetes;
 
-    /// <summary>By shard, then by frontend.</summary>
+    /// <summary>The connection counts of the current and the previous second, by frontend.</summary>
     private readonly (long Second, int Now, int Before)[] _rates;
 
     private volatile KnownFloatingIps _known = new(ProtectionScope.None, false, 0, null, 0);
@@ -54,16 +58,18 @@ internal sealed unsafe class SpliceSources
     /// <summary>The floating IPs with protection that this node has.</summary>
     public IReadOnlyList<IPAddress> Fronts => _known.Fronts.Addresses;
 
-    /// <summary>Nothing is handed over now, because no daemon or no successor would take it.</summary>
+    /// <summary>
+    /// Whether handovers are suspended, because no daemon or no successor node would take a connection.
+    /// </summary>
     public bool IsPaused => _known.Fronts is { Paused: true } or { Addresses.Count: 0 };
 
-    /// <summary>Neither HTTP nor TLS with the client.</summary>
+    /// <summary>Whether the stream uses neither HTTP nor TLS with the client.</summary>
     public static bool IsPlain(Stream* c) => !c->Has(StreamFlags.Http) && !c->Client.Has(LinkFlags.Channeled);
 
-    /// <summary>From when on a joined stream is worth the hand-over.</summary>
+    /// <summary>Returns the time from which a connected stream is worth handing over.</summary>
     public static long DueOf(Stream* c) => c->StateSince + (c->Has(StreamFlags.LeavesAtOnce) ? 0 : WorthMs);
 
-    /// <summary>The address of a socket address; default: it has none.</summary>
+    /// <summary>Returns the IP address of a socket address, or the default value if it has none.</summary>
     public static WireAddress AddressOf(SocketAddressBytes* a) => *(ushort*)a switch
     {
         AF_INET => new WireAddress(0, ((ulong)*(uint*)((byte*)a + 4) << 32) | 0xFFFF0000),
@@ -80,7 +86,7 @@ internal sealed unsafe class SpliceSources
         return AddressOf(&own);
     }
 
-    /// <summary>What the daemon allows from now on; on the loop.</summary>
+    /// <summary>Applies the daemon's latest report of floating IPs. Runs on the event loop.</summary>
     public void Use(ProtectionScope fronts, bool namesPaths)
     {
         var former = _known;
@@ -95,8 +101,8 @@ internal sealed unsafe class SpliceSources
     public void OnProbe(Action concluded) => _trials.Concluded = concluded;
 
     /// <summary>
-    /// What a new client of a floating IP would meet on its way to a server. None also where that is not known yet, the
-    /// server gets no clients, or the setting leaves its backend out.
+    /// Returns why a new client's connection from a floating IP to a server would be unprotected. Also returns None if
+    /// that is not known yet, the server gets no clients, or the setting excludes its backend.
     /// </summary>
     public (UnprotectedReason Reason, IPAddress? Server) ObstacleOf(IPAddress front, int server)
     {
@@ -113,7 +119,7 @@ internal sealed unsafe class SpliceSources
             : (WhyNot(known, local, target, trial, backend, isClientOnNode: false), at.Address);
     }
 
-    /// <summary>In a moment it will be known whether this stream can connect from a floating IP.</summary>
+    /// <summary>Whether it will be known in a moment if this stream can connect from a floating IP.</summary>
     public bool IsPending(Stream* c, long now)
     {
         var known = _known;
@@ -132,7 +138,9 @@ internal sealed unsafe class SpliceSources
         return ProbeOf(known, local, target, c->Backend) is { } trial && _trials.Await(trial, now);
     }
 
-    /// <summary>Prepares a stream's socket to its server, and notes in the stream what became of that.</summary>
+    /// <summary>
+    /// Binds a stream's server socket to a floating IP if possible, and records the result in the stream.
+    /// </summary>
     public void Bind(Stream* c, int fd, long now)
     {
         c->Unprotected = !IsPlain(c) ? UnprotectedReason.None : Bind(c, fd);
@@ -146,7 +154,8 @@ internal sealed unsafe class SpliceSources
     }
 
     /// <summary>
-    /// Whether a connect from the floating IP has waited long enough. A new trial tells a lost SYN from a filter.
+    /// Whether a connect from the floating IP has waited long enough. A new probe distinguishes a lost SYN from a
+    /// firewall.
     /// </summary>
     public bool IsIgnored(Stream* c, long now)
     {
@@ -197,7 +206,7 @@ internal sealed unsafe class SpliceSources
         var known = _known;
         if (known.IsEmpty || known.Find(FrontOf(c)) is not { } local)
         {
-            // It is only counted if its address gets protection later.
+            // The stream is only counted as unprotected if its address gets protection later.
             return UnprotectedReason.NoAnswer;
         }
 
@@ -238,7 +247,7 @@ internal sealed unsafe class SpliceSources
         return UnprotectedReason.Full;
     }
 
-    /// <summary>Why a server is not connected from a floating IP.</summary>
+    /// <summary>Returns why a server is not connected to from a floating IP.</summary>
     private UnprotectedReason WhyNot(
         KnownFloatingIps known, KnownFloatingIps.Local local, SpliceProbes.Target target,
         SpliceProbes.SourceProbe? trial, int backend,
@@ -287,7 +296,9 @@ internal sealed unsafe class SpliceSources
         return null;
     }
 
-    /// <summary>The trial of the address from which a client of a floating IP would be connected to a server.</summary>
+    /// <summary>
+    /// Returns the probe of the source address that would be used to connect a floating IP's client to the server.
+    /// </summary>
     private SpliceProbes.SourceProbe? ProbeOf(
         KnownFloatingIps known, KnownFloatingIps.Local local, SpliceProbes.Target target, int backend)
     {
@@ -322,7 +333,7 @@ internal sealed unsafe class SpliceSources
         && local.Front == front && LeftOut(local, _state.Config.Servers[server].Proxy) is null
         && !IsOnNode(known, at) && !known.IsEncrypted(at);
 
-    /// <summary>Why a floating IP's setting leaves a backend out; null: it does not.</summary>
+    /// <summary>Returns why a floating IP's setting excludes a backend, or null if it does not.</summary>
     private UnprotectedReason? LeftOut(KnownFloatingIps.Local local, int backend)
     {
         if (local.IsForKubernetes && !_kubernetes[backend])
@@ -341,7 +352,10 @@ internal sealed unsafe class SpliceSources
     private static bool IsOnNode(KnownFloatingIps known, IPAddress server) =>
         IPAddress.IsLoopback(server) || known.Nodes.Contains(WireAddress.Of(server));
 
-    /// <summary>All threads share the count. It stops at the limit, and a race only loses one.</summary>
+    /// <summary>
+    /// Counts a connection and returns whether the frontend is busy. All threads share the count. It stops at the
+    /// limit, and a race only loses one.
+    /// </summary>
     private bool IsBusy(int frontend, long now)
     {
         ref var rate = ref _rates[frontend];

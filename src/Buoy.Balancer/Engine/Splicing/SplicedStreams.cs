@@ -6,15 +6,15 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Streams that only pass bytes leave the shard: the kernel passes them on (<see cref="SpliceDaemonClient"/>). Here
-/// stays what is counted, limited and logged of them, until the node's daemon tells that they are over.
+/// Hands streams that only forward bytes to the kernel (<see cref="SpliceDaemonClient"/>). The shard keeps counting and
+/// limiting them, and logs them when the node's daemon reports that they have closed.
 /// </summary>
 internal sealed unsafe class SplicedStreams<TPoller>(
     ShardContext shard, RuleStreams streams, Deadlines deadlines, Wire<TPoller> wire, SessionAccounting accounts,
     AdoptedStreams<TPoller> adopted)
     where TPoller : struct, IPoller
 {
-    /// <summary>What fits into one message to the daemon, for each direction.</summary>
+    /// <summary>The most pending bytes per direction that fit into one message to the daemon.</summary>
     private const int MaxPending = 80_000;
     private readonly ShardContext _shard = shard;
     private readonly RuleStreams _streams = streams;
@@ -22,10 +22,12 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     private readonly Wire<TPoller> _wire = wire;
     private readonly AdoptedStreams<TPoller> _adopted = adopted;
 
-    /// <summary>For the census, by a stream's index: the address that its client came to.</summary>
+    /// <summary>
+    /// The address that each stream's client connected to, by stream index. It is cached for <see cref="Census"/>.
+    /// </summary>
     private (int Generation, WireAddress Front)[] _fronts = [];
 
-    /// <summary>Hands a joined stream over, if it is at rest here. False: not now.</summary>
+    /// <summary>Hands a connected stream to the kernel. Returns false if that is not possible at the moment.</summary>
     public bool Leave(Stream* c)
     {
         var s = c->ServerLink;
@@ -66,14 +68,14 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         return true;
     }
 
-    /// <summary>Ends one there; what became of it is told as of any other.</summary>
+    /// <summary>Asks the daemon to close a spliced stream. The daemon then reports its end like any other.</summary>
     public void Close(Stream* c) =>
         _shard.Plane.Splices!.Send(new SpliceMessage(SpliceMessageKind.Close, _adopted.TagOf(c)));
 
     /// <inheritdoc cref="AdoptedStreams{TPoller}.Forget"/>
     public void Forget() => _adopted.Forget();
 
-    /// <summary>The streams that would end with this node, by their address and the reason.</summary>
+    /// <summary>Counts the streams that would be lost with this node, by frontend address and reason.</summary>
     public Dictionary<(WireAddress, UnprotectedReason), int> Census()
     {
         var counts = new Dictionary<(WireAddress, UnprotectedReason), int>();
@@ -103,8 +105,8 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     }
 
     /// <summary>
-    /// The daemon tells what became of a stream. It is null where that left meanwhile; the outcome is null where it
-    /// simply ended.
+    /// Handles the daemon's report about a stream. Returns the stream, or null if there is none to continue with.
+    /// <paramref name="next"/> is null if the stream simply ended.
     /// </summary>
     public Stream* OnMessage(SpliceMessage m, out Outcome? next)
     {
@@ -147,7 +149,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         return c;
     }
 
-    /// <summary>It could not go on without its sockets.</summary>
+    /// <summary>Resumes a stream whose sockets the daemon has returned, because it could not be spliced.</summary>
     private Outcome TakeBack(Stream* c, SpliceMessage m)
     {
         var s = _wire.TakeServer(m.ServerFd, c->Server, kept: false);
@@ -174,7 +176,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
 
         if (c->EndCause is (byte)'K' or (byte)'D')
         {
-            // It was to be closed, and came back before the daemon heard that.
+            // The stream was to be closed, but came back before the daemon received that request.
             return Outcome.Fail(0, (char)c->EndCause, '-');
         }
 
@@ -182,7 +184,9 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         return Next.Wait;
     }
 
-    /// <summary>What keeps it here; <see cref="UnprotectedReason.Young"/>: nothing but time.</summary>
+    /// <summary>
+    /// Returns what prevents the handover, or <see cref="UnprotectedReason.Young"/> if it is only a matter of time.
+    /// </summary>
     private UnprotectedReason Obstacle(Stream* c, Link* s)
     {
         const LinkFlags ends = LinkFlags.InEnd | LinkFlags.OutEnd | LinkFlags.Error | LinkFlags.ReadHangUp;
@@ -236,7 +240,9 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         return new ReadOnlySpan<byte>(BufferPool.Start(l->Out), l->OutLength).ToArray();
     }
 
-    /// <summary>Nothing of it is on its way here but what a buffer holds.</summary>
+    /// <summary>
+    /// Whether the link has no data in flight in this process, except in an output buffer that fits into the offer.
+    /// </summary>
     private static bool Rests(Link* l) =>
         l->Mode == InMode.Raw && l->Parcel == 0 && l->PipeBytes == 0 && l->InLength == 0 && l->OutLength <= MaxPending;
 }

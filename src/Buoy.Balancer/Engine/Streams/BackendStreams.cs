@@ -3,8 +3,8 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The streams of each backend, for one shard's log lines (%bc). Every request changes that number, so a busy shard
-/// reads the other shards' part only for the first lines of a period. Its own part is always exact.
+/// Counts the streams of each backend for one shard's log lines (%bc). Every request changes that number, so a busy
+/// shard reads the other shards' counts only for the first lines of a period. Its own count is always exact.
 /// </summary>
 internal sealed unsafe class BackendStreams(Counters counters, int shard, int proxies, int periodMs)
 {

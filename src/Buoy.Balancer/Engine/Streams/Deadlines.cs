@@ -4,8 +4,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// When a stream's patience ends. A client's entry in the wheel stands for its whole stream; it is worked out from the
-/// state and the last activity when its slot fires, so that traffic costs no timer operations.
+/// Computes when a stream times out. The client's entry in the timer wheel represents the whole stream. The deadline is
+/// computed from the state and the last activity when that entry fires, so that traffic costs no timer operations.
 /// differences.md, "Which timer runs when" has the table that <see cref="Of"/> follows.
 /// </summary>
 internal sealed unsafe class Deadlines
@@ -17,25 +17,29 @@ internal sealed unsafe class Deadlines
 
     public const long Never = long.MaxValue;
 
-    /// <summary>How long a client may keep its side open after our last byte where no time-out is set, ms.</summary>
+    /// <summary>How long (ms) a client may keep its side open after our last byte if no timeout is set.</summary>
     private const int LingerDefault = 10_000;
 
-    /// <summary>How long a client without requests may take to read that it is to go, ms.</summary>
+    /// <summary>How long (ms) an idle HTTP/2 client may take to read that its connection is being closed.</summary>
     private const int FarewellMs = 1000;
 
-    /// <summary>A stream that is to be handed over was in the midst of something, ms.</summary>
+    /// <summary>The longest pause (ms) before the handover of a stream that was busy is tried again.</summary>
     private const int LeaveAgainMs = 1000;
 
-    /// <summary>Between two attempts, ms, at most the connect time-out (manual, "retries").</summary>
+    /// <summary>
+    /// The pause (ms) between two connection attempts, capped by the connect timeout (manual, "retries").
+    /// </summary>
     private const int RetryDelay = 1000;
 
-    /// <summary>Between two looks at a send queue, ms: no event says that it has become empty.</summary>
+    /// <summary>
+    /// The interval (ms) at which a send queue is polled, because no event signals that it has become empty.
+    /// </summary>
     private const int SendQueueMs = 1000;
 
-    /// <summary>Between two looks at a connect from a floating IP, ms.</summary>
+    /// <summary>The interval (ms) at which a connect from a floating IP is checked.</summary>
     private const int SourceMs = 50;
 
-    /// <summary>Between two looks at a server that has not responded to a TLS hello, ms.</summary>
+    /// <summary>The interval (ms) at which a server that has not responded to a TLS ClientHello is checked.</summary>
     public const int HelloMs = 500;
 
     public Deadlines(ShardContext shard, RuleStreams streams, TimerWheel wheel)
@@ -48,7 +52,7 @@ internal sealed unsafe class Deadlines
 
     private static long After(long from, int? timeout) => timeout is int t ? from + t : Never;
 
-    /// <summary>Its TLS hello is kept, because the server has sent nothing yet.</summary>
+    /// <summary>Whether the stream still holds its TLS ClientHello, because the server has sent nothing yet.</summary>
     public static bool AwaitsHello(Stream* c) =>
         !c->Has(StreamFlags.Http) && c->State == StreamState.Joined && c->BytesOut == 0 && c->HoldLength > 0;
 
@@ -61,7 +65,7 @@ internal sealed unsafe class Deadlines
         }
     }
 
-    /// <summary>The wheel looked too early: it looks again.</summary>
+    /// <summary>Schedules the stream's timer again after it fired before the deadline.</summary>
     public void File(Stream* c, long due)
     {
         due = NextCheck(c, due);
@@ -71,14 +75,14 @@ internal sealed unsafe class Deadlines
         }
         else
         {
-            // Nothing to wait for in this state; a later state files itself.
+            // This state has no deadline. A later state arms the timer itself.
             _wheel.Remove(&c->Client);
         }
     }
 
     /// <summary>
-    /// Which side is waited for changes with the traffic, of which the wheel does not hear: it looks again after the
-    /// shorter of the two time-outs.
+    /// Returns when the timer must fire next. Traffic changes which side is waited for without updating the timer
+    /// wheel, so the timer fires after the shorter of the two timeouts.
     /// </summary>
     private long NextCheck(Stream* c, long due)
     {
@@ -110,7 +114,7 @@ internal sealed unsafe class Deadlines
             return due;
         }
 
-        // One that could not leave so far is looked at less and less often.
+        // A stream that could not be handed over so far is checked less and less often.
         long again = _shard.Now + Math.Min((_shard.Now - c->StateSince) / 4, LeaveAgainMs) + 1;
         return Math.Min(due, Math.Max(again, SpliceSources.DueOf(c)));
     }
@@ -124,7 +128,9 @@ internal sealed unsafe class Deadlines
     private static bool MayHaveTail(Stream* c) =>
         c->State is StreamState.Request or StreamState.Carrier or StreamState.Closing;
 
-    /// <summary>Bytes of an earlier response left at that time, so the client was not idle before it.</summary>
+    /// <summary>
+    /// Records that bytes of an earlier response were sent at that time, so the client was not idle before it.
+    /// </summary>
     public static void NoteProgress(Stream* c, long at)
     {
         c->Client.LastActivity = Math.Max(c->Client.LastActivity, at);
@@ -191,8 +197,8 @@ internal sealed unsafe class Deadlines
     }
 
     /// <summary>
-    /// One side of a tunnel has timed out. True if it was only silent and the other side has a longer time-out, within
-    /// which that may still send.
+    /// Called when one side of a tunnel has timed out. Returns true if that side was only idle and the other side has a
+    /// longer timeout, within which it may still send.
     /// </summary>
     public bool IsOneSided(Stream* c, bool server)
     {
@@ -206,7 +212,7 @@ internal sealed unsafe class Deadlines
             && side->PipeBytes == 0 && !side->Has(LinkFlags.InEnd | LinkFlags.OutEnd);
     }
 
-    /// <summary>The time-outs of a stream that only passes bytes, for whoever goes on with it.</summary>
+    /// <summary>Returns the client's and the server's timeouts for a stream that only forwards bytes.</summary>
     public (Splice.SplicePeerSettings Client, Splice.SplicePeerSettings Server) SettingsOf(Stream* c)
     {
         var frontend = _config.Proxies[c->Frontend].Timeouts;
@@ -220,7 +226,7 @@ internal sealed unsafe class Deadlines
             new((uint)(open ?? 0), (uint)(halfClosed ?? 0));
     }
 
-    /// <summary>When the stream's patience ends, and whether the server is to blame then.</summary>
+    /// <summary>Returns when the stream times out, and whether that is the server's timeout.</summary>
     public long Of(Stream* c, out bool server)
     {
         server = false;
@@ -300,7 +306,9 @@ internal sealed unsafe class Deadlines
         return Math.Min(due, idleSince + DrainingClients.MaxIdleMs);
     }
 
-    /// <summary>While it has streams, those have their own.</summary>
+    /// <summary>
+    /// Returns the idle deadline of an HTTP/2 connection. While it has streams, only their own deadlines apply.
+    /// </summary>
     private static long OfMultiplexed(Stream* c, TimeoutsConfig client)
     {
         int? idle = c->Client.Has(LinkFlags.CloseAfter) ? FarewellMs
@@ -325,8 +333,8 @@ internal sealed unsafe class Deadlines
     }
 
     /// <summary>
-    /// A side's time-out runs only while something is expected of it: that it takes what is there for it, or that it
-    /// speaks. Who is not read, because the other side is slow, may be silent.
+    /// A side's timeout runs only while it is expected to receive pending bytes or to send. A side that is not being
+    /// read, because the other side is slow, does not time out.
     /// </summary>
     private static long SideDue(Link* side, bool takes, bool speaks, int? timeout, int? halfClosed)
     {
@@ -350,7 +358,8 @@ internal sealed unsafe class Deadlines
         bool toClient = c->Client.OutLength > 0 || s->PipeBytes > 0;
         bool requestDone = c->Client.Mode != InMode.Body;
 
-        // A server owes nothing while the request is open: an upload may pause, and a two-way stream may be quiet.
+        // The server's timeout does not run while the request is incomplete: an upload may pause, and a two-way stream
+        // may be idle.
         server = !toClient && (toServer || requestDone);
         if (server)
         {

@@ -2,113 +2,122 @@ using Buoy.Balancer.Rules;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>How a stream goes on.</summary>
+/// <summary>What happens next with a stream.</summary>
 internal enum Next : byte
 {
-    /// <summary>Nothing more can be done now: an event or a time goes on with it.</summary>
+    /// <summary>Nothing more can be done until an event or a timer resumes the stream.</summary>
     Wait,
 
     /// <summary>The client speaks HTTP/2: its connection carries many streams from here on.</summary>
     Multiplex,
 
-    /// <summary>A request's head is complete and stands in the scratch buffer.</summary>
+    /// <summary>A request's headers are complete and are in the scratch buffer.</summary>
     Request,
 
-    /// <summary>Likewise a response's.</summary>
+    /// <summary>A response's headers are complete and are in the scratch buffer.</summary>
     Response,
 
-    /// <summary>Its first bytes may pass: they go to a backend (<see cref="Outcome.Proxy"/>).</summary>
+    /// <summary>The stream's first bytes are accepted and go to a backend (<see cref="Outcome.Proxy"/>).</summary>
     Forward,
 
-    /// <summary>It asks for the statistics page of a proxy.</summary>
+    /// <summary>The request is for a proxy's statistics page.</summary>
     Serve,
 
-    /// <summary>It waits for room at a server; who waits longest is looked at again.</summary>
+    /// <summary>
+    /// The stream was queued to wait for a server slot. The queue is then checked again from its start.
+    /// </summary>
     Queued,
 
     /// <summary>Another server is chosen.</summary>
     Redispatch,
 
-    /// <summary>Its server only sends it elsewhere.</summary>
+    /// <summary>The chosen server is configured to redirect the request.</summary>
     Redirect,
 
-    /// <summary>Client and server are joined on a kept connection: what the client still has goes on.</summary>
+    /// <summary>
+    /// The client is joined to a reused server connection. The client's remaining bytes are forwarded.
+    /// </summary>
     Joined,
 
-    /// <summary>A new connection to a server stands: rules look at what that says, then bytes go both ways.</summary>
+    /// <summary>
+    /// A new server connection is established. Rules inspect what the server sends, then bytes flow both ways.
+    /// </summary>
     Connected,
 
-    /// <summary>Whatever either side has goes to the other.</summary>
+    /// <summary>Each side's bytes are forwarded to the other.</summary>
     Relay,
 
     /// <summary>
-    /// The head of the server's answer went to the client: the body goes on, or the exchange is complete.
+    /// The response's headers were sent to the client. The body follows, or the exchange is complete.
     /// </summary>
     Answering,
 
-    /// <summary>The answer that rules ask for stands in their scope, to be sent.</summary>
+    /// <summary>Rules have prepared a response in their scope, which is to be sent.</summary>
     Reply,
 
-    /// <summary>An answer of ours was sent, or waits for room.</summary>
+    /// <summary>A response of the balancer's own was sent, or waits for buffer space.</summary>
     Answered,
 
-    /// <summary>It is over without an answer, and its client is closed.</summary>
+    /// <summary>The stream ends without a response, and the client's connection is closed.</summary>
     Close,
 
-    /// <summary>It was told why it is over: its client is closed once it has read that.</summary>
+    /// <summary>The client was sent a final response. Its connection is closed once it has read that.</summary>
     HangUp,
 
-    /// <summary>The client gave up, in a phase of the manual's (8.5).</summary>
+    /// <summary>The client aborted, in one of the manual's phases (8.5).</summary>
     Abort,
 
-    /// <summary>As <see cref="Close"/>, by a rule that may ask for silence.</summary>
+    /// <summary>Like <see cref="Close"/>, but by a rule, which may ask for a silent drop.</summary>
     Drop,
 
-    /// <summary>It failed, which is answered where that is still possible.</summary>
+    /// <summary>The stream failed. An error response is sent if that is still possible.</summary>
     Fail,
 
-    /// <summary>No request can be made of what came.</summary>
+    /// <summary>The client's bytes are not a valid request.</summary>
     BadRequest,
 
-    /// <summary>The client ended, with so many bytes of a request sent; silent: it was reset.</summary>
+    /// <summary>
+    /// The client closed after <see cref="Outcome.Have"/> bytes of a request. <see cref="Outcome.Silent"/> means that
+    /// it reset the connection.
+    /// </summary>
     ClientLeft,
 
-    /// <summary>The server ended before its answer began.</summary>
+    /// <summary>The server closed before its response began.</summary>
     ServerLeft,
 
-    /// <summary>No answer can be made of what the server sent.</summary>
+    /// <summary>The server's bytes are not a valid response.</summary>
     Junk,
 
     /// <summary>The client's connection turned out to be gone when something was sent on it.</summary>
     ClientGone,
 
-    /// <summary>Likewise the server's.</summary>
+    /// <summary>The server's connection turned out to be gone when something was sent on it.</summary>
     ServerGone,
 }
 
 /// <summary>
-/// What a part of the engine says of the stream it worked on. None of them ends a stream:
-/// <see cref="StreamFlow{TPoller}"/> alone does what is said here.
+/// The result that a part of the engine returns for a stream. The parts never end a stream themselves: only
+/// <see cref="StreamFlow{TPoller}"/> acts on the result.
 /// </summary>
 internal readonly struct Outcome(
     Next next, int have = 0, int proxy = -1, int status = 0, char cause = '\0', char phase = '\0', bool silent = false)
 {
     public readonly Next Next = next;
 
-    /// <summary>Nothing is sent that would tell the client, or nothing is logged.</summary>
+    /// <summary>Whether the client is not notified, or nothing is logged.</summary>
     public readonly bool Silent = silent;
 
-    /// <summary>Cause and phase of an end (configuration manual, 8.5).</summary>
+    /// <summary>The termination cause and phase (configuration manual, 8.5).</summary>
     public readonly byte Cause = (byte)cause;
     public readonly byte Phase = (byte)phase;
 
-    /// <summary>Of the answer to a failure, 0 = none.</summary>
+    /// <summary>The status of the error response, or 0 if none is sent.</summary>
     public readonly short Status = (short)status;
 
     /// <summary>Bytes in the scratch buffer that belong to the stream.</summary>
     public readonly int Have = have;
 
-    /// <summary>A frontend or backend, -1 = none.</summary>
+    /// <summary>The index of a frontend or backend, or -1.</summary>
     public readonly int Proxy = proxy;
 
     public static Outcome Fail(int status, char cause, char phase) =>

@@ -5,7 +5,7 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Where a direction stands after its bytes were moved.</summary>
+/// <summary>The state of one direction after its bytes were forwarded.</summary>
 internal enum RelayResult : byte
 {
     /// <summary>The source has no more for now, or its message is complete.</summary>
@@ -14,7 +14,7 @@ internal enum RelayResult : byte
     /// <summary>The receiver takes nothing, so the source is not read.</summary>
     Blocked,
 
-    /// <summary>The source ended, and everything of it was sent.</summary>
+    /// <summary>The source has closed, and all its bytes were sent.</summary>
     Ended,
 
     /// <summary>The body's framing is broken.</summary>
@@ -25,16 +25,17 @@ internal enum RelayResult : byte
 }
 
 /// <summary>
-/// Two joined links, and what moves their bytes: a copy, or a splice through a pipe; for TCP, tunnels and HTTP bodies
-/// alike. A direction never reads while its receiver has bytes unsent, so memory is bounded by one read per direction.
+/// Forwards bytes between two joined links, by copying or with splice(2) through a pipe, for TCP, tunnels and HTTP
+/// bodies alike. A direction never reads while its receiver has bytes unsent, so memory is bounded by one read per
+/// direction.
 /// </summary>
 internal sealed unsafe class Relay<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, Wire<TPoller> wire, RunQueue runQueue, TimerWheel wheel)
     where TPoller : struct, IPoller
 {
     /// <summary>
-    /// Full reads after which a direction is spliced, if none of its turns between them had less than one: a sender
-    /// whose window is a buffer and a half never fills three in a row.
+    /// The number of full reads after which a direction uses splice(2). They need not be consecutive, as long as every
+    /// turn of the event loop has one: a sender whose window is a buffer and a half never fills three in a row.
     /// </summary>
     public const int SpliceAfter = 3;
 
@@ -65,8 +66,8 @@ internal sealed unsafe class Relay<TPoller>(
     private readonly bool[] _free =
         [.. shard.Config.Proxies.Select(p => shard.Plane.State.Reach is not null && HedgedConnects<TPoller>.IsFree(p))];
 
-    /// <summary>The count towards <see cref="SpliceAfter"/> after a copy's read.</summary>
-    /// <param name="first">It was the first read of its turn.</param>
+    /// <summary>Returns the new count towards <see cref="SpliceAfter"/> after a read.</summary>
+    /// <param name="first">True for the first read in this turn of the event loop.</param>
     public static int FullReadsAfter(int count, bool full, bool first)
     {
         if (full)
@@ -82,7 +83,7 @@ internal sealed unsafe class Relay<TPoller>(
         return count;
     }
 
-    /// <summary>Moves what a link has to its peer until one of them has no more to give or to take.</summary>
+    /// <summary>Forwards a link's bytes to its peer until the link has no more or the peer accepts no more.</summary>
     /// <param name="src">The link that is read.</param>
     /// <param name="c">The stream.</param>
     public RelayResult Move(Link* src, Stream* c)
@@ -104,7 +105,7 @@ internal sealed unsafe class Relay<TPoller>(
                     return sent == SendResult.Gone ? RelayResult.Gone : RelayResult.Blocked;
                 }
 
-                // Nobody listened to the source meanwhile: its silence counts from here.
+                // The source was not read meanwhile, so its idle time counts from here.
                 src->LastActivity = _shard.Now;
             }
 
@@ -160,7 +161,7 @@ internal sealed unsafe class Relay<TPoller>(
         }
     }
 
-    /// <summary>A side that has timed out counts as half-closed. Gives its link.</summary>
+    /// <summary>Marks the side that has timed out as half-closed, and returns its link.</summary>
     public static Link* EndTimedOutSide(Stream* c, bool server)
     {
         var side = server ? c->ServerLink : &c->Client;
@@ -194,7 +195,7 @@ internal sealed unsafe class Relay<TPoller>(
             && _shard.Now >= SpliceSources.DueOf(c)) && _wire.TakePipe(src);
     }
 
-    /// <summary>Socket to pipe; the loop sees what came of it.</summary>
+    /// <summary>Moves bytes from the socket into a pipe. The loop in <see cref="Move"/> handles the result.</summary>
     private void Splice(Link* src, Stream* c)
     {
         nint want = PipePool.PipeSize;
@@ -224,7 +225,7 @@ internal sealed unsafe class Relay<TPoller>(
         CountSpliced(src, c, r);
     }
 
-    /// <summary>Socket to scratch to the other socket.</summary>
+    /// <summary>Copies bytes from one socket to the other through the scratch buffer.</summary>
     private RelayResult Copy(Link* src, Link* dst, Stream* c, bool first)
     {
         nint want = _scratchSize;
@@ -287,7 +288,9 @@ internal sealed unsafe class Relay<TPoller>(
         return SendPart(c, src, _scratch, 0, n) ? RelayResult.All : RelayResult.Gone;
     }
 
-    /// <summary>Reads the rest of a request that has its response. Null once the next request may be read.</summary>
+    /// <summary>
+    /// Discards the rest of a request that already has its response. Returns null once the next request may be read.
+    /// </summary>
     public Outcome? DiscardRequest(Stream* c)
     {
         for (int reads = 0; !c->RequestBody.Done; reads++)
@@ -329,8 +332,9 @@ internal sealed unsafe class Relay<TPoller>(
     }
 
     /// <summary>
-    /// A client's first bytes are kept until its server speaks, where they are a TLS hello and nothing more: another
-    /// server may be told the same if this one ends without a word (<see cref="HedgedConnects{TPoller}.Repeats"/>).
+    /// Keeps a client's first bytes until its server responds, if they are just a TLS ClientHello. They can then be
+    /// sent to another server if this one closes without sending anything
+    /// (<see cref="HedgedConnects{TPoller}.Repeats"/>).
     /// </summary>
     private void KeepHello(Link* src, Stream* c, int length)
     {
@@ -346,14 +350,14 @@ internal sealed unsafe class Relay<TPoller>(
     }
 
     /// <summary>
-    /// Sends a part of a link's message to its peer: through its filters, and framed as the peer needs it. False when
-    /// the peer's connection failed.
+    /// Sends a part of a link's message to its peer, through its filters and framed as the peer needs it. Returns false
+    /// if the peer's connection failed.
     /// </summary>
     /// <param name="c">The stream.</param>
-    /// <param name="src">Whose message it is.</param>
+    /// <param name="src">The link from which the message comes.</param>
     /// <param name="data">In the scratch buffer: the headers, if this is the first part, and bytes of the body.</param>
-    /// <param name="headLength">Of the headers.</param>
-    /// <param name="bodyLength">Of the bytes behind them.</param>
+    /// <param name="headLength">The length of the headers.</param>
+    /// <param name="bodyLength">The length of the body bytes that follow the headers.</param>
     public bool SendPart(Stream* c, Link* src, byte* data, int headLength, int bodyLength)
     {
         bool last = c->BodyOf(src).Done, framed = src->Has(LinkFlags.Stream);
@@ -386,7 +390,7 @@ internal sealed unsafe class Relay<TPoller>(
 
     private ReadOnlySpan<byte> Filter(Stream* c, Link* src, ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> trailers)
     {
-        // Filters and the cache keep trailers as they stand in the last chunk.
+        // Filters and the cache keep trailers in the text form that they have in the last chunk.
         var lines = new HeaderWriter(_headOut);
         lines.Fields(new FieldReader(trailers, packed: true));
         var filters = FiltersOf(c, src);
@@ -416,8 +420,8 @@ internal sealed unsafe class Relay<TPoller>(
     }
 
     /// <summary>
-    /// Filters, in the scratch buffer, the part of a request's body that waits for a server with its headers. Gives its
-    /// new length.
+    /// Filters, in the scratch buffer, the part of a request's body that waits for a server together with the headers.
+    /// Returns its new length.
     /// </summary>
     public int FilterFirst(Stream* c, int at, int length)
     {
@@ -429,7 +433,8 @@ internal sealed unsafe class Relay<TPoller>(
     }
 
     /// <summary>
-    /// Sends to the link's peer. With pacers, what follows the headers waits there for their consent.
+    /// Sends to the link's peer. With a bandwidth limit, the bytes after the headers wait in the peer's buffer until
+    /// the limit allows them.
     /// </summary>
     private bool Send(Stream* c, Link* src, byte* data, int headLength, int length)
     {
@@ -471,7 +476,7 @@ internal sealed unsafe class Relay<TPoller>(
         return delivery;
     }
 
-    /// <summary>A link of the stream whose pacers are to be asked again now, or null.</summary>
+    /// <summary>Returns a link of the stream whose bandwidth-limit delay has expired, or null.</summary>
     public Link* TakeDelayed(Stream* c)
     {
         var src = c->State != StreamState.Joined || _streams.Of(c) is not { } st ? null
@@ -494,7 +499,7 @@ internal sealed unsafe class Relay<TPoller>(
                 return Send(c, src, head, headLength, headLength) && Send(c, src, p, 0, chunks.Length);
             }
 
-            // The head as it was written lies in the scratch buffer, so that this one is free.
+            // The rewritten headers are in the scratch buffer, so the header output buffer is free to use.
             Buffer.MemoryCopy(head, _headOut, _scratchSize, headLength);
             Buffer.MemoryCopy(p, _headOut + headLength, _scratchSize, chunks.Length);
             return Send(c, src, _headOut, headLength, headLength + chunks.Length);

@@ -15,8 +15,9 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The end of a session or request: counters, times, the log. What only some log formats ask for (addresses of the
-/// server's connection, numbers and ids of requests) is not allocated where no format of the configuration needs it.
+/// Updates counters and times and writes the log when a session or request ends. Data that only some log formats need
+/// (addresses of the server connection, request numbers and IDs) is allocated only if a format of the configuration
+/// needs it.
 /// </summary>
 internal sealed unsafe class SessionAccounting
 {
@@ -31,33 +32,35 @@ internal sealed unsafe class SessionAccounting
     private readonly ClientDestinations _destinations;
     private readonly RuleStreams _streams;
 
-    /// <summary>Request lines for the log; only of frontends that log.</summary>
+    /// <summary>Request lines for the log. They are kept only for frontends that log.</summary>
     private readonly StreamTexts _requestLines;
     private readonly ILogSink _logs;
     private readonly LogContext _context;
 
-    /// <summary>Termination states by their letters, each made once.</summary>
+    /// <summary>A cache of termination state strings, keyed by their letters.</summary>
     private readonly Dictionary<int, string> _terminations = [];
     private byte[]? _errorLine;
 
-    /// <summary>By frontend; null where no format asks for anything.</summary>
+    /// <summary>The extra data that each frontend's formats need. It is null if no format needs any.</summary>
     private readonly LogNeeds[]? _logNeeds;
     private readonly StreamTexts _uniqueIds;
     private (LogAddress? Source, LogAddress? Server)[] _serverEnds = [];
     private readonly BackendStreams _backendStreams;
     private readonly bool _hasSteps;
 
-    /// <summary>By section: the profiles of its targets.</summary>
+    /// <summary>For each section, the log profiles of its log targets.</summary>
     private readonly LogProfile[][] _profiles;
 
     /// <summary>By frontend: <see cref="LogFormat.ServerSamples"/> of all its formats.</summary>
     private readonly SampleExpression[][] _serverSamples;
 
-    /// <summary>What the samples of a log format look at, made for the first line that has some.</summary>
+    /// <summary>
+    /// The scope in which a log format's samples are evaluated. It is created for the first line that has samples.
+    /// </summary>
     private StreamScope? _logScope;
     private Stream* _logged;
 
-    /// <summary>Bytes of an id at most, as the original's.</summary>
+    /// <summary>The maximum length of a unique ID in bytes, as in HAProxy.</summary>
     private const int MaxUniqueId = 256;
 
     public SessionAccounting(ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams streams)
@@ -124,7 +127,7 @@ internal sealed unsafe class SessionAccounting
     }
 
     /// <summary>
-    /// A frontend without a log format tells of a connection when it begins, not what became of it (manual 8.2.1).
+    /// Logs a connection when it begins, and not when it ends, if its frontend has no log format (manual 8.2.1).
     /// </summary>
     public void Introduce(Stream* c)
     {
@@ -142,9 +145,9 @@ internal sealed unsafe class SessionAccounting
     }
 
     /// <param name="c">The stream.</param>
-    /// <param name="backend">Its backend from here on.</param>
-    /// <param name="withBytes">What it sent so far counts there.</param>
-    /// <param name="counts">False: the backend's statistics do not show it.</param>
+    /// <param name="backend">The backend that the stream enters.</param>
+    /// <param name="withBytes">True if the bytes that the client has sent so far count in the backend.</param>
+    /// <param name="counts">False if the stream is left out of the backend's statistics.</param>
     public void EnterBackend(Stream* c, int backend, bool withBytes = true, bool counts = true)
     {
         c->Backend = backend;
@@ -159,7 +162,7 @@ internal sealed unsafe class SessionAccounting
         c->BackendCounters[(int)Counter.BytesIn] += withBytes ? c->BytesIn : 0;
     }
 
-    /// <summary>Counts and logs what ends here. Once per TCP session, once per HTTP request.</summary>
+    /// <summary>Counts and logs the end of a TCP session or an HTTP request. Does so once for each.</summary>
     public void End(Stream* c)
     {
         if (!c->Has(StreamFlags.InTransaction))
@@ -215,8 +218,9 @@ internal sealed unsafe class SessionAccounting
     }
 
     /// <summary>
-    /// option logasap: the line is written once the server is connected (TCP) or its response head is here (HTTP), with
-    /// "+" before what still grows. Without the option only a line of a TCP session that has nothing of the kind.
+    /// Implements option logasap: the line is written once the server is connected (TCP) or its response headers have
+    /// arrived (HTTP), with "+" before values that still grow. Without the option, this only logs a TCP session whose
+    /// format has no such values.
     /// </summary>
     public void LogEarly(Stream* c)
     {
@@ -234,14 +238,14 @@ internal sealed unsafe class SessionAccounting
         c->Flags |= StreamFlags.Logged;
     }
 
-    /// <summary>The stream has come to a step: a line where <c>log-steps</c> names it.</summary>
+    /// <summary>Called when the stream reaches a step. Logs a line if <c>log-steps</c> names that step.</summary>
     public void Reach(Stream* c, LogStep step)
     {
         if (_hasSteps && _config.Proxies[c->Frontend].LogSteps.Contains(step))
         {
             if (step is LogStep.Accept or LogStep.Request && _streams.Of(c) is { Upgraded: null } st)
             {
-                // Rules have not begun: what they keep is still the last request's.
+                // The rules have not run yet, so their state is still that of the previous request.
                 st.NextRequest();
             }
 
@@ -253,10 +257,10 @@ internal sealed unsafe class SessionAccounting
     {
         if (_logs.Wants(c->Frontend) && _streams.Of(c) is not { LogLevel: StreamRules.Silent })
         {
-            // An id is not made here: rules may still set what it is made of.
+            // The unique ID is not created here, because rules may still set its ingredients.
             var log = SoFar(c, Needs(c) & ~LogNeeds.PrintedId);
 
-            // What is no stream yet the original tells as one that was refused.
+            // HAProxy logs a connection that is not a stream yet as if it had been refused.
             if (step is LogStep.ConnectionRule or LogStep.SessionRule)
             {
                 log = log with { Termination = "PR" + log.Termination[2..] };
@@ -270,13 +274,16 @@ internal sealed unsafe class SessionAccounting
     private static int StatusIn(StreamScope scope) => scope.IsResponse ? scope.Response.Status : -1;
 
     /// <summary>
-    /// option dontlognull: the client has sent nothing. The bytes of a request that is incomplete or was refused unread
-    /// are not counted.
+    /// Whether the client has sent nothing, for option dontlognull. The bytes of a request that is incomplete or was
+    /// refused unread are not in the byte count.
     /// </summary>
     private static bool IsNull(Stream* c) => c->BytesIn == 0 && c->Client.InLength == 0
         && (c->Has(StreamFlags.Http) ? c->EndCause is 0 or (byte)'C' or (byte)'c' : !FailedUnread(c));
 
-    /// <summary>A stream may fail in the turn of its accept, before the poller has delivered its bytes.</summary>
+    /// <summary>
+    /// Whether a failed stream has unread bytes. It may fail in the same event loop turn as its accept, before the
+    /// poller has reported them.
+    /// </summary>
     private static bool FailedUnread(Stream* c)
     {
         byte first;
@@ -342,7 +349,10 @@ internal sealed unsafe class SessionAccounting
         return LogAddress.Of(_destinations.BytesOf(c));
     }
 
-    /// <summary>The client's socket is about to be closed, and the log or <c>show sess</c> will ask later.</summary>
+    /// <summary>
+    /// Saves the client's destination address before its socket is closed, because the log or <c>show sess</c> will
+    /// need it later.
+    /// </summary>
     public void KeepDestination(Stream* c)
     {
         bool mayBeLogged = (Needs(c) & (LogNeeds.LocalAddress | LogNeeds.Samples)) != 0;
@@ -379,7 +389,7 @@ internal sealed unsafe class SessionAccounting
         log.Step = step;
         if (http && c->RequestAt == 0 && c->Status > 0 && proxy.Formats?.Error is { } format)
         {
-            // It never was a request: a connection's error.
+            // No valid request was received, so this is logged as a connection error.
             log.Scope = LogScope(c);
             log.Text = Written(format, log);
         }
@@ -398,7 +408,7 @@ internal sealed unsafe class SessionAccounting
         }
     }
 
-    /// <summary>What the log can say of a stream, but for its samples.</summary>
+    /// <summary>Collects the stream's log fields, except for its samples.</summary>
     private SessionLog Describe(Stream* c, LogNeeds needs, long queue, long connect, long response, long total)
     {
         var st = _streams.Of(c);
@@ -435,7 +445,7 @@ internal sealed unsafe class SessionAccounting
             ResponseMs = response,
             TotalMs = total,
 
-            // In the original it ends below the stream.
+            // HAProxy rejects an invalid request before a stream exists, so it logs no bytes for it.
             BytesFromClient = never ? 0 : c->BytesIn,
             BytesToClient = c->BytesOut,
             Termination = Termination(c),
@@ -453,7 +463,7 @@ internal sealed unsafe class SessionAccounting
         };
     }
 
-    /// <summary>As far as it is now.</summary>
+    /// <summary>Collects the log fields of the stream whose rules are running, as they are at this moment.</summary>
     private SessionLog DescribeNow(LogNeeds needs)
     {
         var c = _streams.Described;
@@ -489,7 +499,9 @@ internal sealed unsafe class SessionAccounting
 
     private LogNeeds Needs(Stream* c) => _logNeeds is null ? LogNeeds.None : _logNeeds[c->Frontend];
 
-    /// <summary>A session (TCP) or request (HTTP) begins.</summary>
+    /// <summary>
+    /// Called when a session (TCP) or request (HTTP) begins. Numbers it and clears the previous one's data.
+    /// </summary>
     public void NumberRequest(Stream* c)
     {
         if (_plane.NumbersRequests)
@@ -514,7 +526,9 @@ internal sealed unsafe class SessionAccounting
         return default;
     }
 
-    /// <summary>The stream is about to leave its server's connection: notes what the log needs of that.</summary>
+    /// <summary>
+    /// Saves what the log needs from the server connection, just before the stream is detached from it.
+    /// </summary>
     public void NoteParting(Stream* c)
     {
         if (_logNeeds is null || c->ServerLink == null)
@@ -538,7 +552,7 @@ internal sealed unsafe class SessionAccounting
         }
     }
 
-    /// <summary>The connection to the server stands: notes its addresses where a format wants them.</summary>
+    /// <summary>Saves the addresses of an established server connection, if a log format needs them.</summary>
     public void NoteServerEnds(Stream* c, Link* s)
     {
         if ((Needs(c) & LogNeeds.ServerAddresses) != 0)
@@ -547,7 +561,10 @@ internal sealed unsafe class SessionAccounting
         }
     }
 
-    /// <summary>Another balancer has connected it, and has written the line that is due at that step.</summary>
+    /// <summary>
+    /// Takes over a stream that another balancer has connected. That balancer has written any line that is due at
+    /// connect time.
+    /// </summary>
     public void Adopt(Stream* c, IPEndPoint source, IPEndPoint server)
     {
         NumberRequest(c);
@@ -566,8 +583,8 @@ internal sealed unsafe class SessionAccounting
     }
 
     /// <summary>
-    /// The id by <c>unique-id-format</c>, made when it is first asked for, from what <paramref name="scope"/> knows of
-    /// the request by then; null where there is no format.
+    /// Returns the ID defined by <c>unique-id-format</c>, or null if there is no format. The ID is created on first
+    /// use, from what <paramref name="scope"/> knows of the request by then.
     /// </summary>
     public RetainedText? UniqueId(Stream* c, StreamScope? scope = null)
     {
@@ -581,7 +598,7 @@ internal sealed unsafe class SessionAccounting
 
     private RetainedText MakeUniqueId(Stream* c, StreamScope? scope)
     {
-        var id = _uniqueIds.Set(c, []); // what an id that is part of itself finds
+        var id = _uniqueIds.Set(c, []); // A format that refers to the ID itself finds it empty.
         Span<byte> buffer = stackalloc byte[MaxUniqueId];
         var text = new LogText(buffer);
         var log = new SessionLog
@@ -600,7 +617,7 @@ internal sealed unsafe class SessionAccounting
         return id.Set(text.Written);
     }
 
-    /// <summary>What samples may look at of a stream that no rules are run for.</summary>
+    /// <summary>Returns a scope for evaluating samples of a stream outside of rules.</summary>
     public StreamScope ScopeOf(Stream* c) => LogScope(c, named: false);
 
     private StreamScope LogScope(Stream* c, bool named = true)
@@ -628,7 +645,7 @@ internal sealed unsafe class SessionAccounting
         scope.ServerSource = scope.ServerDestination = default;
         if (ServerEnds(c) is ({ } near, { } far))
         {
-            // The connection itself may be gone, or serve another.
+            // The connection itself may be closed, or in use by another stream.
             scope.ServerSource = near.Raw;
             scope.ServerDestination = far.Raw;
         }
@@ -651,7 +668,9 @@ internal sealed unsafe class SessionAccounting
         return scope;
     }
 
-    /// <summary>Makes the id of the request in the scratch buffer, where samples of it are part of the id.</summary>
+    /// <summary>
+    /// Creates the unique ID from the request in the scratch buffer, if the ID may contain samples of it.
+    /// </summary>
     private void NameRequest(Stream* c)
     {
         if ((Needs(c) & LogNeeds.UniqueId) != 0 && (Needs(c) & LogNeeds.Samples) != 0 && _uniqueIds.Of(c) is null)
@@ -663,7 +682,7 @@ internal sealed unsafe class SessionAccounting
         }
     }
 
-    /// <summary>A request on its way to a server has its id by now; <c>unique-id-header</c> tells the server.</summary>
+    /// <summary>Writes <c>unique-id-header</c> into a request for a server, and creates the ID if necessary.</summary>
     public void WriteUniqueId(ref Http.HeaderWriter w, Stream* c, ProxyConfig frontend)
     {
         NameRequest(c);
@@ -704,7 +723,7 @@ internal sealed unsafe class SessionAccounting
     }
 
     /// <summary>
-    /// A connection's PROXY header never came, or its TLS handshake failed: one line in the format of the manual,
+    /// Logs that a connection's PROXY header never arrived or its TLS handshake failed, in the format of the manual,
     /// 8.2.5.
     /// </summary>
     public void LogHandshake(Stream* c, ConnectionError error)

@@ -13,7 +13,7 @@ internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines
     private readonly Deadlines _deadlines = deadlines;
     private readonly ClientDestinations _destinations = destinations;
 
-    /// <summary>Adds all streams of this shard; the list is the asker's, guarded by itself.</summary>
+    /// <summary>Adds all streams of this shard to the caller's list, which is also used as the lock.</summary>
     public void AddTo(List<SessionInfo> into)
     {
         lock (into)
@@ -44,15 +44,15 @@ internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines
             c->BytesIn, c->BytesOut);
     }
 
-    /// <summary>Shard, generation and index in one number.</summary>
+    /// <summary>Returns the stream's ID, which packs its shard, generation and index into one number.</summary>
     public long NameOf(Stream* c) =>
         ((long)(_shard.Id + 1) << ShardShift) | ((c->Client.Generation & Low24) << GenerationShift)
         | (uint)c->Client.Index;
 
-    /// <summary>The shard that has a stream of that name.</summary>
+    /// <summary>Returns the shard that owns the stream with this ID.</summary>
     public static int ShardOf(long name) => (int)(name >> ShardShift) - 1;
 
-    /// <summary>The stream of that name, if it is one of this shard's and still there; else null.</summary>
+    /// <summary>Returns the stream with this ID, or null if it belongs to another shard or no longer exists.</summary>
     public Stream* Find(long name)
     {
         int index = (int)(name & Low24);

@@ -3,13 +3,13 @@ using Buoy.Http;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Where a client's stream stands between client and server.</summary>
+/// <summary>The stage that a client's stream has reached.</summary>
 internal enum StreamState : byte
 {
     /// <summary>HTTP: no complete request yet. The deadline is http-request's or http-keep-alive's.</summary>
     Request,
 
-    /// <summary>Waits for a server with room (timeout queue).</summary>
+    /// <summary>The stream waits for a free server slot (timeout queue).</summary>
     Queued,
 
     /// <summary>connect(2) in progress (timeout connect).</summary>
@@ -21,26 +21,29 @@ internal enum StreamState : byte
     /// <summary>Client and server are joined.</summary>
     Joined,
 
-    /// <summary>The balancer itself answers; its answer is awaited or being written.</summary>
+    /// <summary>The balancer itself responds, and that response is awaited or being written.</summary>
     Local,
 
     /// <summary>A PROXY header is awaited; nothing is counted or logged as a request yet.</summary>
     Handshake,
 
-    /// <summary>A rule of the request waits.</summary>
+    /// <summary>The request is suspended while one of its rules waits.</summary>
     Held,
 
     /// <summary>The last bytes go to the client, then the connection is closed.</summary>
     Closing,
 
-    /// <summary>The kernel passes its bytes; there are no sockets here.</summary>
+    /// <summary>The kernel forwards the stream's bytes, and this process has no sockets for it.</summary>
     Spliced,
 
-    /// <summary>The client speaks HTTP/2: its connection carries others' requests and has none itself.</summary>
+    /// <summary>
+    /// The client's connection is HTTP/2. Its requests are streams of their own, and it has none itself.
+    /// </summary>
     Carrier,
 
     /// <summary>
-    /// Waits a moment to learn from which address it connects (<see cref="SpliceProbes"/>), or for a descriptor.
+    /// The stream waits a moment to learn from which address it connects (<see cref="SpliceProbes"/>), or for a free
+    /// descriptor.
     /// </summary>
     SourceWait,
 }
@@ -74,13 +77,13 @@ internal enum StreamFlags : uint
     /// <summary>Its request went to the server as HEAD, whatever the client sent (http-request set-method).</summary>
     AskedHead = 0x80,
 
-    /// <summary>Likewise as CONNECT.</summary>
+    /// <summary>The request went to the server as CONNECT, whatever the client sent.</summary>
     AskedConnect = 0x100,
 
     /// <summary>Its request was read to the end, nothing more is expected of the client.</summary>
     Complete = 0x200,
 
-    /// <summary>The response's head has been sent (errors can no longer be answered).</summary>
+    /// <summary>The response's headers have been sent, so an error response is no longer possible.</summary>
     Answered = 0x400,
 
     /// <summary>101 or CONNECT made it a tunnel.</summary>
@@ -95,7 +98,7 @@ internal enum StreamFlags : uint
     /// <summary>Counted in the shared connection count of <see cref="Stream.Server"/>.</summary>
     HoldsServer = 0x4000,
 
-    /// <summary>Idle server connections are kept for it alone.</summary>
+    /// <summary>Idle server connections are kept for this client alone.</summary>
     OwnsServers = 0x8000,
 
     /// <summary>Another server took over after a failure.</summary>
@@ -104,23 +107,26 @@ internal enum StreamFlags : uint
     /// <summary>Its log line was written before its end (option logasap).</summary>
     Logged = 0x20000,
 
-    /// <summary>It was no request, and its client was told that by HTTP/2 itself.</summary>
+    /// <summary>The request was invalid, and was refused at the HTTP/2 level.</summary>
     Refused = 0x80000,
 
     /// <summary>
-    /// Its server answers to the address that the client came to, so it can go on without this process.
+    /// The server connection comes from the floating IP that the client connected to, so the stream can continue
+    /// without this process.
     /// </summary>
     MayLeave = 0x40000,
 
-    /// <summary>Its server has not counted it as a session yet: it may still go to another one unseen.</summary>
+    /// <summary>
+    /// The stream is not yet in its server's session total, so it can still move to another server without a trace.
+    /// </summary>
     Uncounted = 0x100000,
 
     /// <summary>The upgrade that the request asks for is a WebSocket.</summary>
     WebSocketRequest = 0x200000,
 
     /// <summary>
-    /// The client has met NTLM or Negotiate. From then on its server connections stand for its login: it stays with
-    /// them, and nobody else gets them.
+    /// The client has used NTLM or Negotiate, which authenticate a connection. From then on the client stays on its
+    /// server connections, and no other client gets them.
     /// </summary>
     Authenticates = 0x400000,
 
@@ -130,7 +136,7 @@ internal enum StreamFlags : uint
     /// <summary>The bits of <see cref="Stream.Unprotected"/>.</summary>
     Reason = 0x1F000000,
 
-    /// <summary>The last connection to a server that it had speaks HTTP/2.</summary>
+    /// <summary>The stream's latest server connection uses HTTP/2.</summary>
     Http2Server = 0x20000000,
 
     /// <summary>Caches may store responses to the request's method.</summary>
@@ -140,7 +146,9 @@ internal enum StreamFlags : uint
     Repeatable = 0x80000000,
 }
 
-/// <summary>What the connections of one listener have in common: in memory once, and as long as their shard.</summary>
+/// <summary>
+/// The data that the connections of one listener share. It exists once per listener and lives as long as their shard.
+/// </summary>
 internal unsafe struct ListenerContext
 {
     public int Frontend;
@@ -149,7 +157,7 @@ internal unsafe struct ListenerContext
     public long* BindCounters;
     public State.ClientTally* Tally;
 
-    /// <summary>So many TCP clients are not asked for first bytes.</summary>
+    /// <summary>The number of upcoming TCP clients whose first bytes are not read right after the accept.</summary>
     public int Silent;
 
     /// <summary>Its connections are the cluster's own probes.</summary>
@@ -157,9 +165,9 @@ internal unsafe struct ListenerContext
 }
 
 /// <summary>
-/// A request, one after the other, or a TCP session: what is known of it between its client's link and its server's. In
-/// memory it begins with the client's link, so that one address leads to both. What most never need is in
-/// <see cref="Extras"/>.
+/// The state of a TCP session, or of one HTTP request after another, between the client's link and the server's. In
+/// memory it begins with the client's link, so that one address leads to both. Fields that most streams never need are
+/// in <see cref="Extras"/>.
 /// </summary>
 internal unsafe struct Stream
 {
@@ -167,40 +175,47 @@ internal unsafe struct Stream
     public ListenerContext* ListenerContext;
     private Extras* _extras;
 
-    /// <summary>What is to be logged as termination cause and session state, 0 = none yet.</summary>
+    /// <summary>The termination cause and session state for the log, or 0 if there are none yet.</summary>
     public byte EndCause;
     public byte EndPhase;
     public short Status;
     public int Retries;
 
-    /// <summary>Client's sockaddr as accept gave it.</summary>
+    /// <summary>The client's sockaddr, as returned by accept.</summary>
     public SocketAddressBytes Address;
 
     /// <summary>
-    /// In a queue: streams served from it before. Afterwards: how many were served while it waited, with itself; 0 = it
-    /// did not wait.
+    /// While queued: how many streams the queue had served when this one joined. Afterwards: how many were served while
+    /// it waited, including itself, or 0 if it did not wait.
     /// </summary>
     public int QueuePosition;
     public long* BackendCounters;
     public long* ServerCounters;
 
-    /// <summary>When its session or request began, ms. A connection may outlive any time of 32 bits.</summary>
+    /// <summary>
+    /// When the session or request began (ms). It has 64 bits, because a connection may outlive a 32-bit time.
+    /// </summary>
     public long Begin;
 
     /// <summary>When <see cref="State"/> was entered.</summary>
     public long StateSince;
 
-    /// <summary>Accepted, or the request before ended: what comes until <see cref="Begin"/> is idle time.</summary>
+    /// <summary>
+    /// When the connection was accepted or the previous request ended. The time until <see cref="Begin"/> is idle time.
+    /// </summary>
     public long IdleFrom;
 
     /// <summary>
-    /// Times of this session or request, ms, 0 = not yet: request complete, queue left, connected, response begun.
+    /// When (ms) the request was complete, the queue was left, the server was connected, and the response began. Each
+    /// is 0 until then.
     /// </summary>
     public long RequestAt, QueueAt, ConnectAt, ResponseAt;
     public long BytesIn;
     public long BytesOut;
 
-    /// <summary>What a TCP stream does without, as long as nothing unusual happens. All zero is the default.</summary>
+    /// <summary>
+    /// Fields that an ordinary TCP stream does not need, allocated on demand. All zero is the default.
+    /// </summary>
     private struct Extras
     {
         public BodyTracker Request;
@@ -221,7 +236,7 @@ internal unsafe struct Stream
         public byte ResponseCookie;
     }
 
-    /// <summary>The server's link; null = none.</summary>
+    /// <summary>The link to the server, or null.</summary>
     public Link* ServerLink
     {
         readonly get => Client.Peer;
@@ -240,7 +255,7 @@ internal unsafe struct Stream
         set => Client.OwnerFlags = (uint)value;
     }
 
-    /// <summary>Why it would end with this node; none for those that are not in TCP mode.</summary>
+    /// <summary>Why the stream would be lost with this node. It is None for streams that are not in TCP mode.</summary>
     public Splice.UnprotectedReason Unprotected
     {
         readonly get => (Splice.UnprotectedReason)((uint)(Flags & StreamFlags.Reason) >> 24);
@@ -254,14 +269,14 @@ internal unsafe struct Stream
         set => Client.Server = value;
     }
 
-    /// <summary>%rt of its session or request.</summary>
+    /// <summary>The number of the session or request (%rt in the log).</summary>
     public uint Number
     {
         readonly get => (uint)Client.Uses;
         set => Client.Uses = (int)value;
     }
 
-    /// <summary>-1 = none yet.</summary>
+    /// <summary>The backend's index, or -1 if there is none yet.</summary>
     public int Backend
     {
         readonly get => Client.Owner;
@@ -291,7 +306,9 @@ internal unsafe struct Stream
 
     public readonly int HoldLength => BufferPool.Length(Hold);
 
-    /// <summary>How often a hedge moved it to another server. The log adds these to its retries.</summary>
+    /// <summary>
+    /// How often a hedged connect moved the stream to another server. The log adds these to its retries.
+    /// </summary>
     public byte Hedged
     {
         readonly get => _extras == null ? default : _extras->Hedged;
@@ -304,20 +321,22 @@ internal unsafe struct Stream
         }
     }
 
-    /// <summary>HTTP: by how much the request that went to a reused connection is longer than it came.</summary>
+    /// <summary>
+    /// HTTP: by how many bytes the request sent on a reused connection is longer than the one received.
+    /// </summary>
     public ref int AddedBytes => ref Extra()->AddedBytes;
 
-    /// <summary>HTTP: where the request's body is.</summary>
+    /// <summary>HTTP: the progress through the request's body.</summary>
     public ref BodyTracker RequestBody => ref Extra()->Request;
 
-    /// <summary>HTTP: where the response's body is.</summary>
+    /// <summary>HTTP: the progress through the response's body.</summary>
     public ref BodyTracker ResponseBody => ref Extra()->Response;
 
-    /// <summary>HTTP: where the body is that one of its links sends.</summary>
+    /// <summary>HTTP: returns the progress through the body that is received on the given link.</summary>
     public ref BodyTracker BodyOf(Link* side) =>
         ref *(side->Kind == LinkKind.Client ? &Extra()->Request : &Extra()->Response);
 
-    /// <summary>Queued for this server only, -1 = for any of the backend.</summary>
+    /// <summary>The server for which the stream is queued, or -1 if any server of the backend will do.</summary>
     public int WaitsFor
     {
         readonly get => _extras == null ? -1 : _extras->WaitsFor - 1;
@@ -343,7 +362,7 @@ internal unsafe struct Stream
         }
     }
 
-    /// <summary>The server that persistence wants, -1 = none; it is not asked for again after a failure.</summary>
+    /// <summary>The server that persistence selects, or -1. It is not tried again after a failure.</summary>
     public int Persist
     {
         readonly get => _extras == null ? -1 : _extras->Persist - 1;
@@ -356,7 +375,9 @@ internal unsafe struct Stream
         }
     }
 
-    /// <summary>Server of the request before this one, plus one, 0 = none (option prefer-last-server).</summary>
+    /// <summary>
+    /// The index of the previous request's server plus one, or 0 if there is none (option prefer-last-server).
+    /// </summary>
     public int LastServer
     {
         readonly get => _extras == null ? 0 : _extras->LastServer;
@@ -463,10 +484,12 @@ internal unsafe struct Stream
 
     public void Set(StreamFlags flags, bool on) => Flags = on ? Flags | flags : Flags & ~flags;
 
-    /// <summary>No server has received the request, or a second time does no harm.</summary>
+    /// <summary>
+    /// Whether the request may be sent again: no server has received it, or a second time does no harm.
+    /// </summary>
     public bool MayBeRepeated => ConnectAt == 0 || Has(StreamFlags.Repeatable);
 
-    /// <summary>Why it ends (manual, 8.5). What came first stands.</summary>
+    /// <summary>Records why the stream ends (manual, 8.5), unless a cause is already recorded.</summary>
     public void NoteEnd(char cause, char phase)
     {
         if (EndCause == 0)
@@ -476,7 +499,7 @@ internal unsafe struct Stream
         }
     }
 
-    /// <summary>Nothing unusual is left: the memory for it goes.</summary>
+    /// <summary>Frees the extra fields if they all have their default values.</summary>
     public void TrimExtras()
     {
         if (_extras != null && !new ReadOnlySpan<byte>(_extras, sizeof(Extras)).ContainsAnyExcept((byte)0))
@@ -485,7 +508,7 @@ internal unsafe struct Stream
         }
     }
 
-    /// <summary>A client's connection is over.</summary>
+    /// <summary>Frees the extra fields, as when the client's connection is closed.</summary>
     public void DropExtras()
     {
         NativeMemory.Free(_extras);

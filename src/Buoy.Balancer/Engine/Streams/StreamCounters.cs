@@ -5,8 +5,8 @@ using Buoy.Http;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// What a stream counts at its frontend, its bind, its backend and its server. Of HTTP the texts count, not the
-/// punctuation between them on the wire: that is how the original, which keeps messages in parts, counts them.
+/// Updates the counters of a stream's frontend, bind, backend and server. For HTTP, the texts count but not the
+/// separators between them on the wire, because that is how HAProxy, which stores messages in parts, counts them.
 /// </summary>
 internal static unsafe class StreamCounters
 {
@@ -22,7 +22,8 @@ internal static unsafe class StreamCounters
     }
 
     /// <summary>
-    /// A stream goes to its server. Whether that has a session more shows when the connection stands, or failed.
+    /// Counts a stream as a current session of its server. It is added to the total only once the connect succeeds or
+    /// fails.
     /// </summary>
     public static void Arrive(Stream* c)
     {
@@ -31,7 +32,7 @@ internal static unsafe class StreamCounters
         c->Flags |= StreamFlags.Uncounted;
     }
 
-    /// <summary>It is one of its server's sessions now.</summary>
+    /// <summary>Adds the stream to its server's totals, unless that has been done.</summary>
     public static void Settle(Stream* c, long now)
     {
         if (c->Has(StreamFlags.Uncounted))
@@ -43,7 +44,10 @@ internal static unsafe class StreamCounters
         }
     }
 
-    /// <summary>It goes on to another server, and was never here, unless an attempt had failed before.</summary>
+    /// <summary>
+    /// Uncounts a stream that moves to another server. It stays in the session total only if an attempt had failed
+    /// before.
+    /// </summary>
     public static void Depart(Stream* c)
     {
         c->ServerCounters[(int)Counter.SessionsCurrent]--;
@@ -51,17 +55,20 @@ internal static unsafe class StreamCounters
     }
 
     /// <summary>
-    /// "connection" and "close", where the original counts them: in what it makes before it looks at the connection.
+    /// The length of "connection" and "close". HAProxy counts them in responses that it generates before it looks at
+    /// the connection.
     /// </summary>
     public const int ClosingField = 15;
 
-    /// <summary>A request's head is complete; its bytes on the wire have been counted.</summary>
+    /// <summary>
+    /// Corrects the byte count, which has the size on the wire, to HAProxy's size once the headers are complete.
+    /// </summary>
     public static void CountRequestHead(Stream* c, HttpHead head) => CountIn(c, head.CountedSize - head.Length);
 
     /// <inheritdoc cref="CountRequestHead"/>
     public static void CountResponseHead(Stream* c, HttpHead head) => CountOut(c, head.CountedSize - head.Length);
 
-    /// <summary>Of HTTP/2 trailers names and values count, and one byte for their end.</summary>
+    /// <summary>Counts HTTP/2 trailers: their names and values, and one byte for their end.</summary>
     public static void CountTrailers(Link* src, Stream* c, ReadOnlySpan<byte> packed)
     {
         if (packed.IsEmpty)
@@ -78,7 +85,7 @@ internal static unsafe class StreamCounters
         CountReceived(src, c, size);
     }
 
-    /// <summary>An answer of ours, with its head or a part of its body.</summary>
+    /// <summary>Counts a response of the balancer's own, given its headers or a part of its body.</summary>
     public static void CountOwn(Stream* c, ReadOnlySpan<byte> reply, int beside = 0)
     {
         int size = reply.Length + beside;
@@ -89,7 +96,8 @@ internal static unsafe class StreamCounters
             return;
         }
 
-        // Of the start line two spaces and its end are no text, of a field its colon, a space and its end.
+        // Four separator bytes per line do not count: two spaces and CRLF in the start line, and colon, space and CRLF
+        // in a header.
         const int Separators = 4;
         size += HttpHead.StartLineSize + 1 - Separators - 2;
         var fields = reply[..end];
@@ -184,9 +192,9 @@ internal static unsafe class StreamCounters
     };
 
     /// <param name="c">The stream.</param>
-    /// <param name="status">Of its answer.</param>
-    /// <param name="own">The answer is the balancer's, not the server's.</param>
-    /// <param name="isMonitor">It is for monitor-uri, and says nothing of the service.</param>
+    /// <param name="status">The status of its response.</param>
+    /// <param name="own">True if the response is the balancer's, and not the server's.</param>
+    /// <param name="isMonitor">True for a response to monitor-uri, which says nothing about the service.</param>
     public static void CountStatus(Stream* c, int status, bool own = false, bool isMonitor = false)
     {
         var counter = CounterOf(status);
@@ -273,7 +281,7 @@ internal static unsafe class StreamCounters
         c->ServerCounters[(int)Counter.ServerAborts]++;
     }
 
-    /// <summary>Another attempt at the same server, which counts as another session of it.</summary>
+    /// <summary>Counts a retry on the same server, which also counts as another session of that server.</summary>
     public static void CountRetry(Stream* c)
     {
         c->ServerCounters[(int)Counter.Retries]++;
@@ -282,7 +290,7 @@ internal static unsafe class StreamCounters
     }
 
     /// <param name="c">The stream.</param>
-    /// <param name="before">Of the server that did not take it.</param>
+    /// <param name="before">The counters of the server that the stream was moved away from.</param>
     public static void CountRedispatch(Stream* c, long* before)
     {
         before[(int)Counter.Redispatches]++;

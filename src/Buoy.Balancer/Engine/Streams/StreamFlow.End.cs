@@ -11,14 +11,14 @@ namespace Buoy.Balancer.Engine;
 internal sealed unsafe partial class StreamFlow<TPoller>
 {
     /// <summary>
-    /// Backend whose queue is being served. A connection that is refused at once gives its place back while the loop
-    /// runs; the loop sees that itself, and the stack stays flat however long the queue is.
+    /// The backend whose queue is being served. A connection that is refused at once frees its slot while the serving
+    /// loop runs. The loop notices that itself, so there is no recursion however long the queue is.
     /// </summary>
     private int _serving = -1;
 
     // The server's side.
 
-    /// <summary>Parts client and server; the server's connection goes to the pool or is closed.</summary>
+    /// <summary>Separates client and server. The server's connection goes to the pool or is closed.</summary>
     private void DetachServer(Stream* c, bool keep)
     {
         _accounts.NoteParting(c);
@@ -54,12 +54,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         LeaveServer(c);
     }
 
-    /// <summary>A server does not get all that its client had for it.</summary>
+    /// <summary>Whether the server will miss some of the bytes that its client sent.</summary>
     private static bool IsCutShort(Stream* c, Link* s) => s->Has(LinkFlags.Connected)
         && !s->Has(LinkFlags.Stream) && !s->Has(LinkFlags.OutEnd)
         && (c->Client.Has(LinkFlags.Error) || s->OutLength > 0 || c->Client.PipeBytes > 0);
 
-    /// <summary>The stream no longer counts at its server; who waits for room is served.</summary>
+    /// <summary>Releases the stream's slot at its server, and serves the queue.</summary>
     private void LeaveServer(Stream* c)
     {
         if (!c->Has(StreamFlags.HoldsServer))
@@ -77,10 +77,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>Gives places that are free to those who wait, in their order over all shards.</summary>
-    /// <param name="backend">Whose queue.</param>
-    /// <param name="passed">Shards, a bit each, that had nobody to serve when they were asked for this.</param>
-    /// <param name="afterEnd">A stream that is ending has freed the place.</param>
+    /// <summary>Gives free server slots to queued streams, in their order across all shards.</summary>
+    /// <param name="backend">The backend whose queue is served.</param>
+    /// <param name="passed">
+    /// A bit mask of the shards that have already been asked and had no stream that could be served.
+    /// </param>
+    /// <param name="afterEnd">True if a stream that is ending has freed the slot.</param>
     public void ServeQueue(int backend, ulong passed = 0, bool afterEnd = false)
     {
         if (_serving == backend || Volatile.Read(ref _plane.Shutdowns[backend]) > 0)
@@ -114,12 +116,13 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     }
 
     /// <summary>
-    /// Serves the first of this shard that can be; its server, None = all are full, another negative number = who waits
-    /// here waits for servers that are.
+    /// Serves the first entry of this shard's queue that can be served, and returns its server. Returns
+    /// <see cref="ServerPicker.None"/> if all servers are full, and another negative number if just the servers that
+    /// this shard's entries wait for are.
     /// </summary>
     private int ServeOne(int backend)
     {
-        // Who waits for one full server does not hold up those behind that wait for others.
+        // An entry that waits for one full server does not block later entries that wait for others.
         bool? hasRoom = null;
         var side = _queue.FirstSide(backend);
         for (var c = _queue.First(backend); c != null || side is not null;)
@@ -171,11 +174,11 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    // Ends.
+    // Ending a stream.
 
     /// <summary>
-    /// The stream failed: HTTP clients that have no response yet get the status (0 = nothing), then the
-    /// connection ends. Cause and phase are the manual's (8.5).
+    /// Ends a failed stream. An HTTP client that has no response yet gets the status, unless that is 0, and then the
+    /// connection is closed. Cause and phase are the manual's (8.5).
     /// </summary>
     private Outcome Fail(Stream* c, in Outcome why)
     {
@@ -210,7 +213,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         return _replies.SendError(c, why.Status);
     }
 
-    /// <summary>A rule ends the stream without an answer.</summary>
+    /// <summary>Ends the stream without a response, as a rule demands.</summary>
     private void Drop(Stream* c, in Outcome why)
     {
         c->EndCause = why.Cause;
@@ -240,11 +243,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         CloseClient(c);
     }
 
-    /// <summary>The client gave up.</summary>
+    /// <summary>Ends a stream that its client has aborted.</summary>
     private void Abort(Stream* c, char phase) => Follow(c, new Outcome(Next.Abort, phase: phase));
 
     /// <summary>
-    /// Closes once what is pending is sent; where the client may still be sending, reads on until it ends.
+    /// Closes the connection once the pending bytes are sent. If the client may still be sending, reads until it
+    /// closes.
     /// </summary>
     private void CloseGracefully(Stream* c)
     {
@@ -260,7 +264,10 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         OnClosing(c);
     }
 
-    /// <summary>A response of this turn may not fit into the socket: a close must wait for it.</summary>
+    /// <summary>
+    /// Closes the client, but first waits for a response posted in this event loop turn, which may not fit into the
+    /// socket.
+    /// </summary>
     private void CloseAfterPosted(Stream* c)
     {
         if (c->Client.Parcel != 0)
@@ -346,7 +353,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         _deadlines.Arm(c);
     }
 
-    /// <summary>A TCP stream or tunnel is over.</summary>
+    /// <summary>Ends a TCP stream or tunnel.</summary>
     private void EndStream(Stream* c)
     {
         DetachServer(c, keep: false);
@@ -373,14 +380,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>
-    /// Ends a stream in the midst of whatever it does.
-    /// </summary>
+    /// <summary>Ends a stream at once, whatever its state.</summary>
     public void Kill(Stream* c, char cause)
     {
         if (c->State == StreamState.Spliced)
         {
-            // It ends here when it has ended there, with all that it carried.
+            // The stream ends here once the daemon reports its close, with its final byte counts.
             c->NoteEnd(cause, '-');
             _spliced.Close(c);
             return;
@@ -389,7 +394,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         Follow(c, HttpExchange<TPoller>.Killed(c, cause));
     }
 
-    /// <summary>What became of a stream that the kernel passed on.</summary>
+    /// <summary>Handles the daemon's report about a stream that the kernel forwards.</summary>
     public void OnSpliced(Buoy.Splice.SpliceMessage message)
     {
         var c = _spliced.OnMessage(message, out var next);
@@ -412,7 +417,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>The daemon is gone. Its streams go on in the kernel, and whoever adopts them logs them.</summary>
+    /// <summary>
+    /// Called when the daemon is gone. Its streams continue in the kernel, and the balancer that adopts them logs them.
+    /// </summary>
     public void EndSpliced()
     {
         _spliced.Forget();
@@ -427,7 +434,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>All streams of a server.</summary>
+    /// <summary>Kills all streams of a server, and closes its idle connections.</summary>
     public void KillAll(int server, char cause)
     {
         _pool.CloseOf(server);
@@ -442,7 +449,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>A soft stop, for all HTTP clients or for those of floating IPs that have moved.</summary>
+    /// <summary>Starts a soft stop of HTTP clients: of all, or of those whose floating IPs have moved.</summary>
     public void DismissKeptClients()
     {
         _shard.Leaving.BeginDismissal();
@@ -465,7 +472,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>A fault of ours came up while a connection was served: it is closed, the others go on.</summary>
+    /// <summary>
+    /// Closes a connection after an internal error occurred while serving it. Other connections continue.
+    /// </summary>
     public void Abandon(Link* link)
     {
         if (link->Has(LinkFlags.Carrier))

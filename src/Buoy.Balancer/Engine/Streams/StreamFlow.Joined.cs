@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Engine;
 /// </content>
 internal sealed unsafe partial class StreamFlow<TPoller>
 {
-    /// <summary>A new connection to the server stands.</summary>
+    /// <summary>Called when a new connection to the server is established.</summary>
     private Outcome BeginRelay(Stream* c)
     {
         var s = c->ServerLink;
@@ -28,7 +28,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         return Next.Relay;
     }
 
-    /// <summary>Goes on with whatever either side has for the other.</summary>
+    /// <summary>Forwards whatever either side has for the other.</summary>
     private void PumpBoth(Stream* c, Link* s)
     {
         if (c->Client.Has(LinkFlags.ReadReady) && c->Client.Mode is InMode.Raw or InMode.Body)
@@ -42,7 +42,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>Moves what a link has to its peer, and sees to what came of it.</summary>
+    /// <summary>Forwards a link's bytes to its peer, and handles the result.</summary>
     private void Pump(Link* src)
     {
         var dst = src->Peer;
@@ -80,7 +80,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>The source ended and everything of it was sent. True when the stream is gone.</summary>
+    /// <summary>
+    /// Called when the source has closed and all its bytes were sent. Returns true if that ended the stream.
+    /// </summary>
     private bool OnInEnd(Link* src, Link* dst, Stream* c)
     {
         if (src->Mode == InMode.Body)
@@ -116,7 +118,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         {
             if (dst->Has(LinkFlags.Stream) && !src->Has(LinkFlags.Error))
             {
-                // Closing a socket ends it in good order. Closing a stream resets it.
+                // Closing a socket ends it gracefully, but closing an HTTP/2 stream resets it, so the stream is ended
+                // first.
                 _wire.EndSending(dst);
             }
 
@@ -148,8 +151,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     }
 
     /// <summary>
-    /// A connection cannot be written to any more. What it sent before is still delivered: it is read to its end. The
-    /// stream ends at once where nothing can come of that.
+    /// Called when a connection can no longer be written to. What it sent before is still read and delivered. If that
+    /// would be useless, the stream ends at once.
     /// </summary>
     public void OnGone(Link* dst)
     {
@@ -157,7 +160,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         {
             if (dst->Kind == LinkKind.Server)
             {
-                // Its last responses, and which requests it did not process.
+                // Read the server's last responses, and which requests it did not process.
                 dst->Flags |= LinkFlags.ReadReady;
                 _multiplexer.Read(dst);
             }
@@ -184,7 +187,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         if (src == null
             || (dst->Kind == LinkKind.Client && (c->State != StreamState.Joined || src->Mode != InMode.Raw)))
         {
-            // A client that waits for nothing but our bytes.
+            // The client was only waiting for our bytes, so there is nothing left to deliver.
             if (c->State == StreamState.Closing)
             {
                 CloseClient(c);
@@ -224,7 +227,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         _runQueue.Add(dst);
     }
 
-    /// <summary>A connection of many streams is gone: it is closed once each of them has seen that.</summary>
+    /// <summary>Fails all streams of a broken HTTP/2 connection, and closes it once each of them has noticed.</summary>
     private void AbortMultiplexed(Link* c)
     {
         _multiplexer.Fail(c);
@@ -246,7 +249,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
     // The end of an exchange.
 
-    /// <summary>Step 8: ends the exchange where request and response are complete and sent.</summary>
+    /// <summary>Step 8: ends the exchange if request and response are complete and sent.</summary>
     private void TryFinish(Stream* c)
     {
         var s = c->ServerLink;
@@ -264,8 +267,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 return;
             }
 
-            // The server has answered and listens no more: the rest of the request is of no use to anyone.
-            // HTTP/2 servers do that for any body that they do not need, so it must not cost the client's connection.
+            // The server has responded and stopped reading, so the rest of the request is useless. HTTP/2 servers do
+            // that for any body that they do not need, so it must not cost the client's connection.
             c->Client.Flags |= s->Has(LinkFlags.Stream) ? LinkFlags.Unwanted : LinkFlags.CloseAfter;
             s->Flags |= LinkFlags.CloseAfter;
         }
@@ -276,7 +279,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         EndExchange(c);
     }
 
-    /// <summary>An answer of ours is sent.</summary>
+    /// <summary>Called when a response of the balancer's own has been sent.</summary>
     private void ResponseSent(Stream* c)
     {
         c->NoteEnd('L', 'R');

@@ -66,7 +66,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     private readonly SplicedStreams<TPoller> _spliced = spliced;
     private readonly Acceptor<TPoller> _acceptor = acceptor;
 
-    /// <summary>Does what was said of a stream, and what that leads to.</summary>
+    /// <summary>Acts on an outcome, and on each further outcome that this leads to.</summary>
     private void Follow(Stream* c, Outcome outcome)
     {
         while (true)
@@ -79,7 +79,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                     _multiplexer.Begin(c, outcome.Have);
                     OnMultiplexed(c);
                     return;
-                case Next.Request: // Steps 3 and 4: a head, and the rules on it.
+                case Next.Request: // Steps 3 and 4: the request's headers and their rules.
                     outcome = _exchange.TakeRequest(c, outcome.Have);
                     break;
                 case Next.Forward: // Steps 5 and 6: a backend, a server, a connection to it.
@@ -89,7 +89,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                     outcome = _local.Begin(c, outcome.Have, outcome.Proxy);
                     break;
                 case Next.Queued:
-                    // A server may have come free on another shard between the look and the entry into the queue.
+                    // Another shard may have freed a server slot between the check and the entry into the queue.
                     ServeQueue(c->Backend);
                     return;
                 case Next.Redispatch:
@@ -115,7 +115,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 case Next.Relay:
                     PumpBoth(c, c->ServerLink);
                     return;
-                case Next.Response: // Step 7: the answer's head, and the rules on it.
+                case Next.Response: // Step 7: the response's headers and their rules.
                     outcome = _exchange.TakeResponse(c, c->ServerLink, outcome.Have);
                     break;
                 case Next.Answering: // Step 8: bodies, until both are complete.
@@ -201,7 +201,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         if (c->Client.OutLength > 0 && (events & EPOLLOUT) != 0
             && c->State is not (StreamState.Joined or StreamState.Local or StreamState.Closing))
         {
-            // The rest of an earlier response. Idle timers start when it has left.
+            // Send the rest of an earlier response. Idle timers start once it has been sent.
             var delivery = _wire.Flush(&c->Client);
             if (delivery == SendResult.Sent)
             {
@@ -223,7 +223,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             case StreamState.Request when c->Client.Has(LinkFlags.Unwanted):
                 Follow(c, _relay.DiscardRequest(c) ?? _http.ReadRequest(c));
                 break;
-            case StreamState.Request: // Step 2: its bytes.
+            case StreamState.Request: // Step 2: read the request.
                 Follow(c, _http.ReadRequest(c));
                 break;
             case StreamState.Handshake:
@@ -261,7 +261,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         }
     }
 
-    /// <summary>A connection that carries many streams has bytes for them, or room; or it is over.</summary>
+    /// <summary>Called when a client's HTTP/2 connection is readable, writable or closed.</summary>
     private void OnMultiplexed(Stream* c)
     {
         if (ReadMultiplexed(&c->Client))
@@ -270,7 +270,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         }
     }
 
-    /// <summary>Likewise a connection to a server.</summary>
+    /// <summary>Called when an HTTP/2 connection to a server is readable, writable or closed.</summary>
     private void OnServerMultiplexed(Link* s, uint events)
     {
         if ((events & EPOLLOUT) != 0 && s->OutLength > 0 && _wire.Flush(s) == SendResult.Gone)
@@ -285,7 +285,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         }
     }
 
-    /// <summary>True where the connection is over, and is left to the caller to close.</summary>
+    /// <summary>Reads an HTTP/2 connection. Returns true if it is finished and the caller must close it.</summary>
     private bool ReadMultiplexed(Link* carrier)
     {
         _multiplexer.Read(carrier);
@@ -294,7 +294,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             return false;
         }
 
-        // What it is to read before its end was written in this turn.
+        // Send the frames written in this event loop turn, which the peer must get before the close.
         Link* gone;
         while ((gone = _multiplexer.SendAll()) != null)
         {
@@ -327,7 +327,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             return;
         }
 
-        // A stream that was reset has no more of its body, and is not read while the server takes nothing.
+        // An HTTP/2 stream that was reset has no more body. It is aborted below, because it would not be read while the
+        // server accepts no bytes.
         bool cancelled = c->Client.Mode == InMode.Body && c->Client.Has(LinkFlags.Stream) && (events & EPOLLERR) != 0;
         if (c->Client.Mode is InMode.Raw or InMode.Body && !c->Client.Has(LinkFlags.InEnd) && !cancelled)
         {
@@ -351,7 +352,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         c->Client.Has(LinkFlags.ReadHangUp) && !c->Has(StreamFlags.Answered)
         && _config.Proxies[c->Backend].AbortOnClose;
 
-    /// <summary>A stream that waits for rules is readable.</summary>
+    /// <summary>Called when the client of a stream whose rules are waiting becomes readable.</summary>
     private void OnHeld(Stream* c, uint events)
     {
         if (_streams.Of(c)!.Pending is { WantsBytes: false, RefusalPhase: var phase }
@@ -364,7 +365,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         Follow(c, c->Has(StreamFlags.Http) ? _http.ReadRequest(c) : _tcpRules.Read(c));
     }
 
-    /// <summary>Rules that wait continue with the bytes that are kept. False if that ended the stream.</summary>
+    /// <summary>Resumes waiting rules with the buffered bytes. Returns false if that ended the stream.</summary>
     private bool ResumeRules(Stream* c)
     {
         c->Client.Flags &= ~LinkFlags.Woken;
@@ -459,7 +460,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         }
     }
 
-    /// <summary>A page of ours is ready.</summary>
+    /// <summary>Called when a response that the balancer generates itself is ready.</summary>
     public void OnLocalReply(int index, int generation, byte[] reply, bool close)
     {
         var c = _local.Asker(index, generation);
@@ -469,7 +470,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         }
     }
 
-    /// <summary>Another shard answered whether it has a connection.</summary>
+    /// <summary>Called when another shard has replied to a request for an idle server connection.</summary>
     public void OnLent(BorrowRequest loan)
     {
         var c = (Stream*)_clients[loan.Stream];
@@ -486,7 +487,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         }
     }
 
-    // Times.
+    // Timers.
 
     public void OnTimer(Stream* c)
     {

@@ -2,7 +2,9 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>One text for each stream that has one. They are pooled, so that an idle connection holds none.</summary>
+/// <summary>
+/// Stores an optional text for each stream. The texts are pooled, so that an idle connection holds none.
+/// </summary>
 internal sealed unsafe class StreamTexts(LinkSlab clients)
 {
     private readonly Stack<RetainedText> _free = new();

@@ -3,13 +3,13 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Engine.Tls;
 
 /// <summary>
-/// The newest TLS session with each server, by the name that was asked for, for all shards. A session stands for the
-/// certificates that were shown and trusted then, so it is resumed only with the same context. The lock is taken only
+/// The newest TLS session for each server and SNI name, shared by all shards. A session implies the certificates that
+/// were presented and trusted when it was made, so it is resumed only with the same context. The lock is taken only
 /// around a handshake and a close.
 /// </summary>
 internal sealed class ServerTlsSessions : IDisposable
 {
-    /// <summary>Names are the clients': there may be any number.</summary>
+    /// <summary>Limits the table, because SNI names come from clients and there may be any number of them.</summary>
     private const int MaxSessions = 10_000;
 
     private readonly Lock _lock = new();
@@ -17,7 +17,7 @@ internal sealed class ServerTlsSessions : IDisposable
 
     public readonly record struct Key(int Server, string? Name, TlsClientContext Context);
 
-    /// <summary>A copy that the caller disposes; null if there is none.</summary>
+    /// <summary>Returns a copy of the session, which the caller disposes, or null if there is none.</summary>
     public TlsSession? Find(Key key)
     {
         lock (_lock)
@@ -26,7 +26,7 @@ internal sealed class ServerTlsSessions : IDisposable
         }
     }
 
-    /// <summary>Takes a session over.</summary>
+    /// <summary>Stores a session and takes ownership of it.</summary>
     public void Keep(Key key, TlsSession session)
     {
         lock (_lock)
@@ -44,7 +44,9 @@ internal sealed class ServerTlsSessions : IDisposable
         }
     }
 
-    /// <summary>Some servers abort a handshake that resumes. They would never leave a newer session.</summary>
+    /// <summary>
+    /// Drops a session. Some servers abort a handshake that resumes one, and so would never provide a newer session.
+    /// </summary>
     public void Remove(Key key)
     {
         lock (_lock)

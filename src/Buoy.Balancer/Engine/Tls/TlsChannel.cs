@@ -5,18 +5,18 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine.Tls;
 
 /// <summary>
-/// A link that speaks TLS. What it receives is decrypted at once; records that did not fit into the reader's buffer, or
-/// not into the socket, are kept here. Both are rare, and a link that is idle holds nothing. Each call leaves the
-/// thread's trays empty: the next connection would take what stays there for its own.
+/// A link's TLS layer. What it receives is decrypted at once. Records that did not fit into the reader's buffer or into
+/// the socket are kept here. Both are rare, and an idle link holds nothing. Each call leaves the thread's shared TLS
+/// buffers empty, because the next connection would take leftover bytes for its own.
 /// </summary>
 internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnderlyingSocket below) : IChannel
 {
-    /// <summary>Clear bytes that are encrypted before they are sent.</summary>
+    /// <summary>The most plaintext bytes that are encrypted before a send.</summary>
     private const int Portion = 65536;
 
     /// <summary>
-    /// Bytes of records that may stand in a row without one clear byte, and of ours that the peer may leave unread.
-    /// More are a flood: of renegotiations, say, each of which is refused with an alert.
+    /// The limit in bytes for records received in a row without any plaintext, and for our records that the peer leaves
+    /// unread. More is a flood, for example of renegotiations, each of which is refused with an alert.
     /// </summary>
     private const int MaxRecords = 4 * Portion;
 
@@ -27,15 +27,15 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
     private PendingBytes _unsent;
 
     /// <summary>
-    /// The last of the bytes that were offered is among the records that wait for room: whoever sends is told that it
-    /// is not, so that it comes back when there is.
+    /// Whether the caller's last byte is already among the unsent records. The caller was told that this byte was not
+    /// sent, so that it calls again when the socket is writable.
     /// </summary>
     private bool _holdsOne;
 
     /// <summary>OpenSSL may have bytes of a record that the last reader had no room for.</summary>
     private bool _isPartlyRead;
 
-    /// <summary>The socket gave less than was asked for.</summary>
+    /// <summary>Whether the last read from the socket returned less than was asked for.</summary>
     private bool _isEmpty;
     private bool _hasSent;
     private bool _hasReceived;
@@ -44,7 +44,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
     private bool _isOver;
     private bool _isBroken;
 
-    /// <summary>Bytes that wait in memory of their own.</summary>
+    /// <summary>A byte queue in native memory of its own.</summary>
     private struct PendingBytes
     {
         private byte* _block;
@@ -54,10 +54,9 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
 
         public readonly byte* Start => _block + _at;
 
-        /// <summary>Keeps bytes behind those that are here.</summary>
         public void Append(ReadOnlySpan<byte> bytes) => Join(new ReadOnlySpan<byte>(Start, Length), bytes);
 
-        /// <summary>Gives bytes back that were taken from the front.</summary>
+        /// <summary>Inserts bytes at the front.</summary>
         public void PutBack(ReadOnlySpan<byte> bytes) => Join(bytes, new ReadOnlySpan<byte>(Start, Length));
 
         private void Join(ReadOnlySpan<byte> first, ReadOnlySpan<byte> then)
@@ -96,16 +95,16 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
     /// <inheritdoc/>
     public TlsConnection Tls => _tls;
 
-    /// <summary>The client's first message is kept (tune.ssl.capture-buffer-size).</summary>
+    /// <summary>Whether the ClientHello is kept (tune.ssl.capture-buffer-size).</summary>
     public bool KeepsHello { get; init; }
 
     /// <summary>
-    /// Gets what the next connection to the server may resume: with the first bytes, which TLS 1.3's tickets usually
-    /// precede, and at the close.
+    /// Receives the session that the next connection to the server may resume. It is called at the server's first
+    /// bytes, which TLS 1.3's tickets usually precede, and at the close.
     /// </summary>
     public Action<TlsSession>? Leave { get; init; }
 
-    /// <summary>Is called at the close if the connection has failed before the server's first bytes.</summary>
+    /// <summary>Called at the close if the connection failed before the server's first bytes.</summary>
     public Action? Rejected { get; init; }
 
     /// <inheritdoc/>
@@ -126,10 +125,10 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
     /// <inheritdoc/>
     public bool HidesPeersClose { get; private set; }
 
-    /// <summary>Where it goes when it is closed; null = it is not reused.</summary>
+    /// <summary>The pool that the channel returns to when it is closed, or null if it is not reused.</summary>
     public Stack<TlsChannel>? Pool { get; init; }
 
-    /// <summary>Makes a closed channel that of a new client.</summary>
+    /// <summary>Reuses a closed channel for a new client.</summary>
     public void Reopen(ListenerTlsContext entrance, IUnderlyingSocket socket)
     {
         _ = entrance.Open(_shard, closed: _tls);
@@ -140,7 +139,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
         _isAgreed = _isOpen = _isOver = _isBroken = HidesPeersClose = false;
     }
 
-    /// <summary>Bytes that came before it was there.</summary>
+    /// <summary>Supplies the bytes that were received before the channel existed.</summary>
     public void Begin(ReadOnlySpan<byte> first) => _unread.PutBack(first);
 
     /// <inheritdoc/>
@@ -153,7 +152,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
 
         while (!_isAgreed)
         {
-            // Who opens a connection speaks first, and has nothing to read then.
+            // A TLS client sends first, and has nothing to read before that.
             result = !_hasSent && _tls.IsClient ? 1 : Fill(TlsShard.InSize);
             _hasSent = true;
             if (result <= 0)
@@ -195,7 +194,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
             _isOpen = true;
         }
 
-        // The other end waits for our last words.
+        // The peer waits for the rest of our handshake messages.
         return _unsent.Length > 0 ? -EAGAIN : 0;
     }
 
@@ -236,7 +235,8 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
 
             if (_isEmpty || (got > 0 && (room < 2 * TlsShard.MaxRecord || records >= 2 * length)))
             {
-                // Nothing is there, or enough: what comes next might not fit, or it is the turn of others.
+                // Stop if the socket is empty, the next record might not fit, or other connections should get their
+                // turn.
                 result = -EAGAIN;
                 break;
             }
@@ -308,7 +308,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
     /// <inheritdoc/>
     public void Close()
     {
-        // Twice in the pool, it would serve two clients.
+        // If the channel were added to the pool twice, it would serve two clients.
         if (_tls.IsClosed)
         {
             return;
@@ -351,7 +351,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
         _isBroken = true;
         _ = _shard.TakeUnread();
 
-        // Bytes that nobody read would make the kernel reset the connection, and the alert with it.
+        // Unread bytes would make the kernel reset the connection at the close, and the alert would be lost.
         _ = _below.Receive(_shard.In, TlsShard.InSize);
         return -ECONNRESET;
     }
@@ -376,7 +376,9 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
         return ConnectionError.TlsHandshake;
     }
 
-    /// <summary>Records into the tray: those that are kept, or what the socket has. As recv(2).</summary>
+    /// <summary>
+    /// Fills the shard's input buffer with the kept records, or else from the socket. Returns what recv(2) would.
+    /// </summary>
     private nint Fill(int max)
     {
         if (_unread.Length > 0)
@@ -396,7 +398,8 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
     }
 
     /// <summary>
-    /// Sends what stands in the tray, and keeps what finds no room. False when the connection failed.
+    /// Sends the shard's output buffer, and keeps what the socket does not accept. Returns false if the connection
+    /// failed.
     /// </summary>
     private bool Send(bool more)
     {
@@ -426,7 +429,10 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
         return true;
     }
 
-    /// <summary>Records that found no room before. False, with the reason, while some are left.</summary>
+    /// <summary>
+    /// Sends the records that the socket did not accept before. Returns false, with the error in
+    /// <paramref name="result"/>, if some are left.
+    /// </summary>
     private bool SendRest(bool more, out nint result)
     {
         result = 0;

@@ -3,15 +3,18 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Engine.Tls;
 
-/// <summary>The TLS of a data plane. There is none, and OpenSSL is not loaded, where no line says <c>ssl</c>.</summary>
-/// <param name="keepsHellos">Clients' first messages are kept for rules and logs.</param>
+/// <summary>
+/// Creates the TLS channels of a data plane. If no configuration line has <c>ssl</c>, there is no instance and OpenSSL
+/// is not loaded.
+/// </summary>
+/// <param name="keepsHellos">Whether ClientHello messages are kept for rules and logs.</param>
 internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, IDisposable
 {
     private readonly ThreadLocal<TlsShard> _trays = new(static () => new TlsShard(), trackAllValues: true);
     private readonly ThreadLocal<Stack<TlsChannel>> _closed = new(static () => new());
     private readonly ServerTlsSessions _sessions = new();
 
-    /// <summary>What the lines of a configuration need; null = all connections are plain ones.</summary>
+    /// <summary>Returns the factory for a configuration, or null if it uses no TLS.</summary>
     public static TlsChannels? For(BalancerConfig config)
     {
         if (config.Binds.Any(static b => b.Tls?.Entrance is not null) || config.Servers.Any(static s => s.Tls.IsOn))
@@ -56,7 +59,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, I
         return Connect(server, context, below, name, isRetry);
     }
 
-    /// <summary>A method of its own, or a connection without TLS would allocate the closure too.</summary>
+    /// <summary>This is a separate method so that a connection without TLS does not allocate the closure.</summary>
     private TlsChannel Connect(
         ServerConfig server, TlsClientContext context, IUnderlyingSocket below, string? name, bool isRetry)
     {
@@ -72,7 +75,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, I
         };
     }
 
-    /// <summary>The shards have ended.</summary>
+    /// <summary>Call only after the shards have stopped.</summary>
     public void Dispose()
     {
         foreach (var trays in _trays.Values)

@@ -1,14 +1,14 @@
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The servers that one shard passes over, because they refuse datagrams or respond to none. A datagram is not sent
-/// again, so each one that goes there is lost: until the checks notice, and without <c>check</c> for ever.
+/// The servers that one shard skips because they refuse datagrams or respond to none. Datagrams are not retransmitted,
+/// so each one sent to such a server would be lost until the health checks notice, or forever without <c>check</c>.
 /// </summary>
 internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
 {
     private const int PauseMs = 10_000;
 
-    /// <summary>A server may ignore a malformed request. So one missing response says little.</summary>
+    /// <summary>A server may ignore a malformed request, so a single missing response means little.</summary>
     private const int MaxUnanswered = 3;
 
     private readonly Dictionary<int, Failure> _failures = [];
@@ -29,7 +29,10 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
         };
     }
 
-    /// <summary>The server that the algorithm has picked, unless that one fails and another one does not.</summary>
+    /// <summary>
+    /// Returns the server that the algorithm has picked, or another one if the picked one is failing and the other is
+    /// not.
+    /// </summary>
     public int Replace(int picked, uint? hash)
     {
         if (_failures.Count == 0 || picked < 0)
@@ -41,7 +44,8 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
             ? _others[(int)((hash ?? _turn++) % _others.Count)] : picked;
         if (Of(server).Unanswered == MaxUnanswered)
         {
-            // Silence shows only at the time-out, so a single flow tries it.
+            // A silent server is only detected at the timeout, so it is paused again at once, and only this flow tries
+            // it.
             OnSilence(server);
         }
 
@@ -69,7 +73,7 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
         return _others.Count > 0;
     }
 
-    /// <summary>A server with a new address begins anew.</summary>
+    /// <summary>Returns the server's failure record. A server with a new address starts with an empty one.</summary>
     private Failure Of(int server)
     {
         int epoch = shard.Context.Servers[server].Epoch;

@@ -5,7 +5,7 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>What is counted and logged of a flow.</summary>
+/// <summary>The data of a flow for counters and the log.</summary>
 internal struct FlowRecord
 {
     public DatagramPath Path;
@@ -15,14 +15,15 @@ internal struct FlowRecord
 }
 
 /// <summary>
-/// A client's datagrams to one server, and the responses, over a connected socket. Nothing is queued: what the kernel
-/// does not take is dropped and counted. Between two flows it waits in the <see cref="UdpFlowPool"/>.
+/// Forwards a client's datagrams to one server, and the responses back, over a connected socket. Nothing is queued:
+/// what the kernel does not accept is dropped and counted. Between two flows, the object waits in the
+/// <see cref="UdpFlowPool"/>.
 /// </summary>
 internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shard)
 {
     private const int MaxDatagram = 65536, ReadsPerTurn = 64;
 
-    /// <summary>What the pool has connected it with.</summary>
+    /// <summary>The address to which the pool has connected the socket.</summary>
     public SocketAddressBytes Target;
     public SourceConfig? Source;
     public int Key, Epoch;
@@ -37,7 +38,7 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
 
     public int Server => _record.Server;
 
-    /// <summary>Its server is down, in maintenance, or at another address.</summary>
+    /// <summary>Whether the flow's server is down, in maintenance, or at another address.</summary>
     public bool HasLostServer =>
         Shard.Context.Servers[Server].Eligible == 0 || Shard.Context.Servers[Server].Epoch != Epoch;
 
@@ -107,7 +108,7 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
         }
     }
 
-    /// <summary>The client's next datagram begins another flow.</summary>
+    /// <summary>Stops taking requests, so that the client's next datagram begins another flow.</summary>
     public void TakeNoMore()
     {
         Unlist();
@@ -153,7 +154,10 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
         }
     }
 
-    /// <summary>False if no further response is likely: the poller reports one that is there.</summary>
+    /// <summary>
+    /// Forwards a response to the client. Returns false if no further response is likely; the poller reports one that
+    /// comes anyway.
+    /// </summary>
     private bool Respond(ReadOnlySpan<byte> response)
     {
         bool isSent = DatagramIo.Send(_listener!.Descriptor, _record.Path, response) == 0;
@@ -215,7 +219,7 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
         }
     }
 
-    /// <param name="termination">Its two letters in the log.</param>
+    /// <param name="termination">The two-letter termination state for the log.</param>
     public void End(string termination)
     {
         Unlist();

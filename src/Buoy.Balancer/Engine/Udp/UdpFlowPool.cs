@@ -5,8 +5,9 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The sockets of one shard's flows in a section. Making and watching one costs more than a DNS query, so they are used
-/// again. One that gets responses has a new random port for each flow: a late response must not reach another client.
+/// The sockets of one shard's flows in a section. Creating and polling a socket costs more than a DNS query, so they
+/// are reused. A socket that gets responses has a new random port for each flow, because a late response must not reach
+/// another client.
 /// </summary>
 internal sealed unsafe class UdpFlowPool(UdpSection section)
 {
@@ -16,15 +17,17 @@ internal sealed unsafe class UdpFlowPool(UdpSection section)
         UdpConfig.SpareSockets(section.Proxy.MaxConn, section.Shard.Context.Counters.Shards);
     private readonly HashSet<UdpFlow> _all = [];
 
-    /// <summary>By address family. One-way sockets stay connected, and are kept by server.</summary>
+    /// <summary>Spare sockets by address family. One-way sockets stay connected, and are kept by server.</summary>
     private readonly Dictionary<int, Queue<UdpFlow>> _spare = [];
     private int _spareCount;
 
     public UdpFlow[] Active() => [.. _all.Where(static flow => flow.IsActive)];
 
-    /// <summary>Null: there is no socket, port or route.</summary>
-    /// <param name="askedPort">For a server line without a port.</param>
-    /// <param name="isUnreachable">The fault is this server's, so another one may work.</param>
+    /// <summary>Returns a flow connected to the server, or null if there is no socket, port or route.</summary>
+    /// <param name="askedPort">The port that the client sent to. It is used if the server line has no port.</param>
+    /// <param name="isUnreachable">
+    /// True if the failure is specific to this server, so that another one may work.
+    /// </param>
     public UdpFlow? Connect(int server, int askedPort, out bool isUnreachable)
     {
         // The epoch is read first: an old address must never get the new one.

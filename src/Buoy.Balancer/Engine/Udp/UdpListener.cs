@@ -7,7 +7,7 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>One socket of a <c>dgram-bind</c>. The kernel gives all datagrams of a client to the same one.</summary>
-/// <param name="owners">What <see cref="UdpPlane.CountOwners"/> gave when this process took it.</param>
+/// <param name="owners">The result of <see cref="UdpPlane.CountOwners"/> when this process took the socket.</param>
 internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, BindConfig bind, int owners)
     : SideLink(section.Shard)
 {
@@ -37,7 +37,7 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
             var flow = Flows.Count == 0 ? null : Flows.GetValueOrDefault(path);
             if (flow is { HasLostServer: true })
             {
-                // Responses that are on their way still arrive.
+                // The old flow still forwards the responses that are in flight.
                 flow.TakeNoMore();
                 flow = null;
             }
@@ -57,7 +57,7 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
             return;
         }
 
-        // The next process has sockets of its own. SO_REUSEPORT passes over a connected one, which can still send.
+        // The next process has sockets of its own. SO_REUSEPORT skips a connected socket, which can still send.
         var self = _address;
         bool isCutOff = connect(Descriptor, &self, self.Length) == 0;
         while (isCutOff && Receive() > 0)
@@ -77,7 +77,9 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
         Shard.Unwatch(this);
     }
 
-    /// <summary>Senders choose their addresses, so they must not know the hash.</summary>
+    /// <summary>
+    /// A randomly seeded hash. Senders choose their addresses, and must not be able to force collisions.
+    /// </summary>
     private sealed class SeededPathComparer : IEqualityComparer<DatagramPath>
     {
         public bool Equals(DatagramPath x, DatagramPath y) => x == y;

@@ -5,7 +5,9 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>What the shards share of all <c>udp-lb</c> sections: bound sockets, and the numbers of flows.</summary>
+/// <summary>
+/// The state of all <c>udp-lb</c> sections that the shards share: the bound sockets and the flow counts.
+/// </summary>
 internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
 {
     private const int Batch = 32, MaxDatagram = 65536;
@@ -18,10 +20,12 @@ internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
 
     public ref int FlowsOf(int proxy) => ref _flows[proxy];
 
-    /// <summary>Takes an earlier process's socket, with the datagrams in it, if a line has its address.</summary>
+    /// <summary>
+    /// Takes over a previous process's socket, with its queued datagrams, if a <c>dgram-bind</c> has its address.
+    /// </summary>
     public bool Adopt(ListeningSocket socket)
     {
-        // A connected one was cut off by a process that stopped meanwhile.
+        // A connected socket was taken out of service by a process that has stopped meanwhile.
         bool receives = !DescriptorPassing.IsStream(socket.Fd) && ControlSocket.RemoteEndPoint(socket.Fd) is null;
         var address = !receives ? null : Sockets.Local(socket.Fd);
         var bind = address is null ? null : state.Config.UdpBinds
@@ -73,7 +77,7 @@ internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
         return count;
     }
 
-    /// <summary>On the shard's thread, which owns its sockets from here on.</summary>
+    /// <summary>Creates a shard's sections. Runs on the shard's thread, which owns its sockets from then on.</summary>
     public UdpSection[] Start(ShardServices shard)
     {
         int id = shard.Context.Id;
@@ -89,7 +93,7 @@ internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
         })];
     }
 
-    /// <summary>After the shards have ended.</summary>
+    /// <summary>Call only after the shards have stopped.</summary>
     public void Dispose()
     {
         _sockets.FindAll(s => _buffers[s.Shard] is null).ForEach(static s => _ = close(s.Fd));

@@ -39,7 +39,7 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
         }
     }
 
-    /// <summary>Null: the datagram is dropped, and counted.</summary>
+    /// <summary>Starts a flow for a datagram. Returns null if the datagram is dropped, which is counted.</summary>
     public UdpFlow? BeginFlow(UdpListener listener, in DatagramPath path)
     {
         Frontend[(int)Counter.ConnectionsTotal]++;
@@ -81,7 +81,9 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
         return flow;
     }
 
-    /// <summary>Nothing is sent yet, so a server without a route costs no datagram: the next one is tried.</summary>
+    /// <summary>
+    /// Connects to the server, or to another one if it has no route. Nothing has been sent yet, so no datagram is lost.
+    /// </summary>
     private UdpFlow? Connect(ref int server, int askedPort, uint? hash)
     {
         while (true)
@@ -105,7 +107,7 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
         }
     }
 
-    /// <summary>An ICMP error has come, or there is no route.</summary>
+    /// <summary>Called when an ICMP error has arrived, or there is no route to the server.</summary>
     public void CountRefusal(int server)
     {
         Count(server, Counter.ConnectErrors);
@@ -130,7 +132,7 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
         Backend[(int)counter] += amount;
     }
 
-    /// <param name="termination">Its two letters in the log.</param>
+    /// <param name="termination">The two-letter termination state for the log.</param>
     public void Finish(in FlowRecord flow, string termination)
     {
         if (shard.Context.Logs.Wants(proxy.Index))
@@ -169,7 +171,7 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
         });
     }
 
-    /// <summary>A soft stop: flows only wait for their responses.</summary>
+    /// <summary>Starts a soft stop: flows take no more requests and only wait for their responses.</summary>
     public void Stop()
     {
         _listeners.ForEach(static listener => listener.Stop());
@@ -180,7 +182,7 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
     public static void Enable(UdpSection[] sections, int index, bool enabled) =>
         Array.Find(sections, s => s.Proxy.Index == index)?._isDisabled = !enabled;
 
-    /// <param name="asked">By the runtime API, and not by a health check.</param>
+    /// <param name="asked">True if the runtime API requested it, and false if a health check did.</param>
     public static void EndFlowsTo(UdpSection[] sections, int server, bool asked)
     {
         foreach (var flow in sections.SelectMany(static s => s.Pool.Active()).Where(f => f.Server == server))

@@ -39,12 +39,12 @@ internal sealed class AclExpression(SampleExpression expression, PatternTest tes
     }
 }
 
-/// <summary>A named ACL, or an anonymous one: true where one of its lines is. Lines may be added to it later.</summary>
+/// <summary>A named or anonymous ACL, which is true if one of its lines is. Lines may be added to it later.</summary>
 internal sealed class Acl(string name)
 {
     private AclExpression[] _lines = [];
 
-    /// <summary>Empty for an anonymous one.</summary>
+    /// <summary>The name, which is empty for an anonymous ACL.</summary>
     public string Name { get; } = name;
 
     public IReadOnlyList<AclExpression> Lines => _lines;

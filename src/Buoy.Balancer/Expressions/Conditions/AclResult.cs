@@ -1,6 +1,8 @@
 namespace Buoy.Balancer.Expressions.Conditions;
 
-/// <summary>What came of a condition. The values are such that AND and OR of bits are theirs.</summary>
+/// <summary>
+/// The result of a condition. The values are chosen so that bitwise AND and OR are the logical operations.
+/// </summary>
 internal enum AclResult : byte
 {
     False = 0,

@@ -8,7 +8,8 @@ namespace Buoy.Balancer.Expressions.Conditions;
 internal readonly record struct ConditionTerm(Acl Acl, bool Negated, bool EndsGroup);
 
 /// <summary>
-/// <c>if</c> or <c>unless</c> with ACLs (manual 7.2), flat: groups of terms, of which one must be all true.
+/// An <c>if</c> or <c>unless</c> condition (manual 7.2) as a flat list of terms in groups. It holds if all terms of one
+/// group are true.
 /// </summary>
 internal sealed class Condition(bool unless, IReadOnlyList<ConditionTerm> terms)
 {
@@ -27,7 +28,8 @@ internal sealed class Condition(bool unless, IReadOnlyList<ConditionTerm> terms)
         {
             ref readonly var term = ref _terms[i];
 
-            // A term that waits ends its group too: a later one must neither decide it nor have its side effect.
+            // An undecided term also ends its group: a later term must neither decide the group nor have its side
+            // effect.
             if (group == AclResult.True)
             {
                 var one = term.Acl.Evaluate(scope);

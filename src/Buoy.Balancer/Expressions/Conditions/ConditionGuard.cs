@@ -4,20 +4,24 @@ using Buoy.Balancer.Expressions.Samples;
 namespace Buoy.Balancer.Expressions.Conditions;
 
 /// <summary>
-/// What a condition needs of one sample: unless a value of it has one of the literals, the condition is false, and
+/// A precondition on one sample: unless one of its values contains one of the literals, the condition is false, and
 /// evaluating it has no side effect.
 /// </summary>
 /// <param name="Key">Equal for guards that read the same values.</param>
 /// <param name="Lines">The ACL lines that the literals come from.</param>
 internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, List<byte[]> Literals)
 {
-    /// <summary>No term comes before it. One that does may wait for bytes, and then so does the rule.</summary>
+    /// <summary>
+    /// Whether no term precedes the guarded one. A preceding term may wait for bytes, and then so does the rule.
+    /// </summary>
     public bool IsFirst { get; init; }
 
-    /// <summary>A longer list has an index of its own, which is not worth a copy for each rule.</summary>
+    /// <summary>
+    /// The most patterns in a guard. A longer list has an index of its own, and is not worth copying for each rule.
+    /// </summary>
     private const int MaxPatterns = 64;
 
-    /// <summary>These change nothing, and give the same values until an action runs.</summary>
+    /// <summary>Fetches that have no side effects, and return the same values until an action runs.</summary>
     private static readonly HashSet<string> StableFetches =
     [
         "hdr", "req.hdr", "req.fhdr", "res.hdr", "res.fhdr", "shdr", "path", "pathq", "url", "base", "query", "urlp",
@@ -28,8 +32,8 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
     private static readonly HashSet<string> StableConverters =
         ["lower", "upper", "field", "word", "host_only", "regsub", "url_dec"];
 
-    /// <summary>The guards that it may have, one for each sample.</summary>
-    /// <param name="variables">No condition of the list changes a variable.</param>
+    /// <summary>Returns the possible guards of a condition, one for each sample.</summary>
+    /// <param name="variables">True if no condition of the rule list changes a variable.</param>
     public static List<ConditionGuard> Of(Condition? condition, bool variables)
     {
         List<ConditionGuard>? common = null;
@@ -56,7 +60,7 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
         return common ?? [];
     }
 
-    /// <summary>May evaluating it set a variable? In doubt, yes.</summary>
+    /// <summary>Whether evaluating the condition may set a variable. Returns true in case of doubt.</summary>
     public static bool WritesVariables(Condition? condition) =>
         condition?.Terms.SelectMany(static t => t.Acl.Lines).Any(static line =>
             line.Expression.Fetch.Name is "acl" or "unique-id" || line.Expression.Converters.Any(static c =>

@@ -5,32 +5,38 @@ using Buoy.Balancer.Expressions.Samples;
 namespace Buoy.Balancer.Expressions.Conditions;
 
 /// <summary>
-/// The conditions of a rule list, compiled. All that depend on one sample share a probe, which fetches it once and
-/// rules out those that cannot be true. The others are evaluated as ever and in order, so no result changes.
+/// An index over the conditions of a rule list. All conditions that depend on one sample share a probe, which fetches
+/// the sample once and rules out those that cannot be true. The rest are evaluated normally and in order, so no result
+/// changes.
 /// </summary>
 internal sealed class ConditionIndex
 {
-    /// <summary>Fewer conditions on one sample are evaluated faster than probed.</summary>
+    /// <summary>With fewer conditions on one sample, evaluating them is faster than a probe.</summary>
     private const int MinProbed = 4;
 
-    /// <summary>A walk keeps a bit for each probe in one word, and a bit for each rule on the stack.</summary>
+    /// <summary>
+    /// These limits exist because a <see cref="Walk"/> keeps a bit for each probe in one ulong, and a bit for each rule
+    /// on the stack.
+    /// </summary>
     private const int MaxProbes = 64, MaxRules = 1 << 16;
 
-    /// <summary>By rule; null = it has none.</summary>
+    /// <summary>Each rule's probe, or null if it has none.</summary>
     private readonly Probe?[] _probes;
 
-    /// <param name="Rules">The bits of the rules that it may rule out.</param>
-    /// <param name="First">Those that it may also rule out while a term can wait.</param>
+    /// <param name="Rules">A bit set of the rules that the probe may rule out.</param>
+    /// <param name="First">
+    /// A bit set of the rules that it may rule out even while a term can still wait for bytes.
+    /// </param>
     private sealed record Probe(ulong Bit, AclExpression Line, LiteralFilter Literals, ulong[] Rules, ulong[] First);
 
     private ConditionIndex(int count) => _probes = new Probe?[count];
 
-    /// <summary>Words of memory that a <see cref="Walk"/> needs.</summary>
+    /// <summary>The number of ulongs of scratch memory that a <see cref="Walk"/> needs.</summary>
     public int ScratchWords => 2 * Words;
 
     private int Words => (_probes.Length + 63) / 64;
 
-    /// <summary>Null where it would not help.</summary>
+    /// <summary>Builds the index, or returns null if it would not help.</summary>
     public static ConditionIndex? Of(IReadOnlyList<Condition?> conditions)
     {
         if (conditions.Count < MinProbed)
@@ -41,7 +47,8 @@ internal sealed class ConditionIndex
         bool variables = !conditions.Any(ConditionGuard.WritesVariables);
         var guards = conditions.Take(MaxRules).Select(c => ConditionGuard.Of(c, variables)).ToList();
 
-        // Of "host and path", the sample with more different patterns rules out more.
+        // If a condition tests several samples, such as host and path, the one with more distinct patterns rules out
+        // more.
         var variety = guards.SelectMany(static g => g).GroupBy(static g => g.Key).ToDictionary(
             static g => g.Key,
             static g => g.SelectMany(static one => one.Literals).DistinctBy(Convert.ToHexString).Count());
@@ -68,7 +75,8 @@ internal sealed class ConditionIndex
             probe.First[rule >> 6] |= guard.IsFirst ? 1UL << rule : 0;
             foreach (var set in guard.Lines.SelectMany(static line => line.Test.Sets))
             {
-                // The probe does not know a pattern that is added at run time. A deleted one does no harm.
+                // The probe does not know a pattern that is added at run time, so it then stops ruling out this rule. A
+                // deleted pattern does no harm.
                 set.Reference.BeforeAdding(() => Interlocked.And(ref probe.Rules[rule >> 6], ~(1UL << rule)));
             }
         }
@@ -79,10 +87,14 @@ internal sealed class ConditionIndex
     {
         private readonly Span<ulong> _skipped = room[..(room.Length / 2)], _found = room[(room.Length / 2)..];
 
-        /// <summary>While no probe has run, the room holds anything.</summary>
+        /// <summary>
+        /// A bit set of the probes that have run. While it is 0, the scratch memory is uninitialized.
+        /// </summary>
         private ulong _probed;
 
-        /// <summary>The first rule from this one on whose condition may be true, or the end of the list.</summary>
+        /// <summary>
+        /// Returns the first rule, starting at this one, whose condition may be true, or the end of the list.
+        /// </summary>
         public int Next(SampleScope scope, int rule)
         {
             while (rule < index?._probes.Length)
@@ -111,7 +123,9 @@ internal sealed class ConditionIndex
             return rule;
         }
 
-        /// <summary>An action has run, which may have changed any sample or list.</summary>
+        /// <summary>
+        /// Discards the probe results. Called after an action, which may have changed any sample or pattern list.
+        /// </summary>
         public void Forget() => _probed = 0;
 
         private readonly void Run(Probe probe, SampleScope scope)

@@ -30,6 +30,6 @@ internal static class PredefinedAcls
         ["WAIT_END"] = "wait_end",
     };
 
-    /// <summary>The words of a predefined ACL's definition; null = there is none of that name.</summary>
+    /// <summary>Returns the words of a predefined ACL's definition, or null if there is none of that name.</summary>
     public static string[]? Find(string name) => Table.TryGetValue(name, out string? text) ? text.Split(' ') : null;
 }

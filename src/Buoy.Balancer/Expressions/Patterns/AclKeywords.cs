@@ -8,7 +8,10 @@ internal static class AclKeywords
 {
     private static readonly Dictionary<string, (string Fetch, MatchMethod Method)> Table = Build();
 
-    /// <summary>Fetch and method of a criterion; null = it is no such name, the fetch's type decides.</summary>
+    /// <summary>
+    /// Returns the fetch and method of a criterion, or null if the keyword is not one. The fetch's type then decides
+    /// the method.
+    /// </summary>
     public static (string Fetch, MatchMethod Method)? Find(string keyword) =>
         Table.TryGetValue(keyword, out var found) ? found : null;
 

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 
-/// <summary>Comparison of bytes with ASCII letters of both cases alike.</summary>
+/// <summary>Compares bytes, ignoring the case of ASCII letters.</summary>
 internal static class AsciiFold
 {
     public static byte Lower(byte b) => (uint)(b - 'A') <= 'Z' - 'A' ? (byte)(b | 0x20) : b;
@@ -18,7 +18,7 @@ internal static class AsciiFold
         return copy;
     }
 
-    /// <summary>Are they alike? <paramref name="lower"/> is in lower case already.</summary>
+    /// <summary>Whether the two are equal. <paramref name="lower"/> is already in lower case.</summary>
     public static bool Equals(ReadOnlySpan<byte> text, ReadOnlySpan<byte> lower, bool fold)
     {
         if (!fold || text.Length != lower.Length)
@@ -37,7 +37,9 @@ internal static class AsciiFold
         return true;
     }
 
-    /// <summary>First place of <paramref name="lower"/> at or behind <paramref name="from"/>; -1 = none.</summary>
+    /// <summary>
+    /// Returns the first index of <paramref name="lower"/> at or after <paramref name="from"/>, or -1.
+    /// </summary>
     public static int IndexOf(ReadOnlySpan<byte> text, ReadOnlySpan<byte> lower, bool fold, int from = 0)
     {
         if (from > text.Length)

@@ -3,7 +3,7 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 
-/// <summary>Where a group of a match lies; <see cref="Start"/> -1 = it took no part.</summary>
+/// <summary>The position of a group in a match. <see cref="Start"/> is -1 if the group did not participate.</summary>
 internal readonly record struct ByteGroup(int Start, int Length);
 
 /// <summary>Start and end of each group of the first match, as <see cref="Pcre2Pattern.Match"/> gives them.</summary>
@@ -15,17 +15,19 @@ internal delegate ReadOnlySpan<nint> RegexSearch(ReadOnlySpan<byte> text, int st
 /// </summary>
 internal sealed class ByteRegex
 {
-    /// <summary>Groups that a rule can name, the whole one included (<c>\0</c> to <c>\9</c>).</summary>
+    /// <summary>
+    /// The number of groups that a rule can refer to, including the whole match (<c>\0</c> to <c>\9</c>).
+    /// </summary>
     public const int MaxGroups = 10;
 
     private readonly RegexSearch _search;
 
     private ByteRegex(RegexSearch search) => _search = search;
 
-    /// <summary>Compiles a pattern; null and PCRE2's message where it is wrong.</summary>
+    /// <summary>Compiles a pattern. Returns null and PCRE2's message if it is invalid.</summary>
     /// <param name="pattern">Bytes as Latin-1 characters.</param>
-    /// <param name="ignoreCase">ASCII letters of both cases are alike.</param>
-    /// <param name="capture">False: plain groups have no number, and references to them are refused.</param>
+    /// <param name="ignoreCase">Whether the case of ASCII letters is ignored.</param>
+    /// <param name="capture">If false, plain groups are not numbered, and references to them are refused.</param>
     /// <param name="error">For example <c>regex '(' is invalid (error=missing closing parenthesis,
     /// erroffset=1)</c>.</param>
     public static ByteRegex? Create(string pattern, bool ignoreCase, bool capture, out string error)
@@ -56,11 +58,11 @@ internal sealed class ByteRegex
     /// <summary>Is there a match anywhere?</summary>
     public bool IsMatch(ReadOnlySpan<byte> text) => !_search(text, 0).IsEmpty;
 
-    /// <summary>The first match at or behind <paramref name="start"/> and its groups.</summary>
-    /// <param name="text">All of the text: what lies before the start is seen by <c>^</c> and look-behinds.</param>
+    /// <summary>Finds the first match at or after <paramref name="start"/>, and its groups.</summary>
+    /// <param name="text">The whole text. <c>^</c> and look-behinds also see the part before the start.</param>
     /// <param name="start">From 0 to the text's length.</param>
-    /// <param name="groups">Filled as far as it reaches; group 0 is the whole match.</param>
-    /// <returns>Groups filled; 0 = no match.</returns>
+    /// <param name="groups">Receives as many groups as fit. Group 0 is the whole match.</param>
+    /// <returns>The number of groups filled in, or 0 if there is no match.</returns>
     public int Match(ReadOnlySpan<byte> text, int start, Span<ByteGroup> groups)
     {
         var offsets = _search(text, start);
@@ -74,8 +76,8 @@ internal sealed class ByteRegex
         return count;
     }
 
-    /// <summary>Replaces the first match, or all; what is between stays.</summary>
-    /// <returns>Bytes written; -1 where they do not fit.</returns>
+    /// <summary>Replaces the first match or all matches, and copies the rest of the text.</summary>
+    /// <returns>The number of bytes written, or -1 if they do not fit.</returns>
     public int Replace(ReadOnlySpan<byte> text, Substitution substitution, bool all, Span<byte> into)
     {
         Span<ByteGroup> groups = stackalloc ByteGroup[MaxGroups];

@@ -1,11 +1,13 @@
 namespace Buoy.Balancer.Expressions.Patterns;
 
-/// <summary>Entries of the same key at a node of a tree: readers see the oldest, nearly always the only one.</summary>
+/// <summary>
+/// The entries with the same key at a tree node. Readers see the oldest, which is nearly always the only one.
+/// </summary>
 internal struct EntryChain
 {
     private PatternEntry? _first;
 
-    /// <summary>The others in the order of their adding; for the writer only.</summary>
+    /// <summary>The other entries, in the order in which they were added. Only the writer uses them.</summary>
     private PatternEntry[]? _rest;
 
     public readonly PatternEntry? First => Volatile.Read(in _first);

@@ -5,8 +5,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
-/// Patterns that PCRE2, and so HAProxy, refuses, but that Buoy took up to 0.2.0. A file with one must still start, so
-/// it gets a warning.
+/// Patterns that PCRE2, and so HAProxy, refuses, but that Buoy accepted up to 0.2.0. A file with one must still start,
+/// so it gets a warning.
 /// </summary>
 internal static class LegacyPatterns
 {
@@ -18,7 +18,7 @@ internal static class LegacyPatterns
     [field: ThreadStatic]
     public static Action<string>? Warn { get; set; }
 
-    /// <summary>Null if the releases refused the pattern too.</summary>
+    /// <summary>Compiles the pattern as Buoy 0.2.0 did. Returns null if that release refused it too.</summary>
     public static RegexSearch? Compile(string pattern, bool ignoreCase, bool capture, Pcre2Error error)
     {
         var search = Retry(pattern, ignoreCase, capture, error);

@@ -8,10 +8,15 @@ namespace Buoy.Balancer.Expressions.Patterns;
 /// </summary>
 internal sealed class LiteralFilter
 {
-    /// <summary>In a literal: the start and the end of the text. Folded text has no capitals of its own.</summary>
+    /// <summary>
+    /// Markers in a literal for the start and the end of the text. They are unambiguous because the text is folded to
+    /// lower case.
+    /// </summary>
     public const byte Start = (byte)'A', End = (byte)'Z';
 
-    /// <summary>Longer literals are cut. Any part of a required text is required too.</summary>
+    /// <summary>
+    /// Longer literals are truncated. That is safe, because any part of a required text is required too.
+    /// </summary>
     private const int MaxLength = 64;
 
     /// <summary>In breadth-first order, so that a node's children are neighbours. 0 is the root.</summary>
@@ -19,21 +24,26 @@ internal sealed class LiteralFilter
     private readonly byte[] _labels;
     private readonly int[] _root = new int[256];
 
-    /// <summary>The literals' numbers, sorted by their texts.</summary>
+    /// <summary>The literals' IDs, sorted by their texts.</summary>
     private readonly int[] _ids;
 
     private struct Node
     {
         public int FirstChild, Children;
 
-        /// <summary>Its longest proper suffix that is a node; the longest suffix at which literals end.</summary>
+        /// <summary>
+        /// Fallback is the node of the longest proper suffix. Output is the node of the longest suffix at which
+        /// literals end.
+        /// </summary>
         public int Fallback, Output;
 
-        /// <summary>The literals that end here. Until the node is built, all that pass through it.</summary>
+        /// <summary>
+        /// The range of literals that end here. Until the node is built, it covers all that pass through it.
+        /// </summary>
         public int FirstId, EndId;
     }
 
-    /// <param name="literals">In lower case and not empty. Several may share a number.</param>
+    /// <param name="literals">The literals, in lower case and not empty. Several may share an ID.</param>
     public LiteralFilter(List<(byte[] Text, int Id)> literals)
     {
         literals.Sort(static (a, b) => a.Text.AsSpan().SequenceCompareTo(b.Text));
@@ -77,7 +87,7 @@ internal sealed class LiteralFilter
         ReadOnlySpan<byte> Text(int i) => literals[i].Text.AsSpan(0, Math.Min(MaxLength, literals[i].Text.Length));
     }
 
-    /// <summary>Sets the bit of each literal's number that occurs.</summary>
+    /// <summary>Sets the bit for the ID of each literal that occurs in the text.</summary>
     public void Mark(ReadOnlySpan<byte> text, Span<ulong> found)
     {
         var nodes = _nodes;

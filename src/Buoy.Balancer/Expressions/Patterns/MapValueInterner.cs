@@ -11,7 +11,7 @@ internal sealed class MapValueInterner(int lines)
 
     private MapValue?[] Values => field ??= new MapValue[Math.Min(lines, MaxPlaces)];
 
-    /// <summary>An array with these bytes, which nobody may change.</summary>
+    /// <summary>Returns a shared array with these bytes, which must not be changed.</summary>
     public byte[] Copy(ReadOnlySpan<byte> text)
     {
         ref byte[]? known = ref Texts[Hash(text) % (uint)Texts.Length];
@@ -23,7 +23,7 @@ internal sealed class MapValueInterner(int lines)
         return known;
     }
 
-    /// <summary>The value of a text that <see cref="Copy"/> has made.</summary>
+    /// <summary>Returns a shared value for an array that <see cref="Copy"/> has returned.</summary>
     public MapValue Share(byte[] text)
     {
         ref var known = ref Values[Hash(text) % (uint)Values.Length];

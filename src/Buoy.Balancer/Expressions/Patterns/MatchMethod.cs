@@ -20,10 +20,12 @@ internal enum MatchMethod : byte
     End,
     Reg,
 
-    /// <summary>Reg, the groups are used (map_regm). No name for <c>-m</c>.</summary>
+    /// <summary>Like Reg, but the groups are used (map_regm). It has no name for <c>-m</c>.</summary>
     Regm,
 
-    /// <summary>Int, patterns written as versions: <c>3.1</c> (req.ssl_ver). No name for <c>-m</c>.</summary>
+    /// <summary>
+    /// Like Int, with patterns written as versions, such as <c>3.1</c> (req.ssl_ver). It has no name for <c>-m</c>.
+    /// </summary>
     Version,
 }
 
@@ -48,7 +50,7 @@ internal static class MatchMethods
         _ => "reg",
     };
 
-    /// <summary>The method of a name, null = there is none.</summary>
+    /// <summary>Returns the method with this name, or null.</summary>
     public static MatchMethod? Find(ReadOnlySpan<char> name) => name switch
     {
         "found" => MatchMethod.Found,
@@ -67,7 +69,7 @@ internal static class MatchMethods
         _ => null,
     };
 
-    /// <summary>The method that a sample's type implies; null = <c>-m</c> must be given.</summary>
+    /// <summary>Returns the method that a sample's type implies, or null if <c>-m</c> must be given.</summary>
     public static MatchMethod? Implied(SampleType type) => type switch
     {
         SampleType.Bool => MatchMethod.Bool,
@@ -77,7 +79,9 @@ internal static class MatchMethods
         _ => null,
     };
 
-    /// <summary>What a sample is made into before it is compared; Any = as it is.</summary>
+    /// <summary>
+    /// Returns the type to which a sample is cast before it is compared. Any means that it is not cast.
+    /// </summary>
     public static SampleType Input(this MatchMethod method) => method switch
     {
         MatchMethod.Found => SampleType.Any,
@@ -87,6 +91,6 @@ internal static class MatchMethods
         _ => SampleType.Str,
     };
 
-    /// <summary>Patterns are ignored?</summary>
+    /// <summary>Whether the method ignores patterns.</summary>
     public static bool TakesNoPattern(this MatchMethod method) => method is MatchMethod.Found or MatchMethod.Bool;
 }

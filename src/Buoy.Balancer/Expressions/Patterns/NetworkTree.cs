@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
-/// Networks by address, the longest prefix first: a binary radix tree of which a path has as many nodes as networks lie
-/// around the address. One writer at a time, readers without a lock, as in <see cref="PrefixTree"/>.
+/// A binary radix tree of networks, for longest-prefix matching. A path has as many nodes as there are networks that
+/// contain the address. There is one writer at a time, and readers take no lock, as in <see cref="PrefixTree"/>.
 /// </summary>
 internal sealed class NetworkTree
 {
@@ -19,7 +19,7 @@ internal sealed class NetworkTree
         public Node? One;
     }
 
-    /// <summary>An address in the upper bits: 4 bytes fill the first 32.</summary>
+    /// <summary>Returns the address aligned to the upper bits. An IPv4 address fills the first 32.</summary>
     public static UInt128 Bits(ReadOnlySpan<byte> address)
     {
         if (address.Length == 4)

@@ -4,16 +4,17 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 
-/// <summary>The criterion that patterns follow.</summary>
+/// <summary>The ACL criterion that the patterns are written after.</summary>
 /// <param name="Keyword">Its name as written, without arguments and converters.</param>
-/// <param name="Type">What its sample is, converters included.</param>
-/// <param name="Implied">The method of an ACL criterion (<c>hdr_beg</c>) that has no converters; null = by
-/// type.</param>
+/// <param name="Type">The type of its sample, after any converters.</param>
+/// <param name="Implied">
+/// The method that the criterion's name implies (<c>hdr_beg</c>) if it has no converters. If null, the type decides.
+/// </param>
 internal sealed record PatternSubject(string Keyword, SampleType Type, MatchMethod? Implied);
 
 /// <summary>
 /// Reads what follows the criterion of an ACL: <c>[flags] [operator] [value] …</c> (configuration manual 7.1). Errors
-/// have the original's words, without the place and the full stop that callers put around them.
+/// use HAProxy's wording, without the location and the full stop, which callers add.
 /// </summary>
 internal sealed class PatternArguments(PatternStore store, PatternSubject subject, SourcePlace place)
 {
@@ -28,10 +29,12 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
     private int? _id;
     private string _error = "";
 
-    /// <summary>The original warns that such a test never matches: no pattern, no <c>-m</c> and no <c>--</c>.</summary>
+    /// <summary>
+    /// Whether the test has no pattern, no <c>-m</c> and no <c>--</c>. HAProxy warns that it never matches.
+    /// </summary>
     public bool NeverMatches { get; private set; }
 
-    /// <summary>What the warning says, behind the name of the keyword.</summary>
+    /// <summary>The text of that warning, which follows the keyword's name.</summary>
     public const string NeverMatchesText = """
          :
           no pattern to match against were provided, so this ACL will never match.
@@ -149,7 +152,7 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
         }
     }
 
-    /// <summary>The matrix of manual 7.1.</summary>
+    /// <summary>Whether the method can be used with the sample type, by the table in manual 7.1.</summary>
     private static bool Suits(SampleType type, MatchMethod method) =>
         method == MatchMethod.Found || SampleCasts.Possible(type, method.Input());
 
@@ -178,7 +181,9 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
         }
     }
 
-    /// <summary>The words in the line itself: a list of their own, also when there are none.</summary>
+    /// <summary>
+    /// Adds the patterns written on the line itself. They get a list of their own, even if there are none.
+    /// </summary>
     private void Words(IReadOnlyList<string> words)
     {
         if (!RequireMethod())
@@ -210,8 +215,8 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
                 continue;
             }
 
-            // The original leaves ranges and negative numbers as they are, whatever stands before them.
-            // People write "eq -- 200", and HAProxy reads the dashes as a range from 0 to 0.
+            // HAProxy leaves ranges and negative numbers as they are, whatever operator precedes them. People write "eq
+            // -- 200", and HAProxy reads the dashes as a range from 0 to 0.
             string? text = numbers && word == "--" ? "0:0" : word;
             if (numbers && relation.Length > 0 && !word.AsSpan().ContainsAny(':', '-'))
             {
@@ -232,7 +237,10 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
         }
     }
 
-    /// <summary><c>gt 5</c> as a range, <c>6:</c>; null where the word is no number.</summary>
+    /// <summary>
+    /// Converts a comparison into a range, such as <c>gt 5</c> into <c>6:</c>. Returns null if the word is not a
+    /// number.
+    /// </summary>
     private static string? Compared(string word, string relation, MatchMethod method)
     {
         if (method == MatchMethod.Version)

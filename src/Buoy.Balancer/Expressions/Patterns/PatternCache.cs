@@ -12,7 +12,10 @@ internal sealed unsafe class PatternCache(int size)
 {
     public const int MaxText = 240, MaxEntries = 1 << 20;
 
-    /// <summary>A text gets its slot the second time: those that never repeat touch only this small array.</summary>
+    /// <summary>
+    /// The last hash seen for each slot. A text gets its slot only the second time, so texts that never repeat touch
+    /// only this small array.
+    /// </summary>
     private uint[]? _seen;
 
     /// <summary>Zeroed by the kernel, so only the pages in use are resident.</summary>
@@ -20,7 +23,7 @@ internal sealed unsafe class PatternCache(int size)
 
     ~PatternCache() => NativeMemory.Free(_slots);
 
-    /// <summary>The calling thread's; null = it has none.</summary>
+    /// <summary>The calling thread's cache, or null if it has none.</summary>
     [field: ThreadStatic]
     public static PatternCache? Current { get; private set; }
 
@@ -49,11 +52,14 @@ internal sealed unsafe class PatternCache(int size)
         private byte _first;
     }
 
-    /// <summary>Gives the calling thread a cache of so many entries, or none.</summary>
+    /// <summary>Gives the calling thread a cache with this many entries, or none if the size is not positive.</summary>
     public static void Use(int size) => Current = size > 0 ? new(Math.Min(size, MaxEntries)) : null;
 
-    /// <summary>The text's slot, whatever it holds. Empty where the text is too long or new.</summary>
-    /// <param name="version">Names one state of one list; never 0.</param>
+    /// <summary>
+    /// Returns the text's slot, whatever it holds. Returns an empty span if the text is too long or is seen for the
+    /// first time.
+    /// </summary>
+    /// <param name="version">Identifies one state of one list. It is never 0.</param>
     public Span<Slot> SlotOf(long version, ReadOnlySpan<byte> text)
     {
         if (text.Length > MaxText)

@@ -3,13 +3,14 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
-/// One line of a map or list as the runtime API shows it; shared by all sets that use its reference. There may be
-/// millions: text is kept once, as bytes, and it is its own entry in a first set that compares the text as it is.
+/// One line of a map or list as the runtime API shows it, shared by all sets of its reference. There may be millions,
+/// so the text is kept once, as bytes. The element also serves as its own entry in the first set, if that set compares
+/// the text unchanged.
 /// </summary>
 internal sealed class PatternElement(long order, uint generation, byte[] key, byte[]? value, int line = 0)
     : PatternEntry(key)
 {
-    /// <summary>The <see cref="Line"/> of one that a rule has added.</summary>
+    /// <summary>The <see cref="Line"/> of an element that a rule has added.</summary>
     public const int OfRule = -2;
 
     private const int Gone = -1;
@@ -17,16 +18,18 @@ internal sealed class PatternElement(long order, uint generation, byte[] key, by
 
     public override PatternElement Element => this;
 
-    /// <summary>A set has an entry for it.</summary>
+    /// <summary>Whether any set has an entry for this element.</summary>
     public bool HasEntry => _isOwnEntry || OfNextSet is not null;
 
-    /// <summary>Rises with each element of the process: where several match, the lowest comes first.</summary>
+    /// <summary>
+    /// A number that increases with each element created in the process. If several match, the lowest comes first.
+    /// </summary>
     public long Order { get; } = order;
 
     /// <summary>The version it belongs to.</summary>
     public uint Generation { get; } = generation;
 
-    /// <summary>Its line in the file, 0 = not from a file.</summary>
+    /// <summary>The line number in the file, or 0 if the element is not from a file.</summary>
     public int Line { get; private set; } = line;
 
     /// <summary>The pattern as written.</summary>
@@ -41,12 +44,12 @@ internal sealed class PatternElement(long order, uint generation, byte[] key, by
     /// <summary><see cref="WrittenValue"/> as text.</summary>
     public string? Sample => WrittenValue is null ? null : ByteText.Of(WrittenValue);
 
-    /// <summary>It was deleted, and its reference has yet to drop it.</summary>
+    /// <summary>Whether the element was deleted, and its reference has yet to drop it.</summary>
     public bool Deleted => Line == Gone;
 
     public void Delete() => Line = Gone;
 
-    /// <summary>What it was made into, one per set of the reference, in their order.</summary>
+    /// <summary>The element's entry in a set, by the set's position in the reference.</summary>
     public PatternEntry this[int set]
     {
         get
@@ -80,10 +83,10 @@ internal sealed class PatternElement(long order, uint generation, byte[] key, by
     }
 }
 
-/// <summary>What the value of a map is made into (manual 7.3.1, <c>map_…_int</c>, <c>map_…_ip</c>).</summary>
+/// <summary>The type to which a map's values are converted (manual 7.3.1, <c>map_…_int</c>, <c>map_…_ip</c>).</summary>
 internal enum MapOutput : byte
 {
-    /// <summary>Values are not used: an ACL.</summary>
+    /// <summary>Values are not used, as in an ACL.</summary>
     None,
     Text,
     Integer,
@@ -133,20 +136,20 @@ internal abstract class PatternEntry(byte[] text)
     public abstract PatternElement Element { get; }
 
     /// <summary>
-    /// Text methods: what to look for (folded to lower case where case is ignored). Bin: the bytes. Ip: 4 or 16 bytes.
-    /// A single number: its bytes.
+    /// For text methods, the text to search for, in lower case if case is ignored. For Bin, the bytes. For Ip, 4 or 16
+    /// bytes. For a single number, its bytes.
     /// </summary>
     public byte[] Text { get; init; } = text;
 
     /// <summary>The same element's entry in the next set of the reference.</summary>
     public PatternEntry? OfNextSet { get; set; }
 
-    /// <summary>Ip: bits of the network, -1 where the mask has holes.</summary>
+    /// <summary>For Ip, the network's prefix length, or -1 if the mask is not contiguous.</summary>
     public virtual int Bits => 0;
 
     public virtual ByteRegex? Regex => null;
 
-    /// <summary>The value in a map, null = none. Written by one thread at a time, read by all.</summary>
+    /// <summary>The value in a map, or null. It is written by one thread at a time, and read by all.</summary>
     public MapValue? Value
     {
         get => Volatile.Read(ref _value);
@@ -160,7 +163,7 @@ internal class DerivedEntry(PatternElement element) : PatternEntry([])
     public override PatternElement Element => element;
 }
 
-/// <summary>Int, Len, Version: both ends of the range belong to it.</summary>
+/// <summary>An entry for the methods Int, Len and Version. Both ends of the range are included.</summary>
 internal sealed class RangeEntry(PatternElement element, long low, long high) : DerivedEntry(element)
 {
     public long Low => low;
@@ -168,9 +171,9 @@ internal sealed class RangeEntry(PatternElement element, long low, long high) : 
     public long High => high;
 }
 
-/// <summary>Ip.</summary>
+/// <summary>An entry for the method Ip.</summary>
 /// <param name="bits">See <see cref="PatternEntry.Bits"/>.</param>
-/// <param name="mask">Of IPv4.</param>
+/// <param name="mask">The network mask. It is used for IPv4 only.</param>
 internal sealed class NetworkEntry(PatternElement element, int bits, uint mask) : DerivedEntry(element)
 {
     public override int Bits => bits;
@@ -178,7 +181,7 @@ internal sealed class NetworkEntry(PatternElement element, int bits, uint mask) 
     public uint Mask => mask;
 }
 
-/// <summary>Reg, Regm.</summary>
+/// <summary>An entry for the methods Reg and Regm.</summary>
 internal sealed class RegexEntry(PatternElement element, ByteRegex regex) : DerivedEntry(element)
 {
     public override ByteRegex Regex => regex;

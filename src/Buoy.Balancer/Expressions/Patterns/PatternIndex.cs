@@ -3,12 +3,12 @@ using System.Buffers.Binary;
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
-/// The patterns of one set and version, arranged for its method. One writer at a time; lookups take no lock and
-/// allocate nothing (a regular expression: its engine's own).
+/// The patterns of one set and version, arranged for its method. There is one writer at a time. Lookups take no lock
+/// and allocate nothing, apart from what a regex engine allocates.
 /// </summary>
 internal abstract class PatternIndex
 {
-    /// <summary>Is a lookup quicker than going through all? The word <c>get map</c> shows.</summary>
+    /// <summary>Whether <c>get map</c> reports the index as a tree, and not as a list.</summary>
     public virtual bool IsTree => false;
 
     public static PatternIndex Create(MatchMethod method, bool ignoreCase) => method switch
@@ -23,7 +23,7 @@ internal abstract class PatternIndex
         _ => new ScanIndex(method, ignoreCase),
     };
 
-    /// <summary>The matching entry for text or bytes, null = none.</summary>
+    /// <summary>Returns the entry that matches the text or bytes, or null.</summary>
     public virtual PatternEntry? Find(ReadOnlySpan<byte> text) => null;
 
     /// <summary>The matching entry for a number.</summary>
@@ -33,17 +33,17 @@ internal abstract class PatternIndex
 
     public abstract void Remove(PatternEntry entry);
 
-    /// <summary>So many entries are about to be added.</summary>
+    /// <summary>Prepares for this many entries to be added.</summary>
     public virtual void Reserve(int count)
     {
     }
 
-    /// <summary>Many changes are complete: the time for what would cost too much after each.</summary>
+    /// <summary>Called after a batch of changes, for work that would cost too much after each one.</summary>
     public virtual void Optimize()
     {
     }
 
-    /// <summary>found, bool: patterns are not looked at.</summary>
+    /// <summary>The index for found and bool, which ignore patterns.</summary>
     private sealed class NoIndex : PatternIndex
     {
         public override void Add(PatternEntry entry)
@@ -55,7 +55,7 @@ internal abstract class PatternIndex
         }
     }
 
-    /// <summary>str, bin.</summary>
+    /// <summary>The index for str and bin.</summary>
     private sealed class ExactIndex(bool ignoreCase, bool tree = true) : PatternIndex
     {
         private readonly TextTable _table = new(ignoreCase);
@@ -71,7 +71,9 @@ internal abstract class PatternIndex
         public override void Remove(PatternEntry entry) => _table.Remove(entry);
     }
 
-    /// <summary>beg: the longest prefix; where case is ignored, the first that was given, as in the original.</summary>
+    /// <summary>
+    /// The index for beg. It finds the longest prefix, or, if case is ignored, the first one listed, as HAProxy does.
+    /// </summary>
     private sealed class PrefixIndex(bool ignoreCase) : PatternIndex
     {
         private readonly PrefixTree _tree = new(ignoreCase, backwards: false);
@@ -86,7 +88,7 @@ internal abstract class PatternIndex
         public override void Remove(PatternEntry entry) => _tree.Remove(entry);
     }
 
-    /// <summary>end: the first that was given.</summary>
+    /// <summary>The index for end. It finds the first matching suffix that was listed.</summary>
     private sealed class SuffixIndex(bool ignoreCase) : PatternIndex
     {
         private readonly PrefixTree _tree = new(ignoreCase, backwards: true);
@@ -98,8 +100,10 @@ internal abstract class PatternIndex
         public override void Remove(PatternEntry entry) => _tree.Remove(entry);
     }
 
-    /// <summary>int, len: the first given that the number lies in. Single numbers are looked up, ranges gone
-    /// through.</summary>
+    /// <summary>
+    /// The index for int and len. It finds the first listed range that contains the number. Single numbers are in a
+    /// hash table, and ranges are scanned.
+    /// </summary>
     private sealed class RangeIndex : PatternIndex
     {
         private readonly TextTable _single = new(fold: false);
@@ -155,8 +159,8 @@ internal abstract class PatternIndex
     }
 
     /// <summary>
-    /// ip: the smallest network, of the address's own family first (manual 7.1.6); then masks with holes. Single
-    /// addresses, which most lists have only, are looked up in a table.
+    /// The index for ip. It finds the smallest network, in the address's own family first (manual 7.1.6), and then
+    /// tries non-contiguous masks. Single addresses, which are all that most lists have, are in a hash table.
     /// </summary>
     private sealed class NetworkIndex : PatternIndex
     {
@@ -257,7 +261,7 @@ internal abstract class PatternIndex
         }
     }
 
-    /// <summary>Entries in order; readers see a moment's state.</summary>
+    /// <summary>An ordered list of entries, of which readers see a snapshot.</summary>
     private sealed class EntryList
     {
         private PatternEntry[] _entries = [];

@@ -7,19 +7,20 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 
-/// <summary>Reads the text of patterns (configuration manual 7.1.1 to 7.1.6). Errors have the original's
-/// words.</summary>
+/// <summary>Parses the text of patterns (configuration manual 7.1.1 to 7.1.6). Errors use HAProxy's wording.</summary>
 internal static class PatternReader
 {
     private const int BitsV4 = 32;
     private const int BitsV6 = 128;
 
-    /// <summary>Makes an element's text ready for a method; null and an error where it cannot be.</summary>
-    /// <param name="element">Its pattern is read.</param>
+    /// <summary>Parses an element's pattern for a method. Returns null and an error if it is invalid.</summary>
+    /// <param name="element">The element whose pattern is parsed.</param>
     /// <param name="method">How it will be compared.</param>
-    /// <param name="ignoreCase"><c>-i</c>.</param>
-    /// <param name="resolve">Ip: names of hosts are looked up (only while the configuration is read, without
-    /// <c>-n</c>).</param>
+    /// <param name="ignoreCase">Whether <c>-i</c> was given.</param>
+    /// <param name="resolve">
+    /// Whether host names are resolved, for the method Ip. That is done only while the configuration is read, and
+    /// without <c>-n</c>.
+    /// </param>
     /// <param name="error">For example <c>'x' is not a number</c>.</param>
     public static PatternEntry? Read(
         PatternElement element, MatchMethod method, bool ignoreCase, bool resolve, out string error)
@@ -67,7 +68,7 @@ internal static class PatternReader
     }
 
     /// <summary>
-    /// A number, or a range with a colon or, as the original reads it, a hyphen: <c>-3</c> is all up to 3.
+    /// Parses a number, or a range with a colon or a hyphen. As in HAProxy, <c>-3</c> means all numbers up to 3.
     /// </summary>
     private static PatternEntry? Range(PatternElement element, out string error)
     {
@@ -102,7 +103,10 @@ internal static class PatternReader
         return new RangeEntry(element, low, high) { Text = key };
     }
 
-    /// <summary><c>3</c>, <c>3.1</c>, <c>3:3.1</c>, <c>3.1-3.4</c>: major and minor in 16 bits each.</summary>
+    /// <summary>
+    /// Parses a version or a range of them: <c>3</c>, <c>3.1</c>, <c>3:3.1</c>, <c>3.1-3.4</c>. Major and minor take 16
+    /// bits each.
+    /// </summary>
     private static PatternEntry? Version(PatternElement element, out string error)
     {
         string text = element.Pattern;
@@ -200,7 +204,8 @@ internal static class PatternReader
     }
 
     /// <summary>
-    /// Four numbers with dots, as long lists have them, without a string on the way; null for anything else.
+    /// Parses a plain dotted IPv4 address, which is common in long lists, without allocating a string. Returns null for
+    /// anything else.
     /// </summary>
     private static uint? Plain4(ReadOnlySpan<byte> text)
     {
@@ -233,8 +238,10 @@ internal static class PatternReader
         return null;
     }
 
-    /// <summary>Dotted, also abbreviated: the last number is the last byte, what is left out is 0 (10.12 =
-    /// 10.0.0.12).</summary>
+    /// <summary>
+    /// Parses a dotted IPv4 address that may be abbreviated. The last number is the last byte, and omitted bytes are 0
+    /// (10.12 = 10.0.0.12).
+    /// </summary>
     private static uint? V4(string text)
     {
         string[] parts = text.Split('.');
@@ -289,7 +296,7 @@ internal static class PatternReader
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
-            // Not a name that resolves: the caller says so.
+            // The name does not resolve. The caller reports the error.
         }
 
         return null;

@@ -17,7 +17,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
     private static long _order;
     private readonly Lock _lock = new();
 
-    /// <summary>In their order, with deleted ones until they are half of all.</summary>
+    /// <summary>The elements in order. Deleted ones stay until they make up half of the list.</summary>
     private readonly List<PatternElement> _elements = [];
     private int _deleted;
 
@@ -36,32 +36,34 @@ internal sealed class PatternReference(string file, SourcePlace place)
     /// <summary>A version: one index per set.</summary>
     internal sealed record Generation(uint Number, PatternIndex[] Indexes);
 
-    /// <summary>The file as named in the configuration, empty for the words of an ACL.</summary>
+    /// <summary>The file as named in the configuration. It is empty for an ACL's inline patterns.</summary>
     public string File { get; } = file;
 
     public SourcePlace Place { get; } = place;
 
-    /// <summary>The number after <c>#</c>; given at the end of reading, unless <c>-u</c> did.</summary>
+    /// <summary>
+    /// The number after <c>#</c>. It is assigned once the configuration is read, unless <c>-u</c> set it.
+    /// </summary>
     public int Id { get; set; } = -1;
 
     public bool UsedByAcl { get; private set; }
 
     public bool UsedByMap { get; private set; }
 
-    /// <summary>Read as two columns.</summary>
+    /// <summary>Whether the file is read as two columns, key and value.</summary>
     public bool HasValues { get; init; }
 
-    /// <summary>The version in force.</summary>
+    /// <summary>The version that lookups use.</summary>
     public Generation Current => Volatile.Read(ref _served);
 
-    /// <summary>Rules write into it.</summary>
+    /// <summary>Whether rules change the list.</summary>
     public bool FollowsTraffic { get; private set; }
 
     public uint NextGeneration { get; private set; }
 
     public IReadOnlyList<PatternSet> Sets => _sets;
 
-    /// <summary>Elements of all versions, times the sets that use them, as the original counts.</summary>
+    /// <summary>The number of elements in all versions times the number of sets, which is how HAProxy counts.</summary>
     public long Count
     {
         get
@@ -73,10 +75,10 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
-    /// <summary>What the list of the runtime API says about it.</summary>
+    /// <summary>The description in the runtime API's list of maps and ACLs.</summary>
     public string Description { get; private set; } = "";
 
-    /// <summary>Notes who uses it: an ACL that reads it as a map is both.</summary>
+    /// <summary>Records a use of the list. An ACL that reads it as a map counts as both ACL and map.</summary>
     public void AddUser(bool map, string keyword, SourcePlace at, bool acl = false)
     {
         UsedByMap |= map;
@@ -91,7 +93,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
         Description = $"pattern loaded from file '{File}' used {string.Join(", ", _users)}";
     }
 
-    /// <summary>Takes the lines of its file, before it has a set. Empty lines and comments do not count.</summary>
+    /// <summary>Loads the lines of the file, before any set is added. Empty lines and comments are skipped.</summary>
     public void Load(ReadOnlySpan<byte> content)
     {
         int lines = content.Count((byte)'\n') + 1, number = 0;
@@ -100,7 +102,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
         _elements.Capacity = lines;
         foreach (var range in content.Split((byte)'\n'))
         {
-            // A comment has its sharp in the first column; a pattern that begins with one has a blank before it.
+            // A comment has its '#' in the first column. A pattern that begins with '#' has a blank before it.
             var line = content[range].TrimEnd((byte)'\r');
             var text = line.TrimStart(" \t"u8);
             number++;
@@ -115,7 +117,10 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
-    /// <summary>Another way to look into it; null and an error where an element does not suit it.</summary>
+    /// <summary>
+    /// Adds a set, which indexes the elements for one matching method. Returns null and an error if an element is
+    /// invalid for it.
+    /// </summary>
     public PatternSet? AddSet(MatchMethod method, bool ignoreCase, MapOutput output, bool resolve, out string error)
     {
         lock (_lock)
@@ -151,8 +156,8 @@ internal sealed class PatternReference(string file, SourcePlace place)
     }
 
     /// <summary>
-    /// Adds an element to the version in force or another one; an error where it does not suit a set or the version was
-    /// not prepared.
+    /// Adds an element to the current version or to the given one. Returns an error if the element is invalid for a set
+    /// or the version was not prepared, and otherwise null.
     /// </summary>
     public string? Add(string pattern, string? value, uint? generation = null, bool resolve = false, int line = 0) =>
         Add(ByteText.Bytes(pattern), value is null ? null : ByteText.Bytes(value), generation, resolve, line);
@@ -184,8 +189,10 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
-    /// <summary>Sets the value of all elements of that pattern in force.</summary>
-    /// <returns>False = there is none, or the error says what is wrong with the value.</returns>
+    /// <summary>Sets the value of all elements with that pattern in the current version.</summary>
+    /// <returns>
+    /// False if there is no such element, or if the value is invalid, in which case the error is set.
+    /// </returns>
     public bool Set(string pattern, string value, out string? error)
     {
         lock (_lock)
@@ -227,7 +234,9 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
-    /// <summary>Deletes all elements of that pattern in force; false = there is none.</summary>
+    /// <summary>
+    /// Deletes all elements with that pattern from the current version. Returns false if there is none.
+    /// </summary>
     public bool Delete(string pattern)
     {
         lock (_lock)
@@ -283,7 +292,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
-    /// <summary>Gives out a new version's number.</summary>
+    /// <summary>Allocates the number of a new version.</summary>
     public uint Prepare()
     {
         lock (_lock)
@@ -292,7 +301,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
-    /// <summary>Gives out the numbers up to this one, as another node has.</summary>
+    /// <summary>Allocates all version numbers up to this one, to match another node.</summary>
     public void Prepare(uint number)
     {
         lock (_lock)
@@ -301,7 +310,10 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
-    /// <summary>An element in force: its pattern, and its place among those with the same. Null: none.</summary>
+    /// <summary>
+    /// Returns an element's pattern and its position among the current elements with that pattern. Returns null if the
+    /// current version has no such element.
+    /// </summary>
     public (string Pattern, int Nth)? Locate(long id)
     {
         lock (_lock)
@@ -324,7 +336,9 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
-    /// <summary>Puts a version in force and drops the older ones; false = no such version was prepared.</summary>
+    /// <summary>
+    /// Makes a version current and drops the older ones. Returns false if no such version was prepared.
+    /// </summary>
     public bool Commit(uint number)
     {
         lock (_lock)
@@ -418,10 +432,14 @@ internal sealed class PatternReference(string file, SourcePlace place)
         return elements.Count > 0;
     }
 
-    /// <summary>Calls that once, before the next pattern is added to any version. For use while loading.</summary>
+    /// <summary>
+    /// Registers an action that runs once, before the next pattern is added to any version. For use while loading.
+    /// </summary>
     public void BeforeAdding(Action action) => _beforeAdding += action;
 
-    /// <summary>Rules will change elements: what that needs is made ready before there is traffic.</summary>
+    /// <summary>
+    /// Declares that rules will change elements, and builds the lookup table for that before there is traffic.
+    /// </summary>
     public void ExpectChanges()
     {
         lock (_lock)

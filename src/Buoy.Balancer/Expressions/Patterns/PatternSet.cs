@@ -2,8 +2,7 @@ using Buoy.Balancer.Expressions.Samples;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 
-/// <summary>The elements of one reference, made ready for one method: what an ACL or a map converter looks
-/// into.</summary>
+/// <summary>The elements of one reference, prepared for one method. An ACL or a map converter searches it.</summary>
 internal sealed class PatternSet(
     PatternReference reference, int ordinal, MatchMethod method, bool ignoreCase, MapOutput output, bool resolve)
 {
@@ -13,19 +12,19 @@ internal sealed class PatternSet(
 
     public bool IgnoreCase { get; } = ignoreCase;
 
-    /// <summary>What values are made into.</summary>
+    /// <summary>The type to which values are converted.</summary>
     public MapOutput Output { get; } = output;
 
     /// <summary>Names of hosts may be looked up while the configuration is read.</summary>
     public bool Resolve { get; } = resolve;
 
-    /// <summary>The version in force now.</summary>
+    /// <summary>The index of the current version.</summary>
     public PatternIndex Index => Reference.Current.Indexes[ordinal];
 
-    /// <summary>Patterns of all versions.</summary>
+    /// <summary>The number of patterns in all versions.</summary>
     public long Count => Reference.Count / Reference.Sets.Count;
 
-    /// <summary>Literals of which a matching text has one; null = none are known.</summary>
+    /// <summary>Returns literals of which every matching text contains one, or null if none are known.</summary>
     public List<byte[]>? Literals()
     {
         var each = Reference.Elements().Select(e => RequiredLiterals.Of(e[ordinal], Method)).ToList();

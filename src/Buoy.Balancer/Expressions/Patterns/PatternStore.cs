@@ -5,14 +5,14 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 
-/// <summary>All lists of patterns of a configuration: files by name, words of ACLs by number.</summary>
+/// <summary>All pattern lists of a configuration: files by name, and the inline patterns of ACLs by number.</summary>
 internal sealed class PatternStore
 {
     private readonly List<PatternReference> _all = [];
     private readonly Dictionary<string, PatternReference> _files = new(StringComparer.Ordinal);
     private IReadOnlyList<PatternReference>? _byId;
 
-    /// <summary>All in the order of their numbers.</summary>
+    /// <summary>All lists, in the order of their numbers.</summary>
     public IReadOnlyList<PatternReference> References => _byId ??= Number();
 
     /// <summary>The other files that expressions name: those with the public keys of converters.</summary>
@@ -21,14 +21,15 @@ internal sealed class PatternStore
     /// <summary>The files that begin with a byte order mark. As in HAProxy, it is part of their first line.</summary>
     public List<string> WithByteOrderMark { get; } = [];
 
-    /// <summary>Where a relative name leads (<c>default-path</c>).</summary>
+    /// <summary>Resolves a relative file name (<c>default-path</c>).</summary>
     public Func<string, string> Locate { get; set; } = static path => path;
 
     /// <summary>
-    /// The list of a file, read at its first use; null and an error in the original's words where that fails.
+    /// Returns the list of a file, which is read at its first use. Returns null and an error in HAProxy's wording if
+    /// that fails.
     /// </summary>
     /// <param name="file">As named in the configuration.</param>
-    /// <param name="values">Two columns: key and value.</param>
+    /// <param name="values">Whether the file has two columns, key and value.</param>
     /// <param name="place">Where it is used.</param>
     /// <param name="error">What is wrong.</param>
     public PatternReference? Open(string file, bool values, SourcePlace place, out string error)
@@ -64,9 +65,7 @@ internal sealed class PatternStore
         return reference;
     }
 
-    /// <summary>
-    /// The list for the words of an ACL; null where the number is taken already.
-    /// </summary>
+    /// <summary>Creates the list for an ACL's inline patterns. Returns null if the number is already taken.</summary>
     public PatternReference? Inline(int? id, SourcePlace place)
     {
         if (id is { } taken && _all.Exists(r => r.Id == taken))
@@ -79,7 +78,7 @@ internal sealed class PatternStore
         return reference;
     }
 
-    /// <summary>The list that <c>#id</c> or a file's name means; null = none.</summary>
+    /// <summary>Returns the list for <c>#id</c> or a file name, or null.</summary>
     public PatternReference? Find(string name)
     {
         if (!name.StartsWith('#'))
@@ -95,12 +94,13 @@ internal sealed class PatternStore
         return References.FirstOrDefault(r => r.Id == id);
     }
 
-    /// <summary>The list of a file that something has opened; null = none.</summary>
+    /// <summary>Returns the list of a file that has already been opened, or null.</summary>
     public PatternReference? FindFile(string file) => _files.GetValueOrDefault(file);
 
     private byte[]? Read(string file, out string error)
     {
-        // Prefixes of 3.2: a list without a file, one whose file may be missing, and any other.
+        // HAProxy 3.2 has three prefixes: virt@ for a list without a file, opt@ for a file that may be missing, and
+        // file@.
         int at = file.IndexOf('@');
         string kind = at == 4 ? file[..4] : file.StartsWith("opt@", StringComparison.Ordinal) ? "opt" : "";
         error = $"failed to open pattern file <{file}>";
@@ -135,7 +135,9 @@ internal sealed class PatternStore
         }
     }
 
-    /// <summary>Numbers those without one in the order of their making, around those that <c>-u</c> gave.</summary>
+    /// <summary>
+    /// Numbers the lists that have no number, in order of creation, skipping the numbers that <c>-u</c> assigned.
+    /// </summary>
     private List<PatternReference> Number()
     {
         var taken = _all.Where(r => r.Id >= 0).Select(r => r.Id).ToHashSet();

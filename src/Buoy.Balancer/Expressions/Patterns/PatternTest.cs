@@ -15,7 +15,7 @@ internal sealed class PatternTest(MatchMethod method, IReadOnlyList<PatternSet> 
     /// <summary>The patterns are request methods. As in HAProxy, -i does not apply to the standard ones.</summary>
     public bool HasMethods { get; init; }
 
-    /// <summary>Does the sample match? It may be changed: it is cast to what the method compares.</summary>
+    /// <summary>Whether the sample matches. The sample is cast in place to the type that the method compares.</summary>
     public bool Match(SampleScope scope, ref Sample sample)
     {
         if (Method == MatchMethod.Found)

@@ -1,9 +1,9 @@
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
-/// Entries by prefix: a radix tree over bytes, for <c>beg</c>, and with everything read backwards for <c>end</c>. One
-/// writer at a time; readers take no lock: every change is one reference written, of a node that is complete. Where
-/// case is ignored the keys are in lower case.
+/// A radix tree over bytes, for <c>beg</c>, and with everything read backwards for <c>end</c>. There is one writer at a
+/// time. Readers take no lock, because every change writes one reference to a complete node. If case is ignored, the
+/// keys are in lower case.
 /// </summary>
 internal sealed class PrefixTree(bool fold, bool backwards)
 {
@@ -19,10 +19,10 @@ internal sealed class PrefixTree(bool fold, bool backwards)
         /// <summary>Entries whose key ends here.</summary>
         public EntryChain Entries;
 
-        /// <summary>A part of the label as the label of another node.</summary>
+        /// <summary>Creates a node whose label is a part of this node's label.</summary>
         public Node Part(int from, int to) => new(key, start + from, to - from);
 
-        /// <summary>By the first byte of their labels, in its order.</summary>
+        /// <summary>The children, sorted by the first byte of their labels.</summary>
         public volatile Node[] Children = [];
     }
 

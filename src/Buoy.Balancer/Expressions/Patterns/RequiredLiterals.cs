@@ -10,7 +10,7 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
     private ReadOnlySpan<byte> _rest = regex;
     private bool _isUnknown;
 
-    /// <summary>Null where none are known.</summary>
+    /// <summary>Returns the literals that the pattern requires, or null if none are known.</summary>
     public static List<byte[]>? Of(PatternEntry entry, MatchMethod method)
     {
         byte[] text = AsciiFold.Lower(entry.Text);
@@ -22,7 +22,7 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
             MatchMethod.Sub or MatchMethod.Dir or MatchMethod.Dom when text.Length > 0 => [text],
             MatchMethod.Reg or MatchMethod.Regm => OfRegex(entry.Element.Key),
 
-            // Holds for samples of IPv4 only.
+            // This holds only for IPv4 samples.
             MatchMethod.Ip when text.Length == 4 && entry.Bits >= 0 =>
                 [[LiteralFilter.Start, .. text.AsSpan(0, entry.Bits / 8)]],
             _ => null,
@@ -59,7 +59,9 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
         return all;
     }
 
-    /// <summary>The best of its runs of plain characters, and of its groups.</summary>
+    /// <summary>
+    /// Reads one alternative, and returns the best literals among its runs of plain characters and its groups.
+    /// </summary>
     private List<byte[]>? Sequence(int depth)
     {
         List<byte[]>? best = null;
@@ -88,7 +90,10 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
         return Better(best, [[.. run]]);
     }
 
-    /// <summary>Routes tend to share their beginning, so the later one wins a tie.</summary>
+    /// <summary>
+    /// Returns the set whose shortest literal is longer. Routes tend to share their beginning, so the later one wins a
+    /// tie.
+    /// </summary>
     private static List<byte[]>? Better(List<byte[]>? first, List<byte[]>? second)
     {
         if (second?.Min(static l => l.Length) >= (first?.Min(static l => l.Length) ?? 1))
@@ -114,7 +119,7 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
             case '\\':
                 return Escape();
             case '?' or '*' or '+' or '{':
-                // Options, assertions and verbs begin so.
+                // After "(", these characters begin options, assertions and verbs.
                 _isUnknown = true;
                 return NoLiteral;
             case '.' or '^' or '$' or > '~':

@@ -4,12 +4,14 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
-/// sub, dir, dom, reg: the first pattern that matches. A <see cref="LiteralFilter"/> names those worth trying, and the
-/// <see cref="PatternCache"/> knows the texts that come again.
+/// The index for sub, dir, dom and reg, which finds the first pattern that matches. A <see cref="LiteralFilter"/>
+/// selects the patterns worth trying, and the <see cref="PatternCache"/> remembers the results for texts that recur.
 /// </summary>
 internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIndex
 {
-    /// <summary>Fewer patterns are tried faster than filtered. The bits of more would not fit on the stack.</summary>
+    /// <summary>
+    /// With fewer patterns, trying them all is faster than filtering. With more, their bits would not fit on the stack.
+    /// </summary>
     private const int MinFiltered = 8, MaxFiltered = 1 << 16;
     private static long _versions;
     private volatile State _state = new([], 0, null);
@@ -18,10 +20,13 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
     private int _changes;
 
     /// <summary>Covers the first patterns; those added later are tried one by one.</summary>
-    /// <param name="Always">The bits of patterns without a required literal.</param>
+    /// <param name="Always">A bit set of the patterns without a required literal, which are always tried.</param>
     private sealed record Filter(LiteralFilter Literals, ulong[] Always, int Count);
 
-    /// <summary>Each change publishes a new one, which outdates all cached results. A removed entry is null.</summary>
+    /// <summary>
+    /// A snapshot of the index. Each change publishes a new one, which invalidates all cached results. A removed entry
+    /// is null.
+    /// </summary>
     private sealed record State(PatternEntry?[] Entries, int Count, Filter? Filter)
     {
         public long Version { get; } = Interlocked.Increment(ref _versions);
@@ -43,7 +48,7 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
             return state.Entries[cached[0].Result] ?? Scan(state, text, out _);
         }
 
-        // A match that PCRE2 gave up is counted each time.
+        // A result is not cached if PCRE2 reached a limit, so that this is counted each time.
         long limits = Pcre2Pattern.LimitsReached;
         var entry = Scan(state, text, out int at);
         if (!cached.IsEmpty && limits == Pcre2Pattern.LimitsReached)

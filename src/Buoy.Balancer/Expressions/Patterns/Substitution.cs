@@ -36,11 +36,13 @@ internal sealed class Substitution
     }
 
     /// <summary>Writes the replacement of a match.</summary>
-    /// <returns>Bytes written; -1 where they do not fit.</returns>
+    /// <returns>The number of bytes written, or -1 if they do not fit.</returns>
     public int Write(ReadOnlySpan<byte> subject, ReadOnlySpan<ByteGroup> groups, Span<byte> into) =>
         Write(_text, subject, groups, into);
 
-    /// <summary>Likewise for a valid replacement that is known only at run time.</summary>
+    /// <summary>
+    /// Writes the replacement of a match, for a valid replacement text that is known only at run time.
+    /// </summary>
     public static int Write(
         ReadOnlySpan<byte> t, ReadOnlySpan<byte> subject, ReadOnlySpan<ByteGroup> groups, Span<byte> into)
     {

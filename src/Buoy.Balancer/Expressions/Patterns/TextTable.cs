@@ -1,9 +1,9 @@
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
-/// Entries by their exact <see cref="PatternEntry.Text"/>. One writer at a time; readers take no lock: a place is
-/// written once, an entry that is taken out leaves its place written, and a larger table is published as a whole.
-/// Entries of the same key lie in the order of their adding along the places from the key's hash on.
+/// A hash table of entries by their exact <see cref="PatternEntry.Text"/>, with linear probing. There is one writer at
+/// a time. Readers take no lock: a slot is written once, a removed entry leaves its slot occupied, and a larger table
+/// is published as a whole. Entries with the same key are found in the order in which they were added.
 /// </summary>
 internal sealed class TextTable(bool fold)
 {
@@ -15,22 +15,24 @@ internal sealed class TextTable(bool fold)
     {
         public uint Hash;
 
-        /// <summary>Of its entry, from 1; 0 = the place is empty.</summary>
+        /// <summary>The index of the slot's entry plus one, or 0 if the slot is empty.</summary>
         public int Number;
     }
 
-    /// <summary>At least a quarter of the places is empty; their number is a power of two.</summary>
+    /// <summary>The number of slots is a power of two, and at least a quarter of them are empty.</summary>
     private sealed class Table(int size)
     {
         public readonly TextSlot[] Places = new TextSlot[size];
 
-        /// <summary>In the order of their adding, so that the garbage collector reads memory in sequence.</summary>
+        /// <summary>
+        /// The entries in the order in which they were added, so that the garbage collector reads memory in sequence.
+        /// </summary>
         public readonly PatternEntry?[] Entries = new PatternEntry?[size / 4 * 3];
         public readonly uint Mask = (uint)size - 1;
         public int Written;
     }
 
-    /// <summary>The first entry of that key, null = none. Allocates nothing.</summary>
+    /// <summary>Returns the first entry with that key, or null. Allocates nothing.</summary>
     public PatternEntry? Find(ReadOnlySpan<byte> key)
     {
         var table = Volatile.Read(ref _table);
@@ -73,7 +75,9 @@ internal sealed class TextTable(bool fold)
         }
     }
 
-    /// <summary>Makes a table with room for so many more, without the places of entries that are gone.</summary>
+    /// <summary>
+    /// Rebuilds the table with space for this many more entries, and frees the slots of removed ones.
+    /// </summary>
     public void Reserve(int more)
     {
         int size = Least;

@@ -27,7 +27,7 @@ internal static class WordMatch
         return pattern[start..end];
     }
 
-    /// <summary>Does the word stand anywhere in the text? An empty one only in an empty text.</summary>
+    /// <summary>Whether the word occurs anywhere in the text. An empty word occurs only in an empty text.</summary>
     public static bool Find(ReadOnlySpan<byte> text, ReadOnlySpan<byte> word, MatchMethod method, bool fold)
     {
         if (word.IsEmpty)

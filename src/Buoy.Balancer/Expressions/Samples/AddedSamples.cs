@@ -7,6 +7,9 @@ internal sealed class AddedSamples
 
     public Dictionary<string, ConverterEntry> Converters { get; } = [];
 
-    /// <summary>Set by the parsers. Requests are numbered only then, because all threads share the counter.</summary>
+    /// <summary>
+    /// Whether a parsed expression uses the request number. Requests are numbered only then, because all threads share
+    /// the counter.
+    /// </summary>
     public bool UsesRequestNumber { get; set; }
 }

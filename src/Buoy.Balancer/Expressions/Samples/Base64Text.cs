@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>Base64 and base64url (RFC 4648) as the original reads and writes them.</summary>
+/// <summary>Base64 and base64url (RFC 4648) as HAProxy reads and writes them.</summary>
 internal static class Base64Text
 {
     /// <summary>Bytes that the encoding of <paramref name="length"/> bytes takes at most.</summary>
@@ -29,7 +29,7 @@ internal static class Base64Text
         return n;
     }
 
-    /// <summary>Bytes decoded, -1 where it is not base64.</summary>
+    /// <summary>Returns the number of bytes decoded, or -1 if the text is not base64.</summary>
     public static int Decode(ReadOnlySpan<byte> text, Span<byte> into, bool url)
     {
         if (!url && text.Length % 4 != 0)
@@ -57,7 +57,7 @@ internal static class Base64Text
             pad++;
         }
 
-        // In base64url the original takes padding for six set bits each.
+        // In base64url, HAProxy reads each padding character as six set bits.
         int ones = url ? text.Length - pad : text.Length;
         if (!url)
         {

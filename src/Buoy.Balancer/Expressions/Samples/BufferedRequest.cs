@@ -8,7 +8,9 @@ internal sealed unsafe class BufferedRequest
 {
     private HttpHead _head = new();
 
-    /// <summary>The parser writes where it reads, and the server must get the bytes as they came.</summary>
+    /// <summary>
+    /// A copy for the parser, which modifies its input, while the server must get the bytes as they came.
+    /// </summary>
     private byte[] _copy = [];
 
     /// <summary>Loads the scope's request if its headers are complete.</summary>

@@ -15,7 +15,7 @@ internal sealed class CaptureStore
 
     public ArraySegment<RetainedText> Response => new(_slots, _request, _response);
 
-    /// <summary>Empty slots, as many as the frontend declares.</summary>
+    /// <summary>Resets the store to as many empty slots as the frontend declares.</summary>
     public void Reset(int requestSlots, int responseSlots)
     {
         _request = requestSlots;

@@ -2,7 +2,10 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>Results of fetches that ran early, while their source was still there. The memory is used again.</summary>
+/// <summary>
+/// The results of fetches that ran early, while their source, such as the server connection, still existed. The memory
+/// is reused.
+/// </summary>
 internal sealed class FetchedSamples
 {
     private readonly List<(SampleExpression Expression, Sample Value)> _samples = [];

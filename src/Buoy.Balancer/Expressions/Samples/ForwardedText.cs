@@ -7,7 +7,9 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// <summary>One element of a Forwarded field, and the nodes in it (RFC 7239, 4 to 6).</summary>
 internal static class ForwardedText
 {
-    /// <summary>Its values without their quotes; null where any is wrong, unknown or there twice.</summary>
+    /// <summary>
+    /// Returns the element's values without their quotes, or null if any is invalid, unknown or repeated.
+    /// </summary>
     public static Dictionary<string, string>? Read(string element)
     {
         var values = new Dictionary<string, string>();
@@ -31,7 +33,7 @@ internal static class ForwardedText
         return values;
     }
 
-    /// <summary>Null where it is no node.</summary>
+    /// <summary>Splits a node into name and port. Returns null if the text is not a valid node.</summary>
     public static (string Name, string? Port)? Node(string text)
     {
         if (Split(text) is var (name, port)
@@ -48,7 +50,7 @@ internal static class ForwardedText
         && (name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') || Address(name) is not null)
         && (port is null || IsPort(port));
 
-    /// <summary>Four numbers, or IPv6 in brackets.</summary>
+    /// <summary>Parses a dotted IPv4 address, or an IPv6 address in brackets. Returns null for anything else.</summary>
     public static IPAddress? Address(string name)
     {
         if (IPAddress.TryParse(name, out var address)
@@ -61,7 +63,7 @@ internal static class ForwardedText
         return null;
     }
 
-    /// <summary>A sample as a node's name; null where it cannot be one.</summary>
+    /// <summary>Formats a sample as a node's name. Returns null if it cannot be one.</summary>
     public static string? Name(SampleScope scope, Sample sample) => (sample.Type, Text(scope, sample)) switch
     {
         (SampleType.Ipv4, var text) => text,
@@ -70,7 +72,7 @@ internal static class ForwardedText
         (_, var text) => Hidden(text),
     };
 
-    /// <summary>Likewise as its port.</summary>
+    /// <summary>Formats a sample as a node's port. Returns null if it cannot be one.</summary>
     public static string? Port(SampleScope scope, Sample sample)
     {
         if (sample.Type != SampleType.Sint)

@@ -8,7 +8,10 @@ internal unsafe ref struct HeaderValues(HttpMessage message, ReadOnlySpan<byte> 
 {
     private readonly ReadOnlySpan<byte> _name = name;
 
-    /// <summary>Where it goes on: line and offset in one number, 0 at the start.</summary>
+    /// <summary>
+    /// Where the enumeration continues: the line in the upper and the offset in the lower 32 bits. It is 0 at the
+    /// start.
+    /// </summary>
     public long Position { get; set; }
 
     public byte* Data { get; private set; }

@@ -3,10 +3,10 @@ using Buoy.Http;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>One field line of a message under rules.</summary>
+/// <summary>One header of a message that rules work on.</summary>
 internal unsafe struct HeaderLine
 {
-    /// <summary>Lower-case.</summary>
+    /// <summary>The name, in lower case.</summary>
     public byte* Name;
     public byte* Value;
     public int NameLength;
@@ -19,15 +19,18 @@ internal unsafe struct HeaderLine
 }
 
 /// <summary>
-/// A message head as rules see and change it: pointers into the received bytes, or into the scope's memory for what a
-/// rule wrote. One object per shard and direction, loaded anew for each message that has rules.
+/// A message's start line and headers as rules see and change them. It holds pointers into the received bytes, or into
+/// the scope's memory for what a rule wrote. There is one object per shard and direction, reloaded for each message
+/// that has rules.
 /// </summary>
 internal sealed unsafe class HttpMessage
 {
-    /// <summary>Fields a head may have after rules: those it came with and as many more.</summary>
+    /// <summary>
+    /// The default capacity for headers: as many as may be received, and as many again for rules to add.
+    /// </summary>
     private const int UsualLines = HttpHead.MaxFields * 2;
 
-    /// <summary>There is a complete head.</summary>
+    /// <summary>Whether a message with complete headers is loaded.</summary>
     public bool Present { get; set; }
 
     public byte* Method { get; private set; }
@@ -51,7 +54,7 @@ internal sealed unsafe class HttpMessage
 
     public int Count { get; private set; }
 
-    /// <summary>The body as far as it was received, chunk framing taken away.</summary>
+    /// <summary>The part of the body received so far, without chunk framing.</summary>
     public byte* Body { get; private set; }
 
     public int BodyLength { get; private set; }
@@ -59,16 +62,16 @@ internal sealed unsafe class HttpMessage
     /// <summary>A rule has waited for the body.</summary>
     public bool BodyAwaited { get; set; }
 
-    /// <summary>Bytes of the head as it came.</summary>
+    /// <summary>The size of the start line and headers as received, in bytes.</summary>
     public int ReceivedLength { get; private set; }
 
-    /// <summary>Announced length of the body, -1 = not known.</summary>
+    /// <summary>The announced length of the body, or -1 if it is not known.</summary>
     public long BodySize { get; set; } = -1;
 
-    /// <summary>Anything but <see cref="Framing.Fields"/> says that it came in HTTP/2.</summary>
+    /// <summary>Any value but <see cref="Framing.Fields"/> means that the message came in HTTP/2.</summary>
     public Framing Framing { get; private set; }
 
-    /// <summary>A body follows in HTTP/2 frames, and no field tells its length.</summary>
+    /// <summary>Whether a body follows in HTTP/2 frames without a Content-Length header.</summary>
     public bool IsUnsized => Framing >= Framing.Open && Find("content-length"u8) < 0;
 
     /// <summary>A body was announced that is not empty, or of unknown length.</summary>
@@ -83,11 +86,12 @@ internal sealed unsafe class HttpMessage
 
     public ReadOnlySpan<byte> ReasonBytes => new(Reason, ReasonLength);
 
-    /// <summary>The connection is to end behind it.</summary>
+    /// <summary>Whether the connection is closed after this message.</summary>
     public bool Closes { get; set; }
 
     /// <summary>
-    /// A Connection field says so, one that a rule wrote: of those that came, what is between neighbours is not here.
+    /// Whether a rule has written "Connection: close". In received Connection headers, that token is removed when the
+    /// message is loaded.
     /// </summary>
     public bool HasClose
     {
@@ -103,12 +107,12 @@ internal sealed unsafe class HttpMessage
         }
     }
 
-    /// <param name="major">2 = the client speaks HTTP/2.</param>
+    /// <param name="major">The major HTTP version that the client uses.</param>
     public RetainedText WriteRequestLine(int major, RetainedText into) =>
         into.Set(MethodBytes).Append(" "u8).Append(UriBytes)
         .Append(" HTTP/"u8).Append([(byte)('0' + major), (byte)'.', (byte)('0' + (major > 1 ? 0 : Minor))]);
 
-    /// <summary>Makes room for heads of that many fields.</summary>
+    /// <summary>Makes space for messages with this many headers, and as many again for rules to add.</summary>
     public void Reserve(int fields)
     {
         if (Lines.Length < 2 * fields)
@@ -117,7 +121,6 @@ internal sealed unsafe class HttpMessage
         }
     }
 
-    /// <summary>Nothing is there any more.</summary>
     public void Clear()
     {
         Present = false;
@@ -173,9 +176,9 @@ internal sealed unsafe class HttpMessage
     }
 
     /// <summary>
-    /// Bytes the original needs for the message as far as it is here, which is what its req.len, res.len and byte
-    /// counts say: 20 for the start line beside its three texts, names and values, one for the end of the fields, the
-    /// body, and one for the end of chunks.
+    /// The bytes that HAProxy needs to store the message received so far, which is what its req.len, res.len and byte
+    /// counts report. They are 20 for the start line plus its three texts, the header names and values, one for the end
+    /// of the headers, the body, and one for the end of chunks.
     /// </summary>
     public int StoredSize
     {
@@ -213,14 +216,15 @@ internal sealed unsafe class HttpMessage
         return true;
     }
 
-    /// <summary>Takes field <paramref name="index"/> out; those behind it move up.</summary>
     public void RemoveAt(int index)
     {
         Array.Copy(Lines, index + 1, Lines, index, Count - index - 1);
         Count--;
     }
 
-    /// <summary>Index of the next field of that name from <paramref name="from"/> on, -1 = none.</summary>
+    /// <summary>
+    /// Returns the index of the first header with that name at or after <paramref name="from"/>, or -1.
+    /// </summary>
     public int Find(ReadOnlySpan<byte> lowerName, int from = 0)
     {
         for (int i = from; i < Count; i++)
@@ -235,8 +239,8 @@ internal sealed unsafe class HttpMessage
     }
 
     /// <summary>
-    /// The path of the target: from its first slash (behind an authority) to the question mark. Empty where there is
-    /// none (<c>*</c>, an authority alone).
+    /// The path of the request target, from the first slash after any authority up to the question mark. It is empty if
+    /// there is none (<c>*</c>, or an authority alone).
     /// </summary>
     public ReadOnlySpan<byte> Path
     {
@@ -254,7 +258,7 @@ internal sealed unsafe class HttpMessage
     /// <summary>Path and query string of a target.</summary>
     public static ReadOnlySpan<byte> PathOf(ReadOnlySpan<byte> uri) => new TargetParts(uri).PathAndQuery;
 
-    /// <summary>What stands behind the question mark.</summary>
+    /// <summary>The query string, without the question mark.</summary>
     public ReadOnlySpan<byte> Query
     {
         get
@@ -265,7 +269,7 @@ internal sealed unsafe class HttpMessage
         }
     }
 
-    /// <summary>Bytes of start line and fields at most.</summary>
+    /// <summary>Returns an estimate of the size of the start line and headers, in bytes.</summary>
     public int HeadSize()
     {
         int size = MethodLength + UriLength + ReasonLength;

@@ -1,7 +1,8 @@
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// A log-format string as an argument of an action (manual 8.2.6): the seam between rules and the log-format compiler.
+/// A log-format string as an argument of an action (manual 8.2.6). This interface separates rules from the log-format
+/// compiler.
 /// </summary>
 internal unsafe interface IFormatString
 {

@@ -1,22 +1,25 @@
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>What expressions themselves need of the configuration.</summary>
+/// <summary>The configuration settings that expressions need.</summary>
 internal interface ISampleSettings
 {
     /// <summary>tune.bufsize.</summary>
     int BufferSize { get; }
 
-    /// <summary>tune.maxrewrite: what a message that is received leaves free of the buffer.</summary>
+    /// <summary>tune.maxrewrite: the part of the buffer that a received message leaves free.</summary>
     int RewriteRoom { get; }
 
-    /// <summary>Samples show only as much of a body as fits a buffer beside its head and that room.</summary>
+    /// <summary>
+    /// Whether samples show only as much of a body as fits into a buffer beside the headers and
+    /// <see cref="RewriteRoom"/>.
+    /// </summary>
     bool CutsBodies { get; }
 
     /// <summary>tune.ssl.capture-buffer-size.</summary>
     int CapturedHello { get; }
 }
 
-/// <summary>What runs, for <see cref="SampleScope.Running"/>.</summary>
+/// <summary>The running balancer, as seen through <see cref="SampleScope.Running"/>.</summary>
 internal interface IRunningBalancer
 {
     /// <summary>Counts and logs what was given to <see cref="SampleScope.Fail"/>.</summary>

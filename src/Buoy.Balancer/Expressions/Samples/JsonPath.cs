@@ -153,7 +153,7 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
         return true;
     }
 
-    /// <summary>Goes over one value.</summary>
+    /// <summary>Skips one value and returns its kind.</summary>
     private JsonKind Skip(int depth)
     {
         if (depth > MaxDepth)
@@ -276,7 +276,10 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
         return good;
     }
 
-    /// <summary>Undoes the escapes of a string, quotes included; -1 where it is wrong.</summary>
+    /// <summary>
+    /// Unescapes a JSON string, which is given with its quotes. Returns the length of the result, or -1 if the string
+    /// is invalid.
+    /// </summary>
     public static int Unescape(ReadOnlySpan<byte> text, Span<byte> into)
     {
         text = text[1..^1];
@@ -297,7 +300,7 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
 
             if (text[i] == 'u')
             {
-                // The original knows only those of one byte, and no escaped slash.
+                // HAProxy supports only code points that fit into one byte, and no escaped slash.
                 if (i + 4 >= text.Length || !Utf8Parser.TryParse(text.Slice(i + 1, 4), out uint c, out int used, 'x')
                     || used != 4
                     || c > byte.MaxValue)

@@ -112,7 +112,10 @@ internal static unsafe class JsonText
         return 6;
     }
 
-    /// <summary>One character; false for a bad sequence, of which <paramref name="used"/> bytes are left out.</summary>
+    /// <summary>
+    /// Decodes one UTF-8 character. Returns false for an invalid sequence, of which <paramref name="used"/> bytes are
+    /// to be skipped.
+    /// </summary>
     private static bool Decode(ReadOnlySpan<byte> text, bool permissive, out uint c, out int used)
     {
         c = text[0];

@@ -43,7 +43,7 @@ internal static unsafe class LanguageChoice
         return true;
     }
 
-    /// <summary>q=0.8 in thousandths.</summary>
+    /// <summary>Parses a q-factor such as q=0.8 into thousandths.</summary>
     private static int Quality(ReadOnlySpan<byte> text)
     {
         text = text.Trim(" \t"u8);
@@ -75,7 +75,9 @@ internal static unsafe class LanguageChoice
         return Math.Min(value, FullQuality);
     }
 
-    /// <summary>The first of those separated by semicolons that is the name, or its base before a hyphen.</summary>
+    /// <summary>
+    /// Finds the first language in the semicolon-separated list that equals the name, or its part before a hyphen.
+    /// </summary>
     private static bool Find(ReadOnlySpan<byte> offered, ReadOnlySpan<byte> name, out int at, out int size)
     {
         size = 0;

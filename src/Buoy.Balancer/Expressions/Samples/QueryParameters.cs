@@ -4,8 +4,8 @@ namespace Buoy.Balancer.Expressions.Samples;
 internal static unsafe class QueryParameters
 {
     /// <summary>
-    /// The next parameter of that name at or behind <paramref name="at"/>, any where the name is empty. Its value is
-    /// the sample, which notes where to go on.
+    /// Finds the next parameter with that name at or after <paramref name="at"/>. An empty name matches any parameter.
+    /// The sample receives the value and the position at which to continue.
     /// </summary>
     public static bool Find(
         byte* data, int length, int at, byte delimiter, ReadOnlySpan<byte> name, bool anyCase, ref Sample sample)

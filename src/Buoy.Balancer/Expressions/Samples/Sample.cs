@@ -19,17 +19,19 @@ internal unsafe struct Sample
     public SampleType Type;
     public SampleFlags Flags;
 
-    /// <summary>Str, Bin, Method Other: bytes at <see cref="Data"/>.</summary>
+    /// <summary>The number of bytes at <see cref="Data"/>, for Str, Bin, and a Method that is Other.</summary>
     public int Length;
 
-    /// <summary>Bool: 0 or 1. Sint: the number. Method: <see cref="HttpMethod"/>.</summary>
+    /// <summary>The value of a Bool (0 or 1), a Sint, or a Method (<see cref="HttpMethod"/>).</summary>
     public long Integer;
     public byte* Data;
 
-    /// <summary>Ipv4 (first 4 bytes) and Ipv6.</summary>
+    /// <summary>The value of an Ipv4 (in the first 4 bytes) or an Ipv6.</summary>
     public AddressBytes Address;
 
-    /// <summary>A fetch's own note of where it goes on when it is called for the next value; 0 at first.</summary>
+    /// <summary>
+    /// The position at which a fetch continues when it is called for the next value. It is 0 at first.
+    /// </summary>
     public long Cursor;
 
     public readonly ReadOnlySpan<byte> Bytes => new(Data, Length);
@@ -75,7 +77,10 @@ internal unsafe struct Sample
         return true;
     }
 
-    /// <summary>Likewise a string; by default a byte for each character.</summary>
+    /// <summary>
+    /// Copies a string into the scope's memory, by default with one byte per character. Returns false if that memory is
+    /// used up.
+    /// </summary>
     public bool SetCopy(SampleScope scope, ReadOnlySpan<char> text, System.Text.Encoding? encoding = null)
     {
         int length = (encoding ??= System.Text.Encoding.Latin1).GetByteCount(text);

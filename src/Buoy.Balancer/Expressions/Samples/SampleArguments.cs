@@ -3,7 +3,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>Type of an argument; its name in signatures is the original's.</summary>
+/// <summary>The type of an argument. Signatures use HAProxy's names for the types.</summary>
 internal enum ArgumentType : byte
 {
     Integer,
@@ -21,7 +21,7 @@ internal enum ArgumentType : byte
     FieldNumbers,
 }
 
-/// <summary>One argument. Its text does not move, so that samples may point to it.</summary>
+/// <summary>One argument of a fetch or converter. Its bytes are pinned, so that samples may point to them.</summary>
 internal sealed unsafe class SampleArgument
 {
     private readonly byte[] _bytes;
@@ -36,12 +36,14 @@ internal sealed unsafe class SampleArgument
 
     public ArgumentType Type { get; }
 
-    /// <summary>As written, quotes and escapes taken away.</summary>
+    /// <summary>The text as written, without quotes and escapes.</summary>
     public string Text { get; }
 
     public int Length { get; }
 
-    /// <summary>The value of <see cref="Index"/> in a defaults section: the proxy whose rule it has become.</summary>
+    /// <summary>
+    /// The value of <see cref="Index"/> in a defaults section. It means the proxy that has inherited the rule.
+    /// </summary>
     public const int ThisProxy = -2;
 
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, Length);
@@ -51,15 +53,17 @@ internal sealed unsafe class SampleArgument
 
     public long Integer { get; set; }
 
-    /// <summary>Ipv4, Ipv6: the address. Masks: the mask's bytes.</summary>
+    /// <summary>The bytes of an address or mask argument.</summary>
     public byte[] Address { get; set; } = [];
 
     /// <summary>
-    /// Backend, Frontend: index of the proxy. Server: index of the server. Known once all is read; -1 before.
+    /// The index of the proxy or server that the argument names. It is -1 until the whole configuration is read.
     /// </summary>
     public int Index { get; set; } = -1;
 
-    /// <summary>UserList, Table, Regex: the object, known once all is read.</summary>
+    /// <summary>
+    /// The object for a UserList, Table or Regex argument. It is known once the whole configuration is read.
+    /// </summary>
     public object? Resolved { get; set; }
 }
 
@@ -70,10 +74,13 @@ internal sealed class SampleArguments(IReadOnlyList<SampleArgument> list)
 
     public int Count => list.Count;
 
-    /// <summary>The argument, null behind the last one given.</summary>
+    /// <summary>The argument at this index, or null if fewer were given.</summary>
     public SampleArgument? this[int index] => index < list.Count ? list[index] : null;
 
-    /// <summary>What an entry's check made of the arguments (a parsed pattern, a table, a compiled regex …).</summary>
+    /// <summary>
+    /// What the <see cref="ArgumentCheck"/> built from the arguments, such as a parsed pattern, a table or a compiled
+    /// regex.
+    /// </summary>
     public object? Data { get; set; }
 
     public long Integer(int index, long otherwise)
@@ -88,23 +95,27 @@ internal sealed class SampleArguments(IReadOnlyList<SampleArgument> list)
 }
 
 /// <summary>An argument that can only be looked up when all sections are read.</summary>
-/// <param name="Position">From 1.</param>
+/// <param name="Position">The argument's position, counted from 1.</param>
 internal sealed record PendingArgument(
     SampleArgument Argument, int Position, string Fetch, string? Converter, SampleContext Context);
 
-/// <summary>Where an expression stands, for the checks and messages of <see cref="SampleParser"/>.</summary>
+/// <summary>
+/// Where in the configuration an expression appears, for the checks and messages of <see cref="SampleParser"/>.
+/// </summary>
 internal sealed class SampleContext
 {
     /// <summary>The places its fetches may be evaluated in; the caller checks them.</summary>
     public SamplePlaces Places { get; init; }
 
-    /// <summary>What it is part of, in the original's words: "http-request expression", "ACL expression" …</summary>
+    /// <summary>
+    /// The kind of expression in HAProxy's wording, such as "http-request expression" or "ACL expression".
+    /// </summary>
     public string What { get; init; } = "expression";
 
     /// <summary>The section's name.</summary>
     public string Proxy { get; init; } = "";
 
-    /// <summary>The defaults section it stands in; null = it stands in none.</summary>
+    /// <summary>The defaults section that contains the expression, or null.</summary>
     public object? Defaults { get; init; }
 
     public SourcePlace Place { get; init; }
@@ -120,7 +131,7 @@ internal sealed class SampleContext
     public ConverterEntry? FindConverter(string name) =>
         SampleRegistry.FindConverter(name) ?? Added?.Converters.GetValueOrDefault(name);
 
-    /// <summary>What is still to be looked up; the loader does it at the end.</summary>
+    /// <summary>The arguments that the loader must still resolve after reading all sections.</summary>
     public List<PendingArgument> Pending { get; init; } = [];
 
     /// <summary>The ACLs of the section by name; null where there are none.</summary>
@@ -128,7 +139,7 @@ internal sealed class SampleContext
 }
 
 /// <summary>
-/// Signatures as the original prints them, <c>([string,integer])</c> or <c>(integer,string[,integer])</c>.
+/// An argument signature as HAProxy prints it, such as <c>([string,integer])</c> or <c>(integer,string[,integer])</c>.
 /// </summary>
 internal sealed class ArgumentSignature
 {

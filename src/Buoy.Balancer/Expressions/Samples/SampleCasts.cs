@@ -5,7 +5,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>The implicit conversions between types, as the original does them.</summary>
+/// <summary>The implicit conversions between sample types, as HAProxy does them.</summary>
 internal static unsafe class SampleCasts
 {
     private const int MaxAddress = 46;
@@ -48,7 +48,7 @@ internal static unsafe class SampleCasts
         return HttpMethod.Other;
     }
 
-    /// <summary>Makes the sample one of that type; false where its value does not allow it.</summary>
+    /// <summary>Casts the sample to that type. Returns false if its value does not allow it.</summary>
     public static bool Apply(SampleScope scope, ref Sample s, SampleType to)
     {
         if (s.Type == to || to == SampleType.Any)
@@ -71,7 +71,7 @@ internal static unsafe class SampleCasts
     }
 
     /// <summary>
-    /// The number text begins with, 0 where it begins with none; at the ends of the range it stays there. Only a sign
+    /// Returns the number that the text begins with, or 0 if there is none. It saturates on overflow. Only a sign
     /// directly before the digits counts.
     /// </summary>
     public static long Number(ReadOnlySpan<byte> text)
@@ -98,7 +98,7 @@ internal static unsafe class SampleCasts
         return negative ? -value : value;
     }
 
-    /// <summary>4 or 16 bytes of an address in text; 0 = none.</summary>
+    /// <summary>Parses an IP address. Returns its length, 4 or 16, or 0 if the text is not an address.</summary>
     public static int Address(ReadOnlySpan<byte> text, Span<byte> into)
     {
         if (text.IsEmpty || text.Length >= MaxAddress)
@@ -140,7 +140,9 @@ internal static unsafe class SampleCasts
         return 0;
     }
 
-    /// <summary>Four numbers; what follows the last one counts only where it is one more dot.</summary>
+    /// <summary>
+    /// Parses a dotted IPv4 address. Text after the fourth number is ignored, unless it begins with another dot.
+    /// </summary>
     private static bool V4(ReadOnlySpan<byte> text, Span<byte> into)
     {
         int part = 0;

@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>A fetch and the converters behind it, ready to run. Immutable once all references are resolved.</summary>
+/// <summary>A fetch and its converters, ready to run. It is immutable once all references are resolved.</summary>
 internal sealed class SampleExpression(
     FetchEntry fetch, SampleArguments arguments,
     IReadOnlyList<(ConverterEntry Entry, SampleArguments Arguments)> converters,
@@ -14,10 +14,10 @@ internal sealed class SampleExpression(
 
     public IReadOnlyList<(ConverterEntry Entry, SampleArguments Arguments)> Converters => _converters;
 
-    /// <summary>As written.</summary>
+    /// <summary>The expression as written.</summary>
     public string Text { get; } = text;
 
-    /// <summary>What comes out; Any = known at run time.</summary>
+    /// <summary>The type of the result. Any means that it is known only at run time.</summary>
     public SampleType Type
     {
         get
@@ -32,12 +32,12 @@ internal sealed class SampleExpression(
         }
     }
 
-    /// <summary>The places it may stand in.</summary>
+    /// <summary>The places in which the expression may be used.</summary>
     public SamplePlaces Places => Fetch.Source.Places();
 
     /// <summary>
-    /// Fetches and converts one value (of a header without number: the last); false = no sample. MayChange in the flags
-    /// tells that waiting may help.
+    /// Fetches and converts one value; for a header without an occurrence number, that is the last. Returns false if
+    /// there is no sample. The flag MayChange then means that waiting may help.
     /// </summary>
     public bool Evaluate(SampleScope scope, out Sample sample)
     {
@@ -46,13 +46,14 @@ internal sealed class SampleExpression(
         return Run(scope, ref sample);
     }
 
-    /// <summary>As above, the result cast to a type.</summary>
+    /// <summary>Fetches and converts one value, and casts it to a type.</summary>
     public bool Evaluate(SampleScope scope, SampleType type, out Sample sample) =>
         Evaluate(scope, out sample) && SampleCasts.Apply(scope, ref sample, type);
 
     /// <summary>
-    /// The first value where <paramref name="sample"/> is zeroed, else the next one: how an ACL sees all values of a
-    /// header. False = none, or this one could not be converted, which ends the search. NotLast: there is another.
+    /// Gets the first value if <paramref name="sample"/> is zeroed, and otherwise the next one. This is how an ACL sees
+    /// all values of a header. The flag NotLast means that another follows. Returns false if there is no value or it
+    /// could not be converted, which ends the search.
     /// </summary>
     public bool Next(SampleScope scope, ref Sample sample)
     {

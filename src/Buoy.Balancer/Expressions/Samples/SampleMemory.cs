@@ -5,8 +5,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// Memory for what fetches, converters and rewrites make while rules run; one owner, emptied at the start of each
-/// evaluation. Blocks never move, so that earlier pointers stay good when it grows.
+/// Temporary memory for the results of fetches, converters and rewrites while rules run. It has one owner, and is
+/// emptied at the start of each evaluation. Blocks never move, so that earlier pointers stay valid when it grows.
 /// </summary>
 internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
 {
@@ -18,7 +18,9 @@ internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
 
     ~SampleMemory() => Free();
 
-    /// <summary>Bytes that stay until <see cref="Reset"/>. At the limit it is null, and the scope has failed.</summary>
+    /// <summary>
+    /// Allocates bytes that stay valid until <see cref="Reset"/>. At the limit, it fails the scope and returns null.
+    /// </summary>
     public byte* Take(int length)
     {
         if (length < 0 || (_total + length > MinLimit && _total + length > 64L * scope.BufferSize))
@@ -41,7 +43,7 @@ internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
 
         if (_block == _blocks.Count)
         {
-            // Rounded up, or ever longer samples would each add a block.
+            // The size is rounded up, because otherwise each slightly longer sample would add a block.
             ulong block = BitOperations.RoundUpToPowerOf2((ulong)Math.Max(BlockSize, size));
             _blocks.Add(((nint)NativeMemory.Alloc((nuint)block), (long)block));
             _used = 0;
@@ -73,7 +75,10 @@ internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    /// <summary>A block for each. The one it replaces stays a moment, because a draft is copied from there.</summary>
+    /// <summary>
+    /// Gives each allocation a block of its own. The replaced block is freed only at the next call, because
+    /// <see cref="ScratchText"/> still copies from it.
+    /// </summary>
     private byte* TakeGuarded(int length)
     {
         if (_block == _blocks.Count)

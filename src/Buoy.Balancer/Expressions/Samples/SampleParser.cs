@@ -3,17 +3,17 @@ using System.Text;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// Reads sample expressions (manual 7.3): a fetch with arguments, then converters, each behind a comma or as the next
-/// word. Errors have the original's words, without the place and the full stop that callers put around them.
+/// Parses sample expressions (manual 7.3): a fetch with arguments, then converters, each after a comma or as the next
+/// word. Errors use HAProxy's wording, without the location and the full stop, which callers add.
 /// </summary>
 internal static class SampleParser
 {
     private static readonly char[] EndOfName = ['(', ','];
 
     /// <summary>
-    /// Reads an expression that begins at <paramref name="words"/>[<paramref name="index"/>]; afterwards the index is
-    /// behind its last word. Null and an error where it is not one. Whether the fetch may stand there is the caller's
-    /// check (<see cref="CheckPlace"/>), as the original's messages about that differ.
+    /// Parses an expression that begins at <paramref name="words"/>[<paramref name="index"/>], and moves the index past
+    /// its last word. Returns null and an error if it is invalid. The caller checks whether the fetch is allowed there
+    /// (<see cref="CheckPlace"/>), because HAProxy's messages about that differ.
     /// </summary>
     public static SampleExpression? Parse(
         IReadOnlyList<string> words, ref int index, SampleContext context, out string error)
@@ -72,7 +72,7 @@ internal static class SampleParser
             bool another = at >= word.Length;
             if (another)
             {
-                // Converters may also stand in words of their own; what is none of them is not ours.
+                // A converter may also be a word of its own. Any other word ends the expression.
                 int start = 0;
                 string next = index < words.Count ? Name(words[index], ref start) : "";
                 if (next.Length == 0 || context.FindConverter(next) is null)
@@ -94,7 +94,7 @@ internal static class SampleParser
             fetch, arguments, converters, string.Join(' ', words.Skip(first).Take(index - first)));
     }
 
-    /// <summary>An expression that is exactly this text.</summary>
+    /// <summary>Parses an expression that consists of exactly this text.</summary>
     public static SampleExpression? Parse(string text, SampleContext context, out string error)
     {
         int index = 0;
@@ -102,8 +102,8 @@ internal static class SampleParser
     }
 
     /// <summary>
-    /// Null where the expression may stand there, else the message, whose subject is the caller's (the original names
-    /// the first word of the rule, not the fetch).
+    /// Returns null if the expression is allowed in those places, and otherwise the error message. The caller supplies
+    /// its subject, because HAProxy names the first word of the rule and not the fetch.
     /// </summary>
     public static string? CheckPlace(SampleExpression expression, SamplePlaces places, string subject)
     {
@@ -167,7 +167,7 @@ internal static class SampleParser
     }
 
     /// <summary>Reads <c>(…)</c> at <paramref name="at"/>; without it there are no arguments.</summary>
-    /// <param name="position">The argument an error is about, from 1.</param>
+    /// <param name="position">The position of the argument that an error is about, counted from 1.</param>
     private static SampleArguments? Arguments(
         string word, ref int at, ArgumentSignature signature, string fetch, string? converter, SampleContext context,
         out string error, out int position)
@@ -256,7 +256,7 @@ internal static class SampleParser
 
     private static bool Missing(ArgumentSignature signature, List<SampleArgument> list, out string error)
     {
-        // Text may be empty: without any, the first one is.
+        // A text argument may be empty, so a missing first one counts as empty.
         if (list.Count == 0 && (signature.Types[0] is ArgumentType.Text or ArgumentType.Regex))
         {
             list.Add(new SampleArgument(signature.Types[0], ""));
@@ -279,7 +279,10 @@ internal static class SampleParser
             or ArgumentType.UserList;
     }
 
-    /// <summary>A first argument that names a section and is left out: the lookup at the end decides.</summary>
+    /// <summary>
+    /// Adds an empty first argument if one that names a section was left out. It is resolved after all sections are
+    /// read.
+    /// </summary>
     private static void AddImplicit(
         ArgumentSignature signature, List<SampleArgument> list, string fetch, string? converter, SampleContext context)
     {

@@ -2,29 +2,34 @@ using Buoy.Balancer.Rules.Fetches;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>Gets a sample; false = there is none. Called again with the same sample where it said NotLast.</summary>
+/// <summary>
+/// Returns false if there is no sample. A fetch with several values sets <c>NotLast</c>, and is then called again with
+/// the same sample.
+/// </summary>
 internal delegate bool FetchFunction(SampleScope scope, SampleArguments arguments, ref Sample sample);
 
-/// <summary>Changes a sample, which has the converter's input type already; false = there is none any more.</summary>
+/// <summary>
+/// Converts a sample, which already has the converter's input type. Returns false if there is no result.
+/// </summary>
 internal delegate bool ConvertFunction(SampleScope scope, SampleArguments arguments, ref Sample sample);
 
 /// <summary>
-/// Checks the arguments when the configuration is read, and keeps what it made of them in
-/// <see cref="SampleArguments.Data"/>. An error's text, null = all is well.
+/// Checks the arguments when the configuration is read, and stores their parsed form in
+/// <see cref="SampleArguments.Data"/>. Returns the error message, or null if the arguments are valid.
 /// </summary>
 internal delegate string? ArgumentCheck(SampleArguments arguments, SampleContext context);
 
 /// <summary>A fetch.</summary>
 /// <param name="Name">Its keyword.</param>
 /// <param name="Signature">Arguments as <c>haproxy -dKsmp</c> prints them, without parentheses.</param>
-/// <param name="Type">What it gives; Any = known at run time.</param>
-/// <param name="Source">What it looks at.</param>
+/// <param name="Type">The type of its result. Any means that it is known only at run time.</param>
+/// <param name="Source">The kind of data that it reads.</param>
 internal sealed record FetchEntry(
     string Name, string Signature, SampleType Type, SampleSource Source, FetchFunction Run, ArgumentCheck? Check = null)
 {
     public ArgumentSignature Arguments { get; } = ArgumentSignature.Parse(Signature);
 
-    /// <summary>Its value comes about while the stream goes on, and is kept for a log line.</summary>
+    /// <summary>Whether its value arises in the course of the stream, and is kept for a log line.</summary>
     public bool FollowsStream { get; init; }
 
     /// <summary>It reads what only a stream with rules keeps, so a log format that names it counts as a rule.</summary>
@@ -41,8 +46,8 @@ internal sealed record ConverterEntry(
 }
 
 /// <summary>
-/// Tables of the floors above, whose fetches and converters look into what runs (<c>Rules/Fetches</c>). They are set
-/// when the program is loaded, before any keyword is looked up.
+/// Fetches and converters that need the running balancer (<c>Rules/Fetches</c>). Higher layers register them when the
+/// program is loaded, before any keyword is looked up.
 /// </summary>
 internal static class UpperLayerTables
 {

@@ -4,22 +4,22 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// What a fetch may look at. A shard has one and fills it before it runs rules, without allocating; a check or a test
-/// makes its own. What is absent stays null, 0 or -1, and a fetch that needs it finds no sample.
+/// The data that fetches can read. A shard has one scope and fills it, without allocating, before it runs rules. A
+/// health check or a test creates its own. Absent data stays null, 0 or -1, and a fetch that needs it finds no sample.
 /// </summary>
 internal unsafe class SampleScope : IDisposable
 {
     public SampleScope() => Temporary = new(this);
 
-    /// <summary>What is configured; null in a test without it. Fetches of higher floors know what else it is.</summary>
+    /// <summary>
+    /// The configuration, or null in a test without one. Fetches of higher layers cast it to its full type.
+    /// </summary>
     public ISampleSettings? Settings { get; set; }
 
-    /// <summary>
-    /// The running balancer, of which only fetches of higher floors know anything; null where none runs.
-    /// </summary>
+    /// <summary>The running balancer, which only fetches of higher layers read. It is null if none runs.</summary>
     public IRunningBalancer? Running { get; set; }
 
-    /// <summary>Room for the text of one sample.</summary>
+    /// <summary>The space for the text of one sample (tune.bufsize).</summary>
     public int BufferSize => Settings?.BufferSize ?? 16384;
 
     /// <summary>Number of the shard.</summary>
@@ -35,7 +35,7 @@ internal unsafe class SampleScope : IDisposable
 
     public int Backend { get; set; } = -1;
 
-    /// <summary>The section that has the stream: until a backend is chosen, the frontend.</summary>
+    /// <summary>The section that handles the stream: its backend, or the frontend until a backend is chosen.</summary>
     public int Section => Backend >= 0 ? Backend : Frontend;
 
     /// <summary>Index of the listener among all binds.</summary>
@@ -46,42 +46,48 @@ internal unsafe class SampleScope : IDisposable
     /// <summary>The proxy whose rule is being run: names without a section mean this one.</summary>
     public int CurrentProxy { get; set; } = -1;
 
-    /// <summary>Client's address, as PROXY or set-src may have changed it; family 0 = none.</summary>
+    /// <summary>
+    /// The client's address, which a PROXY header or set-src may have changed. Family 0 means that there is none.
+    /// </summary>
     public SocketAddressBytes Source;
 
-    /// <summary>The address the client connected to; family 0 = none. See <see cref="LoadDestination"/>.</summary>
+    /// <summary>
+    /// The address that the client connected to. Family 0 means that there is none. See <see cref="LoadDestination"/>.
+    /// </summary>
     public SocketAddressBytes Destination;
 
     /// <summary>The connection's own addresses, whatever PROXY or rules say.</summary>
     public SocketAddressBytes ConnectionSource;
     public SocketAddressBytes ConnectionDestination;
 
-    /// <summary>Own and the server's address of the connection to the server.</summary>
+    /// <summary>The local and the remote address of the connection to the server.</summary>
     public SocketAddressBytes ServerSource;
     public SocketAddressBytes ServerDestination;
 
-    /// <summary>The client's socket: its local address is asked for when a fetch needs it. -1 = none.</summary>
+    /// <summary>The client's socket, or -1. Its local address is queried when a fetch needs it.</summary>
     public int ClientFd { get; set; } = -1;
 
     /// <summary>The server's socket, -1 = none.</summary>
     public int ServerFd { get; set; } = -1;
 
-    /// <summary>1, or 2 where the client speaks HTTP/2; heads are in the words of HTTP/1.1 all the same.</summary>
+    /// <summary>The client's major HTTP version, 1 or 2. Rules see headers in HTTP/1.1 form either way.</summary>
     public int ClientMajor { get; set; } = 1;
 
-    /// <summary>Likewise the server's.</summary>
+    /// <summary>The server's major HTTP version, 1 or 2.</summary>
     public int ServerMajor { get; set; } = 1;
 
-    /// <summary>TLS of the client's connection; null = it is a clear one, or there is none.</summary>
+    /// <summary>The TLS state of the client's connection, or null if there is no connection or no TLS.</summary>
     public Buoy.Tls.TlsConnection? ClientTls { get; set; }
 
-    /// <summary>Likewise of the server's.</summary>
+    /// <summary>The TLS state of the server's connection, or null if there is no connection or no TLS.</summary>
     public Buoy.Tls.TlsConnection? ServerTls { get; set; }
 
     /// <summary>Why the client's connection failed.</summary>
     public Engine.ConnectionError ClientError { get; set; }
 
-    /// <summary>In the log: what was fetched from the server's connection before the stream left it.</summary>
+    /// <summary>
+    /// For the log, the samples that were fetched from the server's connection before the stream was detached from it.
+    /// </summary>
     public FetchedSamples? Fetched { get; set; }
 
     /// <summary>Is this stream in HTTP mode?</summary>
@@ -92,16 +98,21 @@ internal unsafe class SampleScope : IDisposable
 
     public HttpMessage Request { get; } = new();
 
-    /// <summary>The method that the client sent, which outlasts <see cref="Request"/>; empty = unknown.</summary>
+    /// <summary>
+    /// The method that the client sent, which outlives <see cref="Request"/>. It is empty if unknown.
+    /// </summary>
     public virtual ReadOnlySpan<byte> ClientMethod => default;
 
     public HttpMessage Response { get; } = new();
 
-    /// <summary>Made for the first TCP rule that looks at HTTP.</summary>
+    /// <summary>
+    /// Parses a TCP stream's buffered bytes as HTTP. It is created for the first TCP rule that needs that.
+    /// </summary>
     public BufferedRequest WaitingRequest => field ??= new();
 
     /// <summary>
-    /// What was received of the client and not yet sent on (TCP content rules); HTTP: the request's body.
+    /// The bytes received from the client and not yet forwarded, for TCP content rules. In HTTP mode, it is the
+    /// request's body.
     /// </summary>
     public byte* RequestBytes { get; set; }
 
@@ -112,8 +123,8 @@ internal unsafe class SampleScope : IDisposable
     public int ResponseLength { get; set; }
 
     /// <summary>
-    /// No more bytes are waited for (the peer ended, the inspect delay is over, the buffer is full): what is absent now
-    /// stays absent.
+    /// Whether waiting for more bytes is over, because the peer has closed, the inspect delay has expired or the buffer
+    /// is full. Data that is absent then stays absent.
     /// </summary>
     public bool Final { get; set; } = true;
 
@@ -121,14 +132,14 @@ internal unsafe class SampleScope : IDisposable
     public bool AwaitsBytes => !Final && !Http;
 
     /// <summary>
-    /// The expression is asked for all values one after the other (ACLs), not for the one that stands for all.
+    /// Whether the expression is asked for all its values in turn, as by an ACL, and not for a single one.
     /// </summary>
     public bool Iterate { get; set; }
 
-    /// <summary>Which message rules of this moment are about.</summary>
+    /// <summary>Whether the running rules are about the response, and not the request.</summary>
     public bool IsResponse { get; set; }
 
-    /// <summary>%rt of a format that stands in a rule.</summary>
+    /// <summary>The value of %rt for a format in a rule.</summary>
     public uint RequestNumber { get; set; }
 
     /// <summary>The request's id; made when it is first asked for.</summary>
@@ -157,7 +168,7 @@ internal unsafe class SampleScope : IDisposable
     /// <summary>Values of <c>capture request</c> and <c>response</c> slots; null where nothing is captured.</summary>
     public CaptureStore? Captures { get; set; }
 
-    /// <summary>Memory for made-up text, emptied by the owner before each evaluation.</summary>
+    /// <summary>Memory for generated text, which the owner empties before each evaluation.</summary>
     public SampleMemory Temporary { get; }
 
     /// <summary>The message that <c>hdr</c> and <c>cookie</c> without direction mean.</summary>
@@ -167,8 +178,8 @@ internal unsafe class SampleScope : IDisposable
     public string? Failure { get; set; }
 
     /// <summary>
-    /// Notes an error, a limit or a missing feature of Buoy's own. No verdict can be trusted after it, so whoever runs
-    /// the rules ends the request. Returns false, for a fetch or a converter to return.
+    /// Records an error, a limit or a missing feature of Buoy itself. No rule result can be trusted after that, so the
+    /// caller of the rules ends the request. Returns false, for a fetch or a converter to return.
     /// </summary>
     public bool Fail(string reason)
     {
@@ -192,7 +203,7 @@ internal unsafe class SampleScope : IDisposable
         return Family(Destination) != 0;
     }
 
-    /// <summary>Where the connection itself went to, whatever a PROXY header or a rule says.</summary>
+    /// <summary>Returns the connection's real destination address, regardless of a PROXY header or rules.</summary>
     public SocketAddressBytes LoadConnectionDestination()
     {
         if (Family(ConnectionDestination) != 0)
@@ -210,7 +221,7 @@ internal unsafe class SampleScope : IDisposable
 
     protected virtual SocketAddressBytes AskDestination() => Sockets.OriginalDestination(ClientFd);
 
-    /// <summary>Itself, with the addresses of the server's socket asked for once.</summary>
+    /// <summary>Queries the addresses of the server's socket, unless they are known, and returns this scope.</summary>
     public SampleScope LoadServer()
     {
         if (Family(ServerSource) == 0 && ServerFd >= 0)
@@ -243,7 +254,7 @@ internal unsafe class SampleScope : IDisposable
         }
     }
 
-    /// <summary>The store of a scope; null where there is none here.</summary>
+    /// <summary>Returns the store for a variable scope, or null if there is none here.</summary>
     public VariableStore? Variables(VariableScope scope) => scope switch
     {
         VariableScope.Session => SessionVariables,

@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// Where an expression stands, one bit each, in the order of the columns of <c>haproxy -dKsmp</c>. A rule of a listen
-/// section stands in the frontend's and the backend's place at once.
+/// The places where an expression can be used, one bit each, in the order of the columns of <c>haproxy -dKsmp</c>. A
+/// rule of a listen section is in the frontend's and the backend's place at once.
 /// </summary>
 [Flags]
 internal enum SamplePlaces : uint
@@ -21,7 +21,7 @@ internal enum SamplePlaces : uint
     /// <summary>use-server, balance, stick match.</summary>
     SetServer = 1 << 9,
 
-    /// <summary>source … of a server.</summary>
+    /// <summary>A server's <c>source</c> setting.</summary>
     ServerSource = 1 << 10,
     BackendTcpResponse = 1 << 11,
     BackendHttpResponse = 1 << 12,
@@ -38,10 +38,12 @@ internal enum SamplePlaces : uint
     Cli = 1 << 21,
 }
 
-/// <summary>What a fetch looks at: it decides in which places it may stand, and messages name it.</summary>
+/// <summary>
+/// The kind of data that a fetch reads. It decides where the fetch may be used, and error messages name it.
+/// </summary>
 internal enum SampleSource : byte
 {
-    /// <summary>Constants, the clock: everywhere.</summary>
+    /// <summary>Constants and the clock, which are available everywhere.</summary>
     Constant,
     InternalState,
     Frontend,
@@ -50,7 +52,7 @@ internal enum SampleSource : byte
     RequestBuffer,
     RequestHeaders,
 
-    /// <summary>What is kept of a request: captures, method.</summary>
+    /// <summary>Data that is kept from a request, such as captures and the method.</summary>
     Request,
     Backend,
     Server,
@@ -85,7 +87,7 @@ internal static class SampleSources
     private const SamplePlaces InBackend = SamplePlaces.BackendTcpContent | SamplePlaces.BackendHttpRequest
         | SamplePlaces.BackendHttpRequestBody | SamplePlaces.SetServer | SamplePlaces.ServerSource;
 
-    /// <summary>The places in which such a fetch may stand.</summary>
+    /// <summary>Returns the places in which a fetch with this source may be used.</summary>
     public static SamplePlaces Places(this SampleSource source) => source switch
     {
         SampleSource.Constant => (SamplePlaces)0x3fffff,
@@ -104,7 +106,7 @@ internal static class SampleSources
         _ => SamplePlaces.None,
     };
 
-    /// <summary>Its name in messages.</summary>
+    /// <summary>Returns the source's name in error messages.</summary>
     public static string Text(this SampleSource source) => source switch
     {
         SampleSource.InternalState => "internal state",
@@ -126,7 +128,7 @@ internal static class SampleSources
         _ => "unknown",
     };
 
-    /// <summary>The name of a place in messages; of several, the first.</summary>
+    /// <summary>Returns a place's name in error messages. Of several places, it names the first.</summary>
     public static string PlaceText(SamplePlaces places) => (SamplePlaces)((uint)places & (0 - (uint)places)) switch
     {
         SamplePlaces.FrontendConnection => "frontend tcp-request connection rule",

@@ -3,14 +3,19 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// <summary>Type of a sample (configuration manual 7.3).</summary>
 internal enum SampleType : byte
 {
-    /// <summary>Not known before run time: a variable. Also: what a converter leaves as it is.</summary>
+    /// <summary>
+    /// The type is not known before run time, as for a variable. It is also used where a converter leaves the type
+    /// unchanged.
+    /// </summary>
     Any,
     Bool,
 
     /// <summary>Signed 64-bit integer.</summary>
     Sint,
 
-    /// <summary>Converters only: IPv4 or IPv6. A value is always one of the two.</summary>
+    /// <summary>
+    /// An IPv4 or IPv6 address. Only converters declare this type, and an actual value is always one of the two.
+    /// </summary>
     Address,
     Ipv4,
     Ipv6,
@@ -27,7 +32,7 @@ internal enum SampleFlags : byte
 {
     None = 0,
 
-    /// <summary>The value, or that there is none, may change when more bytes come: not final.</summary>
+    /// <summary>The value, or its absence, may change when more bytes arrive.</summary>
     MayChange = 1,
 
     /// <summary>A fetch that is called again with the same sample gives the next value (several headers).</summary>

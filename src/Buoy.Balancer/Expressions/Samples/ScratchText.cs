@@ -1,7 +1,7 @@
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// Room in a scope's memory for a text whose length is not known in advance. The text is kept whole, or the scope
+/// Space in a scope's memory for a text whose length is not known in advance. The text is kept whole, or the scope
 /// fails.
 /// </summary>
 internal readonly unsafe ref struct ScratchText
@@ -35,8 +35,13 @@ internal readonly unsafe ref struct ScratchText
         return text;
     }
 
-    /// <summary>Frees all that was taken since the draft began, but for the text. Null after a failure.</summary>
-    /// <param name="length">Bytes written. A negative number or a full room means that they did not fit.</param>
+    /// <summary>
+    /// Frees all memory taken since this object was created, except for the text, which it returns. Returns null after
+    /// a failure.
+    /// </summary>
+    /// <param name="length">
+    /// The number of bytes written. If it is negative or fills the whole space, the text did not fit.
+    /// </param>
     public byte* Keep(int length)
     {
         _scope.Temporary.Mark = _mark;
@@ -55,7 +60,7 @@ internal readonly unsafe ref struct ScratchText
         return text;
     }
 
-    /// <summary>Likewise, as the result of a converter.</summary>
+    /// <summary>Keeps the text as a converter's result. Returns false after a failure.</summary>
     public bool Keep(int length, ref Sample sample)
     {
         byte* text = Keep(length);

@@ -4,7 +4,7 @@ using System.Numerics;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// SHA-224 (FIPS 180-4), which the platform's library leaves out: SHA-256 from another beginning, cut.
+/// SHA-224 (FIPS 180-4), which .NET does not have. It is SHA-256 with other initial values and a truncated result.
 /// </summary>
 internal static class Sha224
 {
@@ -49,7 +49,7 @@ internal static class Sha224
             Mix(h, data.Slice(i, Block));
         }
 
-        // The rest, a one bit, zeros, and the length in bits.
+        // The last blocks hold the remaining bytes, a one bit, zeros, and the length in bits.
         Span<byte> end = stackalloc byte[2 * Block];
         end.Clear();
         data[whole..].CopyTo(end);

@@ -7,7 +7,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// <summary>Samples of socket addresses.</summary>
 internal static unsafe class SocketSamples
 {
-    /// <summary>The address, an IPv4 one mapped into IPv6 as IPv4; false where there is none.</summary>
+    /// <summary>Sets the sample to the IP address. Returns false if the socket address has none.</summary>
     public static bool Address(in SocketAddressBytes address, ref Sample sample)
     {
         fixed (SocketAddressBytes* p = &address)

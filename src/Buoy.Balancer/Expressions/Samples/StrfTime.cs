@@ -9,10 +9,12 @@ internal static class StrfTime
     private static readonly CultureInfo C = CultureInfo.InvariantCulture;
 
     /// <summary>The format with its conversions replaced; an unknown one stays as it is.</summary>
-    /// <param name="format">Of strftime.</param>
-    /// <param name="time">With the offset of its zone.</param>
+    /// <param name="format">A strftime format.</param>
+    /// <param name="time">The time, with the offset of its zone.</param>
     /// <param name="zone">The zone's name at that time.</param>
-    /// <param name="nanoseconds">For %N and %3N, as date(1) has them; null = they are unknown conversions.</param>
+    /// <param name="nanoseconds">
+    /// The fraction for %N and %3N, as in date(1). If it is null, they count as unknown conversions.
+    /// </param>
     public static string Format(string format, DateTimeOffset time, string zone, long? nanoseconds = null)
     {
         var s = new StringBuilder();

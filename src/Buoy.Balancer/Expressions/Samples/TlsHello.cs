@@ -2,19 +2,19 @@ using System.Buffers.Binary;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>What looking for a TLS hello came to.</summary>
+/// <summary>The result of looking for a TLS hello.</summary>
 internal enum HelloResult : byte
 {
     /// <summary>Not a TLS handshake.</summary>
     None,
 
-    /// <summary>It begins like one, the rest is still to come.</summary>
+    /// <summary>The bytes begin like a TLS handshake, but the rest has not arrived yet.</summary>
     Incomplete,
     Found,
 }
 
 /// <summary>
-/// The first message of a TLS handshake in bytes that are passed on (RFC 8446, 4.1.2), read without state.
+/// A stateless parser for the first message of a TLS handshake (RFC 8446, 4.1.2) in bytes that are forwarded unchanged.
 /// </summary>
 internal ref struct TlsHello
 {
@@ -28,7 +28,7 @@ internal ref struct TlsHello
     /// <summary>Version in the hello: 0x0301 … 0x0303.</summary>
     public int Version { get; private set; }
 
-    /// <summary>The hello goes on in records that are not read.</summary>
+    /// <summary>Whether the hello continues in further records, which are not read.</summary>
     public bool IsCut { get; private set; }
 
     /// <summary>A client's ciphers, two bytes each.</summary>
@@ -38,8 +38,8 @@ internal ref struct TlsHello
     public ReadOnlySpan<byte> Extensions { get; private set; }
 
     /// <summary>
-    /// Reads the hello in the first record. Where it goes on in others, what the first holds of it is what is known, as
-    /// in the original.
+    /// Reads the hello in the first record. If it continues in further records, only the first part is used, as in
+    /// HAProxy.
     /// </summary>
     public static HelloResult Read(ReadOnlySpan<byte> data, out TlsHello hello)
     {
@@ -117,7 +117,10 @@ internal ref struct TlsHello
         return HelloResult.Found;
     }
 
-    /// <summary>An extension that is a list behind its length, of so many bytes.</summary>
+    /// <summary>
+    /// Returns the list in an extension, without its length field of <paramref name="head"/> bytes. It is empty if the
+    /// extension is absent.
+    /// </summary>
     public readonly ReadOnlySpan<byte> ListOf(int type, int head)
     {
         if (TryExtension(type, out var data) && data.Length > head)

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>Fetches and converters of HAProxy up to 3.4 that Buoy lacks: refused as such, not as typos.</summary>
+/// <summary>
+/// Fetches and converters of HAProxy up to 3.4 that Buoy does not have. They are refused as unsupported, and not as
+/// typos.
+/// </summary>
 internal static partial class UnsupportedSamples
 {
     /// <summary>The error for a fetch that is not in the registry.</summary>

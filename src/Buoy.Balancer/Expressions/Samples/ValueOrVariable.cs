@@ -26,7 +26,9 @@ internal static class ValueOrVariable
         return null;
     }
 
-    /// <summary>The number; false where the variable is not set or is none.</summary>
+    /// <summary>
+    /// Gets the argument's number. Returns false if it is a variable that is not set or is not a number.
+    /// </summary>
     public static bool Integer(SampleScope scope, SampleArguments arguments, out long value)
     {
         if (arguments.Data is long number)

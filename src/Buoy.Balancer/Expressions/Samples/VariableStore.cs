@@ -18,12 +18,16 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
 {
     private static readonly Dictionary<string, int> Ids = new(StringComparer.Ordinal);
 
-    /// <summary>It is written <c>ptxn.name</c> or the like.</summary>
+    /// <summary>Whether the variable belongs to the parent stream, as in <c>ptxn.name</c>.</summary>
     public bool IsParents { get; init; }
 
-    /// <summary>Reads <c>txn.name</c>; null and an error in the original's words where it is not one.</summary>
-    /// <param name="maxNames">Names are kept for ever. Beyond so many, a new one gives null and no error.</param>
-    /// <param name="onlyReads">The scopes of a parent stream are allowed.</param>
+    /// <summary>
+    /// Parses a name such as <c>txn.name</c>. Returns null and an error in HAProxy's wording if it is invalid.
+    /// </summary>
+    /// <param name="maxNames">
+    /// Limits the known names, which are kept forever. Beyond it, a new name returns null without an error.
+    /// </param>
+    /// <param name="onlyReads">True if the variable is only read, which allows the scopes of a parent stream.</param>
     public static VariableName? Parse(
         string text, out string error, int maxNames = int.MaxValue, bool onlyReads = false)
     {
@@ -103,7 +107,10 @@ internal sealed unsafe class VariableStore : IDisposable
 
     ~VariableStore() => Free();
 
-    /// <summary>False where it is not set. Text points into the store: good until it is set again.</summary>
+    /// <summary>
+    /// Returns false if the variable is not set. A text value points into the store, and is valid until the variable is
+    /// set again.
+    /// </summary>
     public bool TryGet(int id, ref Sample sample)
     {
         for (int i = 0; i < _count; i++)
@@ -131,7 +138,8 @@ internal sealed unsafe class VariableStore : IDisposable
             byte* old = e.Memory;
             e.Capacity = Math.Max(64, value.Length);
             e.Memory = (byte*)NativeMemory.Alloc((nuint)e.Capacity);
-            Buffer.MemoryCopy(data, e.Memory, e.Capacity, value.Length); // before the old goes: it may be the source
+            // Copy before freeing the old memory, which may be the source.
+            Buffer.MemoryCopy(data, e.Memory, e.Capacity, value.Length);
             NativeMemory.Free(old);
         }
         else if (text)
@@ -157,7 +165,7 @@ internal sealed unsafe class VariableStore : IDisposable
         }
     }
 
-    /// <summary>No variable is set any more.</summary>
+    /// <summary>Unsets all variables.</summary>
     public void Clear()
     {
         for (int i = 0; i < _count; i++)
@@ -219,7 +227,9 @@ internal sealed class ProcessVariables
 {
     private readonly VariableStore _store = new();
 
-    /// <summary>Rises with each change. Until then a reader uses its own copies, and takes no lock.</summary>
+    /// <summary>
+    /// Increases with each change. While it is unchanged, a reader uses its own copies and takes no lock.
+    /// </summary>
     private long _version;
 
     /// <summary>One reader's copies. A value of the type Any stands for a variable that is not set.</summary>

@@ -5,7 +5,9 @@ using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Extensions.Bandwidth;
 
-/// <summary>set-bandwidth-limit: puts a pacer among the stream's filters.</summary>
+/// <summary>
+/// The action <c>set-bandwidth-limit</c>, which adds a <see cref="BandwidthPacer"/> to the stream's filters.
+/// </summary>
 internal sealed class BandwidthAction(RuleNumber? bytes, RuleNumber? period) : RuleAction
 {
     public BandwidthLimit Limit { get; set; } = null!;

@@ -17,7 +17,7 @@ internal sealed class BandwidthLimit(bool isResponse, SourcePlace place)
 
     public long Smallest { get; set; }
 
-    /// <summary>Streams with the same key share the limit; null = each has its own.</summary>
+    /// <summary>Streams with the same key share the limit. If it is null, each stream has its own.</summary>
     public SampleExpression? Key { get; set; }
 
     public string? TableName { get; set; }

@@ -5,8 +5,8 @@ using Buoy.Balancer.StickTables;
 namespace Buoy.Balancer.Extensions.Bandwidth;
 
 /// <summary>
-/// A token bucket for one stream, which starts empty and holds a tenth of a second. A shared limit also keeps the rate
-/// in its table's entry below the limit.
+/// A token bucket for one stream, which starts empty and holds a tenth of a second's bytes. With a shared limit, it
+/// also keeps the rate in the stick table entry below the limit.
 /// </summary>
 internal sealed class BandwidthPacer : StreamAttachment, IBodyPacer
 {
@@ -26,7 +26,9 @@ internal sealed class BandwidthPacer : StreamAttachment, IBodyPacer
         _filledAt = now;
     }
 
-    /// <summary>If the table is full, the stream has the limit for itself.</summary>
+    /// <summary>
+    /// Shares the limit through a stick table entry. If the table is full, the stream has the limit for itself.
+    /// </summary>
     public void Share(StickTable table, ReadOnlySpan<byte> key, long now) =>
         _shared = table.Track(key, StickEvents.None, now) is { } entry ? (table, entry) : null;
 

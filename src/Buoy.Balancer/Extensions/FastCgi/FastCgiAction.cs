@@ -16,7 +16,10 @@ internal sealed class FastCgiRequest : StreamAttachment
     public override void Reset() => Parameters.Clear();
 }
 
-/// <summary>A backend's hidden last rule: finds the body's length, and the parameters that need the stream.</summary>
+/// <summary>
+/// A hidden last rule of a FastCGI backend. It determines the body's length and builds the parameters that depend on
+/// the stream.
+/// </summary>
 internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction, IPendingAction
 {
     private static readonly SampleExpression Source = Fetch("src"), SourcePort = Fetch("src_port"),

@@ -12,7 +12,7 @@ using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Extensions.FastCgi;
 
-/// <summary><c>set-param</c>, or <c>pass-header</c> if it has a header in place of a format.</summary>
+/// <summary>A <c>set-param</c> line, which has a format, or a <c>pass-header</c> line, which has none.</summary>
 internal sealed record ParameterRule(byte[] Name, IFormatString? Format, byte[]? Header, Condition? When);
 
 /// <summary>An <c>fcgi-app</c> section (manual 10.1.1), and the gateway to its servers.</summary>
@@ -28,19 +28,21 @@ internal sealed class FastCgiApplication(SourcePlace place) : IGateway, IChecked
 
     public ByteRegex? PathInfo { get; set; }
 
-    /// <summary>The last line first, since it wins.</summary>
+    /// <summary>The rules in reverse order, because the last line wins.</summary>
     public List<ParameterRule> Rules { get; } = [];
 
     public List<LogTargetConfig> Logs { get; } = [];
 
-    /// <summary>The number under which the log knows these targets.</summary>
+    /// <summary>The number by which the logging layer identifies these log targets.</summary>
     public int LogRoute { get; set; }
 
     public IGatewayChannel Open(GatewayLink link, ServerConfig server) => new FastCgiChannel(this, link);
 
     public ITranslatedExchange OpenCheck(int bufferSize) => new FastCgiCheck(this, bufferSize);
 
-    /// <summary>Adds the parameters that follow from the target. False if its path cannot name a file.</summary>
+    /// <summary>
+    /// Adds the parameters that derive from the request target. Returns false if its path cannot name a file.
+    /// </summary>
     public bool AddTarget(CgiParameters parameters, ReadOnlySpan<byte> target)
     {
         int mark = target.IndexOf((byte)'?');
@@ -73,7 +75,7 @@ internal sealed class FastCgiApplication(SourcePlace place) : IGateway, IChecked
     }
 
     /// <summary>
-    /// Completes the parameters from the headers as they are forwarded, and writes all before the body.
+    /// Completes the parameters from the forwarded headers, and writes all records that precede the body.
     /// </summary>
     public static void WriteStart(ByteQueue into, CgiParameters parameters, StoredHeaders head)
     {

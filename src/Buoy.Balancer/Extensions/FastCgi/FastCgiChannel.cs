@@ -42,8 +42,8 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
     public void Begin(StreamRules stream) => _next = stream.Attachment<FastCgiRequest>(_application);
 
     /// <summary>
-    /// While records wait for the socket, the last byte is reported as not taken. So the engine calls again when there
-    /// is room, with that byte first.
+    /// While records wait for the socket, the last byte is reported as not sent. The engine then calls again when the
+    /// socket is writable, with that byte first.
     /// </summary>
     public nint Send(byte* data, nint length, bool more)
     {

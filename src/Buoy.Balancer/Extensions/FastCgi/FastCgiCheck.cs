@@ -20,7 +20,7 @@ internal sealed class FastCgiCheck(FastCgiApplication application, int bufferSiz
         var parameters = new CgiParameters();
         var records = new ByteQueue();
 
-        // Without a script's name the application reports the failure.
+        // If the target names no script, the application itself reports the failure.
         _ = application.AddTarget(parameters, HttpMessage.PathOf(head.Second));
         parameters.Add("SERVER_PROTOCOL"u8, head.Start[(head.Start.LastIndexOf((byte)' ') + 1)..].TrimEnd("\r\n"u8));
         parameters.Add("SERVER_NAME"u8, head.Find("host"u8));

@@ -6,7 +6,9 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>Proxies, servers and lists of patterns for api/proxies.lua, all on the calling thread.</summary>
+/// <summary>
+/// The native functions for api/proxies.lua: proxies, servers and pattern lists. All run on the calling thread.
+/// </summary>
 internal static class ControlNatives
 {
     public static readonly (string, LuaNative)[] All =

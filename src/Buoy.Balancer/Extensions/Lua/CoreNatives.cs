@@ -5,7 +5,7 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>What api/core.lua builds on: registration, time, waits, logs and files.</summary>
+/// <summary>The native functions for api/core.lua: registration, time, waits, logs and files.</summary>
 internal static class CoreNatives
 {
     public static readonly (string, LuaNative)[] All =
@@ -114,7 +114,8 @@ internal static class CoreNatives
     }
 
     /// <summary>
-    /// Says what the yield that follows waits for: at most so many ms, and perhaps bytes of the stream.
+    /// Records what the next yield waits for. Arguments: the longest wait in ms, and whether new bytes of the stream
+    /// end it.
     /// </summary>
     private static int Wait(LuaCall call, LuaStack s)
     {

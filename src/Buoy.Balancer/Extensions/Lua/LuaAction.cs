@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Extensions.Lua;
 /// <summary>A rule that calls a function of <c>core.register_action</c>.</summary>
 internal sealed class LuaAction(LuaFunction function, byte[][] arguments, bool mayWait) : RuleAction
 {
-    /// <summary>The values of <c>act</c>, but for YIELD, which api/core.lua handles.</summary>
+    /// <summary>The values of Lua's <c>act</c> table, except YIELD, which api/core.lua handles.</summary>
     private const int Stop = 1, Error = 3, Done = 4, Deny = 5, Abort = 6, Invalid = 7;
 
     public override RuleResult Run(RuleRun run)
@@ -66,7 +66,7 @@ internal sealed class LuaAction(LuaFunction function, byte[][] arguments, bool m
 
         if (!mayWait)
         {
-            // Only an error keeps a response from the client in http-after-response. HAProxy gives 500 too.
+            // In http-after-response, only an error can keep a response from the client. HAProxy sends 500 too.
             return RuleResult.Error;
         }
 

@@ -26,10 +26,10 @@ internal abstract class LuaApplet(ShardServices shard, LuaFunction registered, L
         }
     }
 
-    /// <summary>Pushes what has come; false at its end; nil if the script must wait.</summary>
+    /// <summary>Pushes the received bytes, or false at the end of the input, or nil if the script must wait.</summary>
     protected abstract int Read(LuaStack s);
 
-    /// <summary>Takes all the bytes. False if the script must wait before it writes more.</summary>
+    /// <summary>Accepts all the bytes. Returns false if the script must wait before it writes more.</summary>
     protected abstract bool Write(ReadOnlySpan<byte> bytes);
 
     private static LuaApplet Of(LuaCall call) => call.Applet ?? throw new LuaException("that applet has ended");

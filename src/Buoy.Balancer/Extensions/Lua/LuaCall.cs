@@ -36,7 +36,9 @@ internal sealed unsafe class LuaCall
 
     public bool IsStartup { get; init; }
 
-    /// <summary>Has it resumed in a later turn of its shard; null if it cannot wait.</summary>
+    /// <summary>
+    /// Schedules the call to resume in a later turn of its shard's event loop. It is null if the call cannot wait.
+    /// </summary>
     public Action? Wake { get; set; }
 
     public ShardServices? Shard { get; set; }
@@ -44,34 +46,39 @@ internal sealed unsafe class LuaCall
     /// <summary>The stream's scope, set before each resume; null without a stream.</summary>
     public SampleScope? Scope { get; set; }
 
-    /// <summary>An action's rules.</summary>
+    /// <summary>The rule run that the call belongs to, if it is an action.</summary>
     public RuleRun? Run { get; set; }
 
     public LuaApplet? Applet { get; set; }
 
-    /// <summary>After a yield: how long it waits at most. With 0 it continues in the next turn.</summary>
+    /// <summary>
+    /// After a yield, the longest time to wait. With 0, the call continues in the next turn of the event loop.
+    /// </summary>
     public long WaitMs { get; set; }
 
     public bool WantsBytes { get; set; }
 
-    /// <summary>What <c>core.done</c> has ended it with.</summary>
+    /// <summary>The code that the script passed to <c>core.done</c>.</summary>
     public long? ExitCode { get; set; }
 
     public string? Error { get; private set; }
 
     /// <summary>
-    /// An error that HAProxy would not have raised. The script may have skipped a refusal because of it, so a call
-    /// with a stream fails even if the script has caught the error.
+    /// An error that HAProxy would not have raised. The script may have skipped denying a request because of it, so a
+    /// call with a stream fails even if the script has caught the error.
     /// </summary>
     public string? Fault { get; private set; }
 
-    /// <summary>The change that it waits for.</summary>
+    /// <summary>The runtime API change that the call waits for.</summary>
     public LuaChange? Change { get; set; }
 
-    /// <summary>Sockets that it has opened and not closed.</summary>
+    /// <summary>The number of sockets that the call has opened and not closed.</summary>
     public int OpenSockets { get; set; }
 
-    /// <summary>Locks the state. Any use of it may run a finalizer, whose natives need a current call.</summary>
+    /// <summary>
+    /// Locks the state and makes this the current call. Any use of the state may run a finalizer, whose native
+    /// functions need a current call.
+    /// </summary>
     public Entered Enter(LuaState state)
     {
         state.Gate.Enter();
@@ -90,8 +97,10 @@ internal sealed unsafe class LuaCall
         }
     }
 
-    /// <summary>Gives the stack on which the caller pushes the arguments.</summary>
-    /// <param name="limitMs">Of CPU time; 0 = none.</param>
+    /// <summary>
+    /// Prepares a call of the function, and returns the stack on which the caller pushes the arguments.
+    /// </summary>
+    /// <param name="limitMs">The limit on CPU time, or 0 for none.</param>
     public LuaStack Begin(int function, int limitMs)
     {
         _coroutine = State.TakeCoroutine();
@@ -110,7 +119,7 @@ internal sealed unsafe class LuaCall
         return Stack;
     }
 
-    /// <summary>Runs until it waits or ends. Its results are on the stack until <see cref="End"/>.</summary>
+    /// <summary>Runs the call until it waits or ends. Its results are on the stack until <see cref="End"/>.</summary>
     public LuaProgress Resume()
     {
         // Most calls end before their first hook, and never read the clock.
@@ -163,8 +172,8 @@ internal sealed unsafe class LuaCall
     }
 
     /// <summary>
-    /// The script has looked for a function or a module that only HAProxy has. It may have a fallback, so this becomes
-    /// a fault only if the script calls the nil that it got, or if this run ends with an error.
+    /// Records that the script has looked up a function or a module that only HAProxy has. It may have a fallback, so
+    /// this becomes a fault only if the script calls the nil that it got, or if this run ends with an error.
     /// </summary>
     public void NoteMissing(string reason, bool isFunction)
     {
@@ -175,7 +184,10 @@ internal sealed unsafe class LuaCall
         }
     }
 
-    /// <summary>The API raises a script's mistakes at the script's line. An error at its own line is Buoy's.</summary>
+    /// <summary>
+    /// Records an error as a fault if it is Buoy's. The Lua API raises a script's mistakes at the script's line, so an
+    /// error at one of the API's own lines is Buoy's.
+    /// </summary>
     public void NoteError(LuaStack s, int at, bool mayBeOfApi = true)
     {
         var text = !_isLate && s.TypeOf(at) == LuaType.String ? s.Bytes(at) : default;
@@ -223,7 +235,7 @@ internal sealed unsafe class LuaCall
         }
     }
 
-    /// <summary>Ends it in the middle, if it runs.</summary>
+    /// <summary>Aborts the call if it is active.</summary>
     public void Cancel()
     {
         if (IsActive)
@@ -239,10 +251,11 @@ internal sealed unsafe class LuaCall
     private static bool IsInApi(nint l, int level) => SourceOf(l, level).StartsWith("=buoy:"u8);
 
     /// <summary>
-    /// In a hook lua_yieldk returns normally. After a time-out, lua_error itself becomes the hook, at every
-    /// instruction so that no pcall holds it. A script's own coroutine is never made to yield: that would change its
-    /// results. Nor is a function of the API, since other streams use the scope meanwhile: a yield that is due there
-    /// comes when it returns to the script.
+    /// Enforces timeouts and makes long scripts yield. In a hook, lua_yieldk returns normally. After a timeout,
+    /// lua_error itself becomes the hook, at every instruction, so that no pcall can keep the script running. A
+    /// script's own coroutine is never made to yield, because that would change its results. Nor is a function of the
+    /// API, since other streams use the scope meanwhile: a yield that is due there happens when it returns to the
+    /// script.
     /// </summary>
     [UnmanagedCallersOnly]
     private static void Hook(nint l, int* hookEvent)

@@ -5,12 +5,15 @@ using static Buoy.Linux.LuaLibrary;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>
-/// A script's change to a server or a proxy: a command of the runtime API, on this node alone. It is posted, and the
-/// script yields until it is done. The shard must not block, since a health check may be waiting for the same state.
+/// A script's change to a server or a proxy, run as a command of the runtime API on this node alone. It is posted to
+/// the control thread, and the script yields until it is done. The shard must not block, since a health check may be
+/// waiting for the same Lua state.
 /// </summary>
 internal sealed class LuaChange(ControlPlane plane, string[] words)
 {
-    /// <summary>A fetch cannot yield, so nothing else keeps it from outrunning the control thread.</summary>
+    /// <summary>
+    /// Limits the queued changes. A fetch cannot yield, so nothing else keeps it from outrunning the control thread.
+    /// </summary>
     private const int MaxPending = 100_000;
     private static int _pending;
     private volatile string? _response;
@@ -21,7 +24,9 @@ internal sealed class LuaChange(ControlPlane plane, string[] words)
         ("change_response", static (call, s) => s.Push(call.Change!._response)),
     ];
 
-    /// <summary>Takes the command's words. Gives its response, or nil if the script is to wait for that.</summary>
+    /// <summary>
+    /// Arguments: the command's words. Pushes the command's response, or nil if the script must wait for it.
+    /// </summary>
     private static int Begin(LuaCall call, LuaStack s)
     {
         var control = ControlNatives.ControlOf(call);

@@ -12,20 +12,25 @@ namespace Buoy.Balancer.Extensions.Lua;
 /// <summary>One state's compiled fetches and converters, by name and arguments.</summary>
 internal sealed class LuaExpressions(LuaRuntime runtime)
 {
-    /// <summary>Arguments may come from clients.</summary>
+    /// <summary>The cache is limited because arguments may come from clients.</summary>
     private const int MaxCached = 2048;
     private readonly Dictionary<string, SampleExpression> _cached = [], _maps = [];
 
-    /// <summary>For converters and process variables where there is no stream.</summary>
+    /// <summary>The scope for converters and process variables when there is no stream.</summary>
     public StreamScope Bare => field ??= new();
 
-    /// <summary>The name in rules of what scripts call so: they have <c>_</c> for each dot, dash and plus.</summary>
+    /// <summary>
+    /// Returns the fetch's or converter's keyword for a Lua method name, which has <c>_</c> for each dot, dash and
+    /// plus.
+    /// </summary>
     public string? NameOf(string method, bool isConverter) =>
         (isConverter ? SampleRegistry.AllConverters.Select(static c => c.Name).Concat(runtime.Samples.Converters.Keys)
             : SampleRegistry.AllFetches.Select(static f => f.Name).Concat(runtime.Samples.Fetches.Keys))
         .FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method);
 
-    /// <summary>Has only HAProxy a fetch or a converter that scripts call so?</summary>
+    /// <summary>
+    /// Whether the Lua method name refers to a fetch or converter that HAProxy has and Buoy does not.
+    /// </summary>
     public static bool IsMissing(string method, bool isConverter) => Spellings(method).Any(name =>
         IsBuoys(isConverter ? UnsupportedSamples.OfConverter(name) : UnsupportedSamples.OfFetch(name)));
 
@@ -33,15 +38,20 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
         Enumerable.Range(1, 3).Select(parts => string.Join('.', method.Split('_', parts)))
             .Append(method.Replace('_', '-'));
 
-    /// <summary>The parser refuses what HAProxy refuses, unless Buoy lacks a feature or a library.</summary>
+    /// <summary>
+    /// Whether a parser error is due to a feature or library that Buoy does not have. HAProxy would report any other
+    /// error too.
+    /// </summary>
     private static bool IsBuoys(string error) => error.Contains("not supported", StringComparison.Ordinal)
         || error.Contains("cannot be loaded", StringComparison.Ordinal);
 
-    /// <summary>These refuse some arguments that HAProxy takes from a script.</summary>
+    /// <summary>Whether this fetch or converter refuses some arguments that HAProxy accepts from a script.</summary>
     private static bool IsStricter(string name) =>
         name is "ipv4" or "ipv6" or "fc_pp_tlv" or "url_param" or "urlp" or "urlp_val" or "rfc7239_field" or "bytes";
 
-    /// <summary>The expression for the name at 1 of the stack, with the arguments from <c>first</c> on.</summary>
+    /// <summary>
+    /// Returns the expression for the name at stack index 1, with the arguments from index <c>first</c> on.
+    /// </summary>
     public SampleExpression Find(LuaCall call, LuaStack s, int first, bool isConverter)
     {
         int count = s.Count, length = s.Bytes(1).Length + 2;
@@ -55,7 +65,7 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
             length += Argument(s, i).Length + 2;
         }
 
-        // A table or a backend that is left out is that of the current section.
+        // The section is part of a fetch's key, because an omitted table or backend means that of the current section.
         var key = length <= 256 ? stackalloc char[length] : new char[length];
         int section = isConverter ? -2 : call.Scope!.CurrentProxy, at = Append(key, section, s.Bytes(1));
         for (int i = first; i <= count; i++)
@@ -120,7 +130,7 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
         var quoted = Enumerable.Range(arguments.Start.Value, Math.Max(0, arguments.End.Value - arguments.Start.Value))
             .Select((at, i) => Quote(ByteText.Of(Argument(s, at)), i < types.Count ? types[i] : null));
 
-        // A variable has any type, so each converter may follow it.
+        // A variable may have any type, so any converter may follow it.
         string text = $"{(isConverter ? "var(txn.input)," : "")}{s.Text(1)}({string.Join(',', quoted)})";
         var expression = SampleParser.Parse(text, context, out string error)
             ?? throw (IsBuoys(error) || IsStricter(s.Text(1)) ? new LuaFaultException(error) : new LuaException(error));

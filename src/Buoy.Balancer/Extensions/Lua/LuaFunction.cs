@@ -1,7 +1,7 @@
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>
-/// What a script has registered under a name. Each shard's state has its own copy of a per-thread one.
+/// A function that a script has registered under a name. Each shard's state has its own copy of a per-thread function.
 /// </summary>
 internal sealed record LuaFunction(LuaRuntime Runtime, string Kind, string Name, bool IsShared, int Arguments)
 {

@@ -31,7 +31,7 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
                 _runtime.PrependPath(pattern, context.Words.ElementAtOrDefault(2) ?? "path");
                 return true;
 
-            // Earlier releases took any arguments on these lines, so bad ones are only warned of.
+            // Earlier releases accepted any arguments on these lines, so bad ones only cause a warning.
             case ["lua-prepend-path", ..]:
                 context.Ignored(context.Keyword, "it expects a pattern, and then perhaps 'path' or 'cpath'");
                 return true;

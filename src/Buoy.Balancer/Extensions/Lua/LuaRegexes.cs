@@ -6,11 +6,11 @@ namespace Buoy.Balancer.Extensions.Lua;
 /// <summary>One state's compiled regular expressions. A script's <c>Regex</c> holds only its pattern.</summary>
 internal sealed class LuaRegexes
 {
-    /// <summary>Patterns may come from clients.</summary>
+    /// <summary>The cache is limited because patterns may come from clients.</summary>
     private const int MaxCached = 16384;
     private readonly Dictionary<(string, bool), ByteRegex> _cached = [];
 
-    /// <summary>Each takes the pattern, and whether it ignores case.</summary>
+    /// <summary>The native functions. Their first arguments are the pattern, and whether it ignores case.</summary>
     public static readonly (string, LuaNative)[] Natives =
     [
         ("regex_error", static (call, s) =>
@@ -18,7 +18,7 @@ internal sealed class LuaRegexes
         ("regex_match", Match),
     ];
 
-    /// <summary>Null and an error if the pattern is invalid.</summary>
+    /// <summary>Returns the compiled pattern, or null and an error if it is invalid.</summary>
     public ByteRegex? Find(string pattern, bool ignoreCase, out string error)
     {
         error = Pcre2Pattern.Load() is { } problem ? throw new LuaFaultException(problem) : "";
@@ -40,7 +40,7 @@ internal sealed class LuaRegexes
         return _cached[(pattern, ignoreCase)] = regex;
     }
 
-    /// <summary>Gives whether the text matches, and the groups before the first unset one, as HAProxy does.</summary>
+    /// <summary>Pushes whether the text matches, and the groups before the first unset one, as HAProxy does.</summary>
     private static int Match(LuaCall call, LuaStack s)
     {
         Span<ByteGroup> groups = stackalloc ByteGroup[Pcre2Pattern.MaxGroups];

@@ -11,13 +11,15 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>
-/// The scripts of one configuration: their states, what they registered, and their way to the balancer.
+/// The Lua scripts of one configuration: their states, their registered functions, and their access to the balancer.
 /// </summary>
 internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : IShardExtension, IControlExtension
 {
     private static readonly string[] Levels = ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
 
-    /// <summary>What each further shard's state repeats: paths and per-thread scripts, in order.</summary>
+    /// <summary>
+    /// The per-thread scripts, in order. Each further shard's state runs them again, after the search paths are set.
+    /// </summary>
     private readonly List<Func<LuaState, string?>> _perThread = [];
     private readonly List<Func<LuaState, string?>> _paths = [];
 
@@ -27,15 +29,15 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
 
     public AddedSamples Samples => samples;
 
-    /// <summary>By <c>core.thread</c>. It does not change once the shards run, nor do the functions.</summary>
+    /// <summary>The states by <c>core.thread</c>. Neither they nor the functions change once the shards run.</summary>
     public Dictionary<int, LuaState> States { get; } = [];
 
     public Dictionary<string, LuaFunction> Functions { get; } = [];
 
-    /// <summary>Set while the files are read.</summary>
+    /// <summary>The loading context, which is set only while the configuration is read.</summary>
     public LoadingContext? Loading { get; set; }
 
-    /// <summary>Set from then on.</summary>
+    /// <summary>The control plane, which is set once the configuration has been read.</summary>
     public ControlPlane? Control { get; private set; }
 
     public ShardServices?[] Shards { get; private set; } = [];
@@ -53,7 +55,7 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
         }
     }
 
-    /// <summary>Runs a script. Gives its error, or null.</summary>
+    /// <summary>Runs a script. Returns its error, or null.</summary>
     public string? Load(string path, byte[] code, string[] arguments, bool isPerThread)
     {
         LuaLibrary.ExportEnvironment();
@@ -156,6 +158,9 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
         }
     }
 
-    /// <summary>Scripts log what clients send, which must not start a line of its own.</summary>
+    /// <summary>
+    /// Replaces control characters by dots. Scripts log what clients send, which must not be able to start a new log
+    /// line.
+    /// </summary>
     public static string Printable(string text) => string.Concat(text.Select(static c => c < ' ' ? '.' : c));
 }

@@ -32,7 +32,7 @@ internal sealed class LuaSample(LuaFunction function)
 
     private bool Run(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
-        // Each level has Lua's whole allowance of C stack for itself.
+        // Nesting is limited because each level may use all the C stack that Lua allows.
         if (_depth > 1)
         {
             return scope.Fail("Lua fetches and converters are nested too deeply");

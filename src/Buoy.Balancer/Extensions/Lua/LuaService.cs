@@ -9,12 +9,15 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>A function of <c>core.register_service</c>, in a server's place.</summary>
+/// <summary>A function of <c>core.register_service</c>, which takes the place of a server.</summary>
 internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
 {
     public IGatewayChannel Open(GatewayLink link, ServerConfig server) => new Channel(link, function, isHttp);
 
-    /// <summary>The script runs in turns of its own, never inside the engine's reads and sends.</summary>
+    /// <summary>
+    /// The channel to a running service. The script runs in its own turns of the event loop, never inside the engine's
+    /// reads and sends.
+    /// </summary>
     private sealed unsafe class Channel(GatewayLink link, LuaFunction function, bool isHttp)
         : LuaApplet(link.Shard, function, function.StateOf(link.Shard.Context.Id)), IGatewayChannel
     {
@@ -42,7 +45,7 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
             Call.Scope = link.Scope();
             base.OnTurn();
 
-            // No rules run here that would take the failure from the shard's scope.
+            // No rules run here that would clear the failure from the shard's scope.
             Call.Scope.Failure = null;
             if (Call.Error is not null && isHttp && !_hasDelivered)
             {

@@ -25,10 +25,12 @@ internal sealed class LuaSettings
 
     public bool UsesLoggers { get; private set; } = true;
 
-    /// <summary>Null: only if no logger gets the message.</summary>
+    /// <summary>Whether log messages also go to stderr. Null means that they do only if no logger gets them.</summary>
     public bool? UsesStderr { get; private set; }
 
-    /// <summary>Gives what was expected in place of the value, or null.</summary>
+    /// <summary>
+    /// Applies a setting. Returns null, or a description of the expected value if the given one is invalid.
+    /// </summary>
     public string? Set(string name, string value)
     {
         bool isTime = Units.Time(value, out int ms, out _) == Units.TimeError.None;

@@ -84,7 +84,7 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
         }
     }
 
-    /// <summary>The finalizer of a shared state may run on any thread.</summary>
+    /// <summary>Closes a socket on its own shard. A finalizer of a shared state may call this on any thread.</summary>
     private static int Release(LuaCall call, LuaStack s)
     {
         if (call.State.Sockets.Remove(s.Integer(1), out var socket))
@@ -175,7 +175,10 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
         WakeWaiters();
     }
 
-    /// <summary>One task may read while another sends or closes.</summary>
+    /// <summary>
+    /// Wakes all tasks that wait for the socket. There may be several, since one may read while another sends or
+    /// closes.
+    /// </summary>
     private void WakeWaiters()
     {
         Action[] waiters = [.. _waiters];

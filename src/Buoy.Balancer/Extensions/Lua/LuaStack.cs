@@ -11,10 +11,10 @@ internal sealed class LuaException(string message) : Exception(message);
 /// <summary>A limit or a missing feature of Buoy's own. See <see cref="LuaCall.Fault"/>.</summary>
 internal sealed class LuaFaultException(string message) : Exception(message);
 
-/// <summary>A function that scripts call. It gives the number of results that it has pushed.</summary>
+/// <summary>A function that scripts call. It returns the number of results that it has pushed.</summary>
 internal delegate int LuaNative(LuaCall call, LuaStack s);
 
-/// <summary>The stack of a coroutine. Each push gives 1, so that a function can return their sum.</summary>
+/// <summary>The stack of a coroutine. Each push returns 1, so that a native function can return their sum.</summary>
 internal readonly unsafe struct LuaStack(nint l)
 {
     public nint Handle => l;
@@ -25,7 +25,7 @@ internal readonly unsafe struct LuaStack(nint l)
 
     public bool IsTrue(int at) => lua_toboolean(l, at) != 0;
 
-    /// <summary>A string or a number; valid while it is on the stack.</summary>
+    /// <summary>Returns the bytes of a string or a number. They are valid while the value is on the stack.</summary>
     public ReadOnlySpan<byte> Bytes(int at)
     {
         byte* text = lua_tolstring(l, at, out nint length);
@@ -106,14 +106,17 @@ internal readonly unsafe struct LuaStack(nint l)
         return 1;
     }
 
-    /// <summary>Keeps a value in the registry, and gives its reference.</summary>
+    /// <summary>Stores a value in the registry, and returns its reference.</summary>
     public int Keep(int at)
     {
         lua_pushvalue(l, at);
         return luaL_ref(l, Registry);
     }
 
-    /// <summary>As in HAProxy, a fraction is 0, and nil or a table is false. Text points into the stack.</summary>
+    /// <summary>
+    /// Converts a value to a sample. As in HAProxy, a fraction is 0, and nil or a table is false. Text points into the
+    /// stack.
+    /// </summary>
     public Sample SampleAt(int at)
     {
         var sample = default(Sample);

@@ -5,8 +5,8 @@ using static Buoy.Linux.LuaLibrary;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>
-/// One interpreter: that of <c>lua-load</c>, or a shard's. It is used only inside <see cref="LuaCall.Enter"/>, and
-/// lives as long as the process.
+/// One Lua interpreter: the shared one of <c>lua-load</c>, or a shard's own. It is used only inside
+/// <see cref="LuaCall.Enter"/>, and lives as long as the process.
 /// </summary>
 internal sealed unsafe class LuaState
 {
@@ -55,15 +55,17 @@ internal sealed unsafe class LuaState
     /// <summary>References to what was registered, by kind and name.</summary>
     public Dictionary<string, int> Functions { get; } = [];
 
-    /// <summary>Tasks from before the shards ran.</summary>
+    /// <summary>The tasks that were registered before the shards started.</summary>
     public List<int> EarlyTasks { get; } = [];
 
     public Dictionary<long, LuaSocket> Sockets { get; } = [];
 
-    /// <summary>Calls that wait for an item of any queue. Each looks at its own when it is woken.</summary>
+    /// <summary>The calls that wait for an item of any queue. When woken, each checks its own queue.</summary>
     public HashSet<LuaCall> QueueReaders { get; } = [];
 
-    /// <summary>The last function that a script has looked up and Buoy lacks. The script may keep that nil.</summary>
+    /// <summary>
+    /// The last function that a script has looked up and Buoy does not have. The script may keep the nil that it got.
+    /// </summary>
     public string? MissingFunction { get; set; }
 
     public RuntimeVariables Variables { get; } = new();
@@ -76,10 +78,12 @@ internal sealed unsafe class LuaState
 
     public int TcpTransactionClass => field != 0 ? field : field = Functions["api TCP TXN"];
 
-    /// <summary>Only a script's own allocations may be refused: that is a longjmp.</summary>
+    /// <summary>
+    /// Whether script code is running. Only its allocations may be refused, because Lua then does a longjmp.
+    /// </summary>
     public ref bool IsInScript => ref _heap->IsInScript;
 
-    /// <summary>Runs a chunk to its end. Gives its error, or null.</summary>
+    /// <summary>Runs a chunk to its end. Returns its error, or null.</summary>
     public string? Run(ReadOnlySpan<byte> code, string name, Func<LuaStack, int> pushArguments)
     {
         var call = new LuaCall();
@@ -92,7 +96,7 @@ internal sealed unsafe class LuaState
         return error;
     }
 
-    /// <summary>Runs a function to its end, at start-up. Gives its error, or null.</summary>
+    /// <summary>Runs a function to its end, at start-up. Returns its error, or null.</summary>
     public string? Run(int function, Func<LuaStack, int> pushArguments)
     {
         var call = new LuaCall { IsStartup = true };
@@ -131,7 +135,9 @@ internal sealed unsafe class LuaState
 
     public void Collect() => _ = lua_gc(Main.Handle, 2);
 
-    /// <summary>Lua's own allocator is faster, so this one is used only with a limit. Both use realloc.</summary>
+    /// <summary>
+    /// Installs a counting allocator if there is a limit; otherwise Lua's own is faster. Both use realloc.
+    /// </summary>
     public void LimitMemory(long bytes)
     {
         if (bytes > 0)
@@ -162,7 +168,7 @@ internal sealed unsafe class LuaState
         return block;
     }
 
-    /// <summary>Makes the table of natives. Each has its number and that table as upvalues.</summary>
+    /// <summary>Creates the table of native functions. Each has its index and that table as upvalues.</summary>
     private int KeepNatives()
     {
         lua_createtable(Main.Handle, 1, Natives.Length);
@@ -178,8 +184,8 @@ internal sealed unsafe class LuaState
     }
 
     /// <summary>
-    /// A native fails by marking the table of natives as to-be-closed. Its <c>__close</c> raises the error after this
-    /// frame is gone.
+    /// Calls a native function. To raise an error, it marks the table of natives as to-be-closed, whose <c>__close</c>
+    /// then raises it after this managed frame is gone.
     /// </summary>
     [UnmanagedCallersOnly]
     private static int Dispatch(nint l)

@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>The converters that prove the table; the others stand in files of their own (manual 7.3.1).</summary>
+/// <summary>The simplest converters (manual 7.3.1). The others are in files of their own.</summary>
 internal static unsafe class BasicConverters
 {
     public static IEnumerable<ConverterEntry> Entries() =>
@@ -52,7 +52,7 @@ internal static unsafe class BasicConverters
         return p != null;
     }
 
-    /// <summary>The labels of a name, from the last to the first. An empty label fails.</summary>
+    /// <summary>Reverses the order of a domain name's labels. Fails on an empty label.</summary>
     private static bool ReverseDomain(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         if (sample.Bytes.EndsWith((byte)'.'))

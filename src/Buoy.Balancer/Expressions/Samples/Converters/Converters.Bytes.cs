@@ -41,7 +41,7 @@ internal static unsafe class ByteConverters
             }
         }
 
-        // A negative number that is written out counts as a very large one.
+        // A negative literal counts as a very large number.
         int offset = (int)Math.Min((ulong)numbers[0], (ulong)sample.Length);
         sample.Data += offset;
         sample.Length = (int)Math.Min((ulong)numbers[1], (ulong)(sample.Length - offset));
@@ -61,7 +61,9 @@ internal static unsafe class ByteConverters
         return p != null;
     }
 
-    /// <summary>A bit for each byte below 32, and bit 32 for DEL.</summary>
+    /// <summary>
+    /// Parses the mask of <c>has_ctl</c>, which has a bit for each byte below 32, and bit 32 for DEL.
+    /// </summary>
     private static string? CheckMask(SampleArguments arguments, SampleContext context)
     {
         const long All = 0x1FFFFFFFF;

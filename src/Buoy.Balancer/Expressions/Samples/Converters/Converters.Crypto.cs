@@ -11,7 +11,7 @@ internal static unsafe class CryptoConverters
     private const int NonceSize = 12;
     private const int TagSize = 16;
 
-    /// <summary>What jwt_verify answers.</summary>
+    /// <summary>The results of jwt_verify.</summary>
     private enum Verdict { Wrong = 0, Good = 1, UnknownAlgorithm = -1, Invalid = -3, UnknownKey = -5 }
 
     private static readonly string[] Algorithms =
@@ -27,7 +27,7 @@ internal static unsafe class CryptoConverters
                 ?? (((Decryption)a.Data!).Tag.Text is null ? null : "aead_tag must be a variable, which gets the tag")),
     ];
 
-    /// <summary>Text of the configuration, or a variable.</summary>
+    /// <summary>An argument that is either literal text or a variable.</summary>
     private sealed record Source(byte[]? Text, VariableName Variable)
     {
         public static Source Of(string text)
@@ -70,7 +70,9 @@ internal static unsafe class CryptoConverters
         return null;
     }
 
-    /// <summary>The public key of a PEM file; null where it is none: the text may be a secret.</summary>
+    /// <summary>
+    /// Loads the public key of a PEM file. Returns null if the text does not name one, since it may be an HMAC secret.
+    /// </summary>
     private static AsymmetricAlgorithm? LoadKey(string text, SampleContext context)
     {
         string path = Language.ByteText.ToSystem(text);
@@ -85,7 +87,7 @@ internal static unsafe class CryptoConverters
             context.Patterns.KeyFiles.Add(path);
             if (!pem.Contains(" PUBLIC KEY-----", StringComparison.Ordinal))
             {
-                return null; // the original takes no certificate either, whatever the manual says
+                return null; // HAProxy does not accept a certificate either, despite its manual.
             }
 
             var rsa = RSA.Create();
@@ -258,20 +260,26 @@ internal static unsafe class CryptoConverters
         }
         catch (CryptographicException)
         {
-            return false; // the tag does not fit
+            return false; // The authentication tag does not match.
         }
 
         sample.SetText(p, sample.Length, SampleType.Bin);
         return true;
     }
 
-    /// <summary>Sizes that AES-GCM forbids give no sample. Those that only Buoy lacks must not look the same.</summary>
+    /// <summary>
+    /// Checks the sizes. Those that AES-GCM forbids just yield no sample. Those that only Buoy does not support fail
+    /// the scope, so that the two cases can be told apart.
+    /// </summary>
     private static bool HasSizes(SampleScope scope, Decryption d, int nonce, int key, int tag) =>
         nonce > 0 && key >= d.KeySize && tag is > 0 and <= TagSize
         && ((nonce, key, tag) == (NonceSize, d.KeySize, TagSize)
             || scope.Fail("AES-GCM is supported only with a nonce of 12 bytes, a tag of 16, and a key of its size"));
 
-    /// <summary>Bytes of the configuration, decoded there, or of a variable in base64.</summary>
+    /// <summary>
+    /// Gets an argument's bytes: a literal, which was decoded at load time, or a variable, which is decoded from base64
+    /// here.
+    /// </summary>
     private static bool Plain(SampleScope scope, Source source, out ReadOnlySpan<byte> value)
     {
         if (!source.Read(scope, SampleType.Str, out value) || source.Text is not null)

@@ -4,7 +4,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// <c>fix_is_valid</c> and <c>fix_tag_value</c> (manual 7.3.1): Financial Information eXchange, its first message.
+/// <c>fix_is_valid</c> and <c>fix_tag_value</c> (manual 7.3.1), which read the first message of the Financial
+/// Information eXchange protocol.
 /// </summary>
 internal static unsafe class FixConverters
 {
@@ -14,7 +15,7 @@ internal static unsafe class FixConverters
     private const int MsgType = 35;
     private const int CheckSum = 10;
 
-    /// <summary>"10=nnn" and its separator.</summary>
+    /// <summary>The length of "10=nnn" and its separator.</summary>
     private const int CheckSumSize = 7;
 
     private static readonly string[] Versions = ["FIX.4.0", "FIX.4.1", "FIX.4.2", "FIX.4.3", "FIX.4.4", "FIXT.1.1"];
@@ -44,7 +45,7 @@ internal static unsafe class FixConverters
         return null;
     }
 
-    /// <summary>Takes the next field; false where there is none, or what is there is none.</summary>
+    /// <summary>Reads the next field. Returns false if there is none or it is malformed.</summary>
     private static bool Next(ref ReadOnlySpan<byte> rest, out int tag, out ReadOnlySpan<byte> value)
     {
         value = default;
@@ -71,7 +72,7 @@ internal static unsafe class FixConverters
             {
                 fixed (byte* p = value)
                 {
-                    // It points into what the sample pointed to.
+                    // The value is a part of the input sample's memory, so the pointer stays valid.
                     sample.SetText(p, value.Length, SampleType.Bin);
                 }
 
@@ -79,7 +80,7 @@ internal static unsafe class FixConverters
             }
         }
 
-        // The end of the message: nothing more comes.
+        // The message has ended, so the result is final.
         sample.Flags &= ~SampleFlags.MayChange;
         return false;
     }

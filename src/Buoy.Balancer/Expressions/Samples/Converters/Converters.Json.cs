@@ -57,7 +57,9 @@ internal static unsafe class JsonConverters
         }
     }
 
-    /// <summary>HAProxy reads it as strtol(3) does: no exponent counts, and 010 is octal.</summary>
+    /// <summary>
+    /// Parses an integer with strtol(3)'s rules, as HAProxy does: an exponent is ignored, and 010 is octal.
+    /// </summary>
     private static bool Whole(ReadOnlySpan<byte> text, ref Sample sample)
     {
         int sign = text[0] == '-' ? -1 : 1;
@@ -75,13 +77,13 @@ internal static unsafe class JsonConverters
             number = (number * radix) + (sign * digit);
         }
 
-        // From here on JSON does not keep whole numbers apart (RFC 8259, 6).
+        // From this magnitude on, JSON does not represent integers exactly (RFC 8259, 6).
         const double Limit = 1L << 53;
         sample.SetInteger(Math.Abs(number) < Limit ? (long)number : 0);
         return Math.Abs(number) < Limit;
     }
 
-    /// <summary>As printf's %g: six digits.</summary>
+    /// <summary>Formats a number like printf's %g, with six significant digits.</summary>
     private static string ShortNumber(double number)
     {
         const int Digits = 6;
@@ -104,7 +106,9 @@ internal static unsafe class JsonConverters
         return FormattableString.Invariant($"{mantissa}e{(exponent < 0 ? '-' : '+')}{Math.Abs(exponent):00}");
     }
 
-    /// <summary>Part of a token, decoded, and what the query finds in it.</summary>
+    /// <summary>
+    /// Decodes a JWT's header (part 0) or payload (part 1), and runs the query on it, if there is one.
+    /// </summary>
     private static bool Token(SampleScope scope, SampleArguments arguments, ref Sample sample, int part)
     {
         var rest = sample.Bytes;

@@ -3,13 +3,15 @@ using Buoy.Balancer.Expressions.Patterns;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// <c>map</c>, <c>map_METHOD</c> and <c>map_METHOD_OUTPUT</c> (manual 7.3.1): the value that a file has for the sample.
+/// <c>map</c>, <c>map_METHOD</c> and <c>map_METHOD_OUTPUT</c> (manual 7.3.1), which look the sample up in a map file.
 /// </summary>
 internal static unsafe class MapConverters
 {
     /// <summary>A map as one converter uses it.</summary>
-    /// <param name="Otherwise">The value where nothing matches; null = there is no sample then.</param>
-    /// <param name="Replace">map_regm: groups of the match stand in the value.</param>
+    /// <param name="Otherwise">
+    /// The default value for when nothing matches. If it is null, there is no sample then.
+    /// </param>
+    /// <param name="Replace">Whether the value refers to groups of the match, as in map_regm.</param>
     private sealed record Map(PatternSet Set, MapValue? Otherwise, bool Replace);
 
     public static IEnumerable<ConverterEntry> Entries()
@@ -75,7 +77,7 @@ internal static unsafe class MapConverters
         var value = entry is null ? map.Otherwise : entry.Value;
         if (value is null)
         {
-            // An entry of add-acl has no value, and gives 1.
+            // An entry added by add-acl has no value, and yields 1.
             sample.SetInteger(1);
             return entry is not null;
         }

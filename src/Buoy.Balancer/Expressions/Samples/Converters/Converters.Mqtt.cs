@@ -19,12 +19,12 @@ internal static unsafe class MqttConverters
 
     private static readonly string[] AckFields = ["flags", "protocol_version", "reason_code"];
 
-    /// <summary>Properties that may be asked for, of the two packets.</summary>
+    /// <summary>The IDs of the properties that may be requested, for CONNECT and for CONNACK.</summary>
     private static readonly int[][] Properties =
         [[17, 33, 39, 34, 25, 23, 21, 22, 24, 1, 2, 3, 8, 9],
             [17, 33, 36, 37, 39, 18, 34, 31, 40, 41, 42, 19, 26, 28, 21, 22]];
 
-    /// <param name="Name">Lower-case; empty where a property is asked for.</param>
+    /// <param name="Name">The field's name in lower case. It is empty if a property is requested.</param>
     private sealed record FieldSelector(int Packet, string Name, int Property);
 
     public static IEnumerable<ConverterEntry> Entries() =>
@@ -61,7 +61,7 @@ internal static unsafe class MqttConverters
         return $"Unknown MQTT field name '{arguments[1]?.Text}' for packet type '{type}'";
     }
 
-    /// <summary>Reads a packet from front to back; once something is missing, nothing more is there.</summary>
+    /// <summary>Reads a packet sequentially. Once a read has failed, all later reads fail too.</summary>
     private ref struct Reader(ReadOnlySpan<byte> bytes)
     {
         private ReadOnlySpan<byte> _rest = bytes;
@@ -96,7 +96,7 @@ internal static unsafe class MqttConverters
 
         public ReadOnlySpan<byte> Text() => Take((int)Number(2));
 
-        /// <summary>A number of up to four bytes of seven bits, the lowest first.</summary>
+        /// <summary>Reads a variable byte integer: up to four bytes of seven bits, the lowest first.</summary>
         public int Variable()
         {
             int value = 0;
@@ -142,7 +142,7 @@ internal static unsafe class MqttConverters
         return true;
     }
 
-    /// <summary>Is it a good packet? What is wanted of it is set in <paramref name="into"/>.</summary>
+    /// <summary>Returns whether the packet is valid, and stores the wanted field in <paramref name="into"/>.</summary>
     private static bool Parse(ReadOnlySpan<byte> packet, FieldSelector? wanted, ref Sample into, out bool any)
     {
         any = false;
@@ -177,7 +177,7 @@ internal static unsafe class MqttConverters
             any = true;
             fixed (byte* p = value)
             {
-                // It points into what the sample pointed to.
+                // The value is a part of the input sample's memory, so the pointer stays valid.
                 into.SetText(p, value.Length);
             }
         }

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>Arithmetic and bits (manual 7.3.1). Sums and products stay at the ends of the range.</summary>
+/// <summary>Arithmetic and bitwise converters (manual 7.3.1). Sums and products saturate on overflow.</summary>
 internal static class NumberConverters
 {
     private delegate long Operation(long a, long b);
@@ -120,7 +120,7 @@ internal static class NumberConverters
 
     private static bool Mask(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
-        // An IPv4 address in IPv6's clothes is one of IPv4.
+        // An IPv6 address that embeds an IPv4 address is masked as IPv4.
         _ = SampleCasts.ToV4(ref sample);
         var mask = arguments[sample.Type == SampleType.Ipv4 ? 0 : 1]?.Address;
         if (mask is null)

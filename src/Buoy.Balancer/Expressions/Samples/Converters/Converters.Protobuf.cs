@@ -9,13 +9,13 @@ internal static unsafe class ProtobufConverters
 {
     private const string Signature = "Protocol buffers field number[,string]";
 
-    /// <summary>Compressed or not, and a length in four bytes.</summary>
+    /// <summary>The size of a gRPC message header: a compression flag and a four-byte length.</summary>
     private const int GrpcHead = 5;
 
     private enum Wire { Varint = 0, Fixed64 = 1, Bytes = 2, Fixed32 = 5 }
 
-    /// <param name="Path">Numbers from the outer message to the field.</param>
-    /// <param name="Type">Null = the field's bytes.</param>
+    /// <param name="Path">The field numbers that lead from the outer message to the field.</param>
+    /// <param name="Type">The field's type, or null to return its raw bytes.</param>
     private sealed record Field(ulong[] Path, string? Type);
 
     public static IEnumerable<ConverterEntry> Entries() =>
@@ -99,7 +99,7 @@ internal static unsafe class ProtobufConverters
             {
                 fixed (byte* p = value)
                 {
-                    // It points into what the sample pointed to.
+                    // The value is a part of the input sample's memory, so the pointer stays valid.
                     sample.SetText(p, value.Length, SampleType.Bin);
                 }
 

@@ -3,7 +3,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>Parts of text, joining and replacing (manual 7.3.1).</summary>
+/// <summary>Converters that split, join and replace text (manual 7.3.1).</summary>
 internal static unsafe class TextConverters
 {
     public static IEnumerable<ConverterEntry> Entries() =>
@@ -281,7 +281,7 @@ internal static unsafe class TextConverters
             replacement.Regex.Replace(sample.Bytes, replacement.Text, replacement.All, draft.Space), ref sample);
     }
 
-    /// <summary>Where the port's colon stands in a Host value, -1 = there is no port.</summary>
+    /// <summary>Returns the index of the colon before the port in a Host value, or -1 if there is no port.</summary>
     private static int PortColon(ReadOnlySpan<byte> host)
     {
         int colon = host.LastIndexOf((byte)':');
@@ -308,7 +308,7 @@ internal static unsafe class TextConverters
         uint port = 0;
         for (int i = colon + 1; colon >= 0 && i < sample.Length; i++)
         {
-            port = unchecked((port * 10) + sample.Data[i] - '0'); // not checked for digits, as in the original
+            port = unchecked((port * 10) + sample.Data[i] - '0'); // As in HAProxy, digits are not checked.
         }
 
         sample.SetInteger(port);

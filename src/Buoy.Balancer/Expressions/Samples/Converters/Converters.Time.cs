@@ -55,7 +55,7 @@ internal static class TimeConverters
 
         if (unit > 1)
         {
-            // The fraction stands before " GMT".
+            // The fraction goes before " GMT".
             n -= 4;
             text[n++] = (byte)'.';
             _ = (value % unit).TryFormat(

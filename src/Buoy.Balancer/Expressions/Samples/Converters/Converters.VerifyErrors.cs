@@ -2,10 +2,10 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary><c>x509_v_err_str</c>: OpenSSL's name for the number of what is wrong with a certificate.</summary>
+/// <summary><c>x509_v_err_str</c>, which returns OpenSSL's name for a certificate verification error code.</summary>
 internal static class VerifyErrorConverters
 {
-    /// <summary>From 1 on, as OpenSSL 3.0 numbers them.</summary>
+    /// <summary>The names of the codes from 1 on, as OpenSSL 3.0 numbers them.</summary>
     private static readonly string[] Names =
     [
         "UNSPECIFIED", "UNABLE_TO_GET_ISSUER_CERT", "UNABLE_TO_GET_CRL", "UNABLE_TO_DECRYPT_CERT_SIGNATURE",
@@ -42,7 +42,9 @@ internal static class VerifyErrorConverters
             static (c, _, ref s) => s.SetCopy(c, ByteText.Bytes(Name(s.Integer)))),
     ];
 
-    /// <summary>The number for a name such as <c>X509_V_ERR_CERT_HAS_EXPIRED</c>; 0 = it is none.</summary>
+    /// <summary>
+    /// Returns the code for a name such as <c>X509_V_ERR_CERT_HAS_EXPIRED</c>, or 0 if the name is unknown.
+    /// </summary>
     public static int NumberOf(string name) => Array.FindIndex(Names, n => name == "X509_V_ERR_" + n) + 1;
 
     private static string Name(long error)

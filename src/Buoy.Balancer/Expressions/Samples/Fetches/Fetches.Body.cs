@@ -36,8 +36,9 @@ internal static unsafe class BodyFetches
         sample.Flags |= m.BodyComplete || scope.Final ? SampleFlags.None : SampleFlags.MayChange;
 
     /// <summary>
-    /// HAProxy always cuts there, and the files of web firewalls count on the room that this leaves in a frame. The
-    /// length is cut too, so that a rule can tell that the agent has not seen all.
+    /// Returns how many body bytes samples show. HAProxy always cuts the body at the buffer size less the rewrite
+    /// space, and the configurations of web firewalls rely on the space that this leaves in a frame. The length is cut
+    /// too, so that a rule can tell that the agent has not seen the whole body.
     /// </summary>
     private static int Shown(SampleScope scope, HttpMessage m)
     {
@@ -48,7 +49,8 @@ internal static unsafe class BodyFetches
 
         int Beside(int head) => Math.Clamp(settings.BufferSize - settings.RewriteRoom - head, 0, m.BodyLength);
 
-        // Added headers may have taken the room of a body that nobody waited for. Its rest has then not arrived yet.
+        // Added headers may have taken the space of a body that no rule waited for. The rest of it then counts as not
+        // yet received.
         int shown = Beside(m.ReceivedLength), headers = m.HeadSize();
         return headers + shown <= settings.BufferSize ? shown : Beside(headers);
     }
@@ -77,7 +79,7 @@ internal static unsafe class BodyFetches
         return true;
     }
 
-    /// <summary>The announced length, or what is there where it is not announced.</summary>
+    /// <summary>Fetches the announced body length, or the length received so far if none is announced.</summary>
     private static bool Size(SampleScope scope, HttpMessage m, ref Sample sample)
     {
         if (!HttpFetches.Ready(scope, m, ref sample))

@@ -4,10 +4,13 @@ using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>What was received of a side and not yet sent on (manual 7.3.5), as TCP content rules see it.</summary>
+/// <summary>
+/// Fetches on the bytes that were received from one side and not yet forwarded (manual 7.3.5), as TCP content rules see
+/// them.
+/// </summary>
 internal static unsafe class BufferFetches
 {
-    /// <summary>Bytes of a length field at most.</summary>
+    /// <summary>The maximum size of a length field, in bytes.</summary>
     private const int MaxLength = 4;
 
     public static IEnumerable<FetchEntry> Entries() =>
@@ -277,7 +280,9 @@ internal static unsafe class BufferFetches
         return true;
     }
 
-    /// <summary>Bytes of TPKT and X.224 headers, and with the label of the cookie behind them.</summary>
+    /// <summary>
+    /// The length of the TPKT and X.224 headers, without and with the "Cookie:" label that follows them.
+    /// </summary>
     private const int RdpHeaders = 11, RdpHead = RdpHeaders + 7;
 
     private static bool RdpCookieCount(SampleScope scope, SampleArguments arguments, ref Sample sample)
@@ -293,7 +298,7 @@ internal static unsafe class BufferFetches
         return true;
     }
 
-    /// <summary>More bytes may come and change it.</summary>
+    /// <summary>Marks the sample as not final if more bytes may arrive.</summary>
     private static void Open(SampleScope scope, ref Sample sample)
     {
         if (scope.AwaitsBytes)

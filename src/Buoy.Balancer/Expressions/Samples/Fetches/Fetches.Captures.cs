@@ -2,7 +2,9 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>What is kept of a request and its response: captured fields, the request line (manual 7.3.6).</summary>
+/// <summary>
+/// Fetches on data that is kept from a request and its response, such as captured headers (manual 7.3.6).
+/// </summary>
 internal static unsafe class CaptureFetches
 {
     public static IEnumerable<FetchEntry> Entries() =>

@@ -30,7 +30,9 @@ internal static unsafe class CookieFetches
                 Number(c, response ? c.Response : c.Request, response, a, ref s)),
     ];
 
-    /// <summary>name=value pairs of Cookie lines; in a Set-Cookie line a semicolon ends them.</summary>
+    /// <summary>
+    /// Enumerates the name=value pairs of Cookie or Set-Cookie headers. In a Set-Cookie header, a semicolon ends them.
+    /// </summary>
     private ref struct Pairs(HttpMessage message, bool response, long position)
     {
         private int _line = (int)(position >> 32);
@@ -147,7 +149,8 @@ internal static unsafe class CookieFetches
                 continue;
             }
 
-            // Without a test for each, the last one of a name counts; without a name, the first of all.
+            // Unless an ACL iterates over all values, the result is the last cookie with the name, or the first cookie
+            // if no name is given.
             if (found && (scope.Iterate || name.IsEmpty))
             {
                 sample.Flags |= SampleFlags.NotLast;

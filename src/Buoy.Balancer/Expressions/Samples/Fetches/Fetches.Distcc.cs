@@ -4,8 +4,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// distcc's messages (manual 7.3.5): tokens of four letters and a number in eight hexadecimal digits, some with a body
-/// of as many bytes behind them.
+/// Fetches on distcc's messages (manual 7.3.5). They consist of tokens of four letters and a number in eight
+/// hexadecimal digits. Some tokens are followed by a body of that many bytes.
 /// </summary>
 internal static unsafe class DistccFetches
 {

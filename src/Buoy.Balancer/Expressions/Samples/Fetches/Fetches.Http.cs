@@ -57,7 +57,10 @@ internal static unsafe class HttpFetches
         ];
     }
 
-    /// <summary>Only <c>hdr</c> itself may mean either message.</summary>
+    /// <summary>
+    /// Returns the source for <c>hdr_cnt</c>, <c>hdr_val</c> and <c>hdr_ip</c>. Only <c>hdr</c> itself may mean either
+    /// message.
+    /// </summary>
     private static SampleSource Own(SampleSource source)
     {
         if (source == SampleSource.EitherHeaders)
@@ -215,8 +218,8 @@ internal static unsafe class HttpFetches
     private static ReadOnlySpan<byte> Name(SampleArguments arguments) => ((SampleArgument)arguments.Data!).Bytes;
 
     /// <summary>
-    /// One comma-separated value: with a number that occurrence (negative: from the end), else one after the other in
-    /// an ACL, and the last where only one is asked for.
+    /// Fetches one comma-separated value of a header. An occurrence number selects it, from the end if negative.
+    /// Without one, an ACL gets all values in turn, and any other caller gets the last.
     /// </summary>
     private static bool Header(SampleScope scope, HttpMessage m, SampleArguments arguments, ref Sample sample)
     {
@@ -239,7 +242,7 @@ internal static unsafe class HttpFetches
         return Occurrence(m, Name(arguments), occurrence, ref sample);
     }
 
-    /// <summary>The value with that number, from 1, or from the end where it is negative.</summary>
+    /// <summary>Fetches the value with that number, counted from 1, or from the end if it is negative.</summary>
     public static bool Occurrence(HttpMessage m, ReadOnlySpan<byte> name, long occurrence, ref Sample sample)
     {
         if (occurrence < 0)
@@ -311,7 +314,7 @@ internal static unsafe class HttpFetches
             return false;
         }
 
-        // 32 bits that wrap, as the original reads header numbers.
+        // The number wraps at 32 bits, as in HAProxy.
         uint value = 0;
         var text = sample.Bytes;
         int i = text.Length > 0 && text[0] == '-' ? 1 : 0;
@@ -491,7 +494,7 @@ internal static unsafe class HttpFetches
             return false;
         }
 
-        // A part of a message: it does not move.
+        // The bytes are a part of the message, whose memory does not move.
         fixed (byte* p = part)
         {
             sample.SetText(p, part.Length);
@@ -500,7 +503,9 @@ internal static unsafe class HttpFetches
         return true;
     }
 
-    /// <summary>Is the head there? If not, it may still come in TCP content rules.</summary>
+    /// <summary>
+    /// Whether the message's headers are available. If not, they may still arrive while TCP content rules wait.
+    /// </summary>
     public static bool Ready(SampleScope scope, HttpMessage message, ref Sample sample)
     {
         if (message.Present)

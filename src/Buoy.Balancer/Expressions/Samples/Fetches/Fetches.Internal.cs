@@ -1,7 +1,7 @@
 using Buoy.Linux;
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>The process, the clock and chance (manual 7.3.2).</summary>
+/// <summary>Fetches on the process, the clock and random numbers (manual 7.3.2).</summary>
 internal static class InternalFetches
 {
     private const int UuidVersion = 4;
@@ -51,7 +51,7 @@ internal static class InternalFetches
         return true;
     }
 
-    /// <summary>Text that does not change, ready to be pointed to.</summary>
+    /// <summary>Stores a constant text in pinned memory, so that samples can point to it.</summary>
     private static string? Keep(SampleArguments arguments, string text)
     {
         arguments.Data = new SampleArgument(ArgumentType.Text, text);

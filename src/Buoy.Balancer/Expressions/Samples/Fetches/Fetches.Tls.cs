@@ -4,8 +4,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// Fetches on TLS connections (manual 7.3.4). On a clear connection, whether there is TLS is answered, and all else is
-/// no sample.
+/// Fetches on TLS connections (manual 7.3.4). On a connection without TLS, those that test for TLS return false, and
+/// all others find no sample.
 /// </summary>
 internal static class TlsFetches
 {
@@ -23,7 +23,7 @@ internal static class TlsFetches
         .. TlsCaptureFetches.Entries(),
     ];
 
-    /// <summary>What both sides have.</summary>
+    /// <summary>The fetches that exist for both client and server connections.</summary>
     private static IEnumerable<FetchEntry> Connection(string side, SampleSource source) =>
     [
         Always(side, source, static _ => true),
@@ -44,7 +44,7 @@ internal static class TlsFetches
         Binary($"{side}_unique_id", source, static t => t.Unique),
     ];
 
-    /// <summary>What only clients have.</summary>
+    /// <summary>The fetches that exist only for client connections.</summary>
     private static IEnumerable<FetchEntry> Clients()
     {
         const SampleSource Source = SampleSource.ClientConnection;
@@ -54,7 +54,7 @@ internal static class TlsFetches
             Entry("c_r_dn", DistinguishedName, SampleType.Str, Source,
                 static (t, c, a, ref s) => Name(t.PeerRoot?.Subject, c, a, ref s), CheckName),
 
-            // Early data is never taken.
+            // Early data is never accepted.
             Entry("fc_early_rcvd", "", SampleType.Bool, Source, static (_, _, _, ref s) => Bool(false, ref s)),
             Always("fc_has_sni", Source, static t => t.ServerName is not null),
             Entry("fc_has_crt", "", SampleType.Bool, Source,
@@ -104,7 +104,10 @@ internal static class TlsFetches
         }
     }
 
-    /// <summary>A distinguished name, or one of its parts: type, the how manieth (from the end: negative).</summary>
+    /// <summary>
+    /// Fetches a distinguished name, or one of its parts by type and occurrence number. A negative number counts from
+    /// the end.
+    /// </summary>
     private static bool Name(
         IReadOnlyList<NamePart>? name, SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
@@ -127,12 +130,12 @@ internal static class TlsFetches
                 : CertificateInfo.OnOneLine(name);
         }
 
-        // A server could take "admin\0x" for "admin".
+        // An embedded NUL is refused, because a server could take "admin\0x" for "admin".
         return text is { Length: > 0 } && !text.AsSpan().TrimEnd('\0').Contains('\0')
             && sample.SetCopy(scope, Encoding.Latin1.GetBytes(text));
     }
 
-    /// <summary>RFC 2253, 2.4: without it, a value could pose as further parts of the name.</summary>
+    /// <summary>Escapes a value as in RFC 2253, 2.4. Otherwise it could pose as further parts of the name.</summary>
     private static string Escaped(string value) => string.Concat(value.Select((c, i) =>
         c is < ' ' or > '~' ? $"\\{(int)c:X2}"
         : c is ',' or '+' or '"' or '\\' or '<' or '>' or ';' || (i == 0 && c is '#' or ' ')
@@ -166,7 +169,9 @@ internal static class TlsFetches
                 return true;
             });
 
-    /// <summary>It says no instead of nothing where there is no TLS.</summary>
+    /// <summary>
+    /// Creates a boolean fetch that returns false, instead of no sample, on a connection without TLS.
+    /// </summary>
     private static FetchEntry Always(string name, SampleSource source, Func<TlsConnection, bool> read) =>
         new($"ssl_{name}", "", SampleType.Bool, source, (SampleScope c, SampleArguments _, ref Sample s) =>
             Bool(Of(c, source) is { } tls && read(tls), ref s));
@@ -178,7 +183,9 @@ internal static class TlsFetches
             (SampleScope c, SampleArguments a, ref Sample s) => Of(c, source) is { } tls && read(tls, c, a, ref s),
             check);
 
-    /// <summary>The original takes the server's certificate for something of the client's.</summary>
+    /// <summary>
+    /// Returns the source to declare. HAProxy declares the server certificate's fetches as client-side.
+    /// </summary>
     private static SampleSource PlaceOf(string name, SampleSource source)
     {
         if (name.StartsWith("s_", StringComparison.Ordinal))

@@ -6,8 +6,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// Fetches on what is only kept of a client's handshake where the configuration asks for it (manual 7.3.4): its hello
-/// (tune.ssl.capture-buffer-size), and secrets (tune.ssl.keylog).
+/// Fetches on handshake data that is kept only if the configuration asks for it (manual 7.3.4): the ClientHello
+/// (tune.ssl.capture-buffer-size) and the secrets (tune.ssl.keylog).
 /// </summary>
 internal static class TlsCaptureFetches
 {
@@ -41,7 +41,9 @@ internal static class TlsCaptureFetches
     private delegate bool Read(
         TlsConnection tls, TlsHello hello, SampleScope scope, SampleArguments arguments, ref Sample sample);
 
-    /// <summary>The types that stand in the table are the original's; a sample says itself that it is bytes.</summary>
+    /// <summary>
+    /// Creates a fetch for a list of numbers. Its declared type is HAProxy's, but the sample is always binary.
+    /// </summary>
     private static FetchEntry Numbers(string name, Part part) => Entry(name, "[integer]", SampleType.Str,
         (TlsConnection _, TlsHello hello, SampleScope c, SampleArguments a, ref Sample s) =>
             s.SetCopy(c, Kept(part(hello), a, c), SampleType.Bin));
@@ -56,7 +58,10 @@ internal static class TlsCaptureFetches
         return sample.SetCopy(scope, Encoding.ASCII.GetBytes(string.Join(',', names)));
     }
 
-    /// <summary>Numbers: as many as are kept; without those that mean nothing (RFC 8701) if asked.</summary>
+    /// <summary>
+    /// Returns as many two-byte numbers as the capture buffer holds, without GREASE values (RFC 8701) if the argument
+    /// is 1.
+    /// </summary>
     private static byte[] Kept(ReadOnlySpan<byte> all, SampleArguments arguments, SampleScope scope)
     {
         int max = scope.Settings?.CapturedHello ?? all.Length;

@@ -2,7 +2,9 @@ using System.Buffers.Binary;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>The TLS hello in the buffer of a connection that is passed on (manual 7.3.5).</summary>
+/// <summary>
+/// Fetches on the TLS hello in the buffer of a connection that is forwarded without decryption (manual 7.3.5).
+/// </summary>
 internal static unsafe class TlsHelloFetches
 {
     private const int ServerName = 0;
@@ -80,7 +82,9 @@ internal static unsafe class TlsHelloFetches
         return true;
     }
 
-    /// <summary>The higher number in the upper 16 bits, as patterns like 3.1 are read.</summary>
+    /// <summary>
+    /// Fetches the version with the major number in the upper 16 bits, which is how patterns such as 3.1 are parsed.
+    /// </summary>
     private static bool Version(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         if (!Client(scope, ref sample, out var hello) || hello.Version == 0)
@@ -108,7 +112,7 @@ internal static unsafe class TlsHelloFetches
 
         fixed (byte* p = data.Slice(5, length))
         {
-            sample.SetText(p, length); // of the scratch buffer: it does not move
+            sample.SetText(p, length); // It points into the scratch buffer, which does not move.
         }
 
         return true;
@@ -150,7 +154,9 @@ internal static unsafe class TlsHelloFetches
         return true;
     }
 
-    /// <summary>0: no ticket extension, 1: an empty one, 2: with a ticket.</summary>
+    /// <summary>
+    /// Fetches 0 if there is no session ticket extension, 1 if it is empty, and 2 if it has a ticket.
+    /// </summary>
     private static bool Ticket(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         if (!Client(scope, ref sample, out var hello))

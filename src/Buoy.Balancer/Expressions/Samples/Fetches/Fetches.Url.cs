@@ -5,7 +5,9 @@ using Buoy.Http;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>Parts and hashes of the target, names of fields, credentials (manual 7.3.6).</summary>
+/// <summary>
+/// Fetches on parts and hashes of the request target, and on header names and header blocks (manual 7.3.6).
+/// </summary>
 internal static unsafe class UrlFetches
 {
     public static IEnumerable<FetchEntry> Entries() =>
@@ -68,7 +70,7 @@ internal static unsafe class UrlFetches
         return true;
     }
 
-    /// <summary>Host and the target up to its end.</summary>
+    /// <summary>Hashes the host, path and query string.</summary>
     private static bool Url32(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         if (!Base(scope, query: true, ref sample))
