@@ -37,6 +37,11 @@ internal sealed class RuntimeVariables
             error = $"there are {MaxNames} variable names already";
         }
 
-        return found is { } value ? _known[whole] = value : null;
+        if (found is { } value)
+        {
+            _known[whole] = value;
+        }
+
+        return found;
     }
 }

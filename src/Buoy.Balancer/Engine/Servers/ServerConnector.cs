@@ -71,7 +71,10 @@ internal sealed unsafe class ServerConnector<TPoller>(
             // Treated like a server that persistence selects, which it overrides: the stream queues if that server is
             // full.
             c->Persist = wanted;
-            c->RequestCookie = c->RequestCookie is 0 or (byte)'N' ? c->RequestCookie : (byte)'U';
+            if (c->RequestCookie is not (0 or (byte)'N'))
+            {
+                c->RequestCookie = (byte)'U';
+            }
         }
 
         if (c->Persist >= 0 && _config.Servers[c->Persist].IsLocal)
@@ -89,14 +92,18 @@ internal sealed unsafe class ServerConnector<TPoller>(
         if (!_chooser.HasAny(c->Backend)
             && (c->Persist < 0 || (c->Avoid >= 0 && _config.Proxies[c->Backend].OnlyDispatches)))
         {
-            if (_config.Proxies[c->Backend] is { DispatchServer: >= 0 and var dispatch } backend
-                && (backend.OnlyDispatches || backend.Servers.Count == 0))
+            var backend = _config.Proxies[c->Backend];
+            if (backend.DispatchServer >= 0 && (backend.OnlyDispatches || backend.Servers.Count == 0))
             {
-                return Assign(c, dispatch, payload, length);
+                return Assign(c, backend.DispatchServer, payload, length);
             }
 
             c->BackendCounters[(int)Counter.ConnectErrors]++;
-            c->BackendCounters[(int)Counter.FoundNoServer] += c->ListenerContext->IsForProbes ? 0 : 1;
+            if (!c->ListenerContext->IsForProbes)
+            {
+                c->BackendCounters[(int)Counter.FoundNoServer]++;
+            }
+
             return Outcome.Fail(503, 'S', 'C');
         }
 

@@ -84,8 +84,17 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
     private void Count(int backend, int waitsFor, int change)
     {
         var first = First(backend);
-        _plane.Queues.Show(backend, _id, FirstSide(backend) is { } side && IsBefore(side, first) ? side.Wait.Order
-            : first == null ? null : OrderOf(first));
+        long? firstOrder = null;
+        if (FirstSide(backend) is { } side && IsBefore(side, first))
+        {
+            firstOrder = side.Wait.Order;
+        }
+        else if (first != null)
+        {
+            firstOrder = OrderOf(first);
+        }
+
+        _plane.Queues.Show(backend, _id, firstOrder);
         if (waitsFor < 0)
         {
             _plane.Queues.CountForAny(backend, change);
@@ -103,7 +112,8 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
     private void CountAt(int entity, int change)
     {
         var own = _counters.Block(_id, entity);
-        own[(int)Counter.QueueMax] = Math.Max(own[(int)Counter.QueueMax], own[(int)Counter.QueueCurrent] += change);
+        own[(int)Counter.QueueCurrent] += change;
+        own[(int)Counter.QueueMax] = Math.Max(own[(int)Counter.QueueMax], own[(int)Counter.QueueCurrent]);
     }
 
     public void Leave(Stream* c, bool served = false)

@@ -288,10 +288,14 @@ internal sealed unsafe class ServerSockets(
         int one = 1;
         bool six = family == AF_INET6;
         _ = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(int));
-        return (setsockopt(
-            fd, six ? IPPROTO_IPV6 : IPPROTO_IP, six ? IPV6_TRANSPARENT : IP_TRANSPARENT, &one, sizeof(int)) == 0
-            && bind(fd, address, length) == 0)
-            || Refuse(c, "bind to tproxy source address before connect()", _shard.Errno);
+        int level = six ? IPPROTO_IPV6 : IPPROTO_IP;
+        int option = six ? IPV6_TRANSPARENT : IP_TRANSPARENT;
+        if (setsockopt(fd, level, option, &one, sizeof(int)) == 0 && bind(fd, address, length) == 0)
+        {
+            return true;
+        }
+
+        return Refuse(c, "bind to tproxy source address before connect()", _shard.Errno);
     }
 
     private bool BindOwn(Stream* c, int fd, int family, SourceConfig source)
@@ -319,8 +323,8 @@ internal sealed unsafe class ServerSockets(
         {
             int port = source.Port == 0 ? 0 : source.Port + (int)(_nextPort++ % range);
             SocketAddressBytes own;
-            uint length = any && family == AF_INET6 ? Sockets.Write(System.Net.IPAddress.IPv6Any, port, &own)
-                : Sockets.Write(source.Address, port, &own);
+            var address = any && family == AF_INET6 ? System.Net.IPAddress.IPv6Any : source.Address;
+            uint length = Sockets.Write(address, port, &own);
             if (bind(fd, &own, length) == 0)
             {
                 return true;

@@ -109,7 +109,8 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         CloseIf(m.Tag, SettleMs, 'D', () => server is not null && WasShutDown(server));
 
         // The old process may have accepted connections for a moment after the reload.
-        if (shard.Config.Global.HardStopAfter is > 0 and var limit && shard.Plane.State.ReloadedAt is { } reload)
+        var limit = shard.Config.Global.HardStopAfter;
+        if (limit > 0 && shard.Plane.State.ReloadedAt is { } reload)
         {
             CloseIf(m.Tag, (long)limit, 'K', () => m.Settings.BegunAt < reload + SettleMs);
         }

@@ -116,12 +116,20 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
     public void Serve(bool serves) => _loop.Post(() =>
     {
         var config = _plane.State.Config;
-        _binds = !serves ? [] :
-        [
-            .. config.Binds.Where(static b => b.EndPoint is not null)
-                .Where(b => config.Proxies[b.Proxy] is { Disabled: false, Mode: ProxyMode.Tcp })
-                .Select(static b => new SpliceEntry(WireAddress.Of(b.EndPoint!.Address), b.EndPoint.Port)),
-        ];
+        if (serves)
+        {
+            _binds =
+            [
+                .. config.Binds.Where(static b => b.EndPoint is not null)
+                    .Where(b => config.Proxies[b.Proxy] is { Disabled: false, Mode: ProxyMode.Tcp })
+                    .Select(static b => new SpliceEntry(WireAddress.Of(b.EndPoint!.Address), b.EndPoint.Port)),
+            ];
+        }
+        else
+        {
+            _binds = [];
+        }
+
         _outbox?.Send(new SpliceMessage(SpliceMessageKind.Serving) { Entries = _binds });
     });
 
@@ -138,9 +146,15 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
 
     private void Accept()
     {
-        while (_loop.Accept(_listener) is >= 0 and var fd)
+        while (true)
         {
-            // The end of the former daemon may be unread.
+            int fd = _loop.Accept(_listener);
+            if (fd < 0)
+            {
+                break;
+            }
+
+            // The previous daemon's close may not have been read yet.
             ReceiveMessages();
             if (_channel >= 0)
             {

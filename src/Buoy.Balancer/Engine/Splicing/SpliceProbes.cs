@@ -207,8 +207,8 @@ internal sealed unsafe class SpliceProbes(
 
     private SourceProbe? Renew(SourceProbe? old, SourceProbe next)
     {
-        if (Interlocked.CompareExchange(ref next.ProbedIp.Trials[next.Target.Server], next, old) is var other
-            && other != old)
+        var other = Interlocked.CompareExchange(ref next.ProbedIp.Trials[next.Target.Server], next, old);
+        if (other != old)
         {
             return other?.Target == next.Target ? other : null;
         }

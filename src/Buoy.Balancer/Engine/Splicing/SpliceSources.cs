@@ -115,8 +115,12 @@ internal sealed unsafe class SpliceSources
         }
 
         var trial = ProbeOf(known, local, target, backend);
-        return trial is { Responds: true } or { IsWorthWaiting: true } ? (UnprotectedReason.None, null)
-            : (WhyNot(known, local, target, trial, backend, isClientOnNode: false), at.Address);
+        if (trial is { Responds: true } or { IsWorthWaiting: true })
+        {
+            return (UnprotectedReason.None, null);
+        }
+
+        return (WhyNot(known, local, target, trial, backend, isClientOnNode: false), at.Address);
     }
 
     /// <summary>Whether it will be known in a moment if this stream can connect from a floating IP.</summary>
@@ -161,8 +165,17 @@ internal sealed unsafe class SpliceSources
     {
         long late = now - c->ServerLink->LastActivity
             - Math.Max(LateMs, LateTrips * (_trials.TargetOf(c->Server).Info.RoundTripMicros / 1000));
-        return late >= 0 && Sockets.IsConnecting(c->ServerLink->Fd)
-            && (late >= RepeatedMs || Doubt(c) is not { } trial || !(_trials.Await(trial, now) || trial.Responds));
+        if (late < 0 || !Sockets.IsConnecting(c->ServerLink->Fd))
+        {
+            return false;
+        }
+
+        if (late >= RepeatedMs || Doubt(c) is not { } trial)
+        {
+            return true;
+        }
+
+        return !_trials.Await(trial, now) && !trial.Responds;
     }
 
     /// <inheritdoc cref="SpliceProbes.Doubt"/>
@@ -226,15 +239,22 @@ internal sealed unsafe class SpliceSources
         }
 
         _ = TcpSequenceState.Info(c->Client.Fd, out var client);
-        if (HandoverRules.Forecast(client, target.Info, v6) is not UnprotectedReason.None and var obstacle)
+        var obstacle = HandoverRules.Forecast(client, target.Info, v6);
+        if (obstacle != UnprotectedReason.None)
         {
             return obstacle;
         }
 
         int one = 1;
         _ = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(int));
-        for (int i = 0; i < MaxTries && NextPort(source, target.At!) is > 0 and var port; i++)
+        for (int i = 0; i < MaxTries; i++)
         {
+            int port = NextPort(source, target.At!);
+            if (port <= 0)
+            {
+                break;
+            }
+
             SocketAddressBytes address;
             uint length = Sockets.Write(source, port, &address);
             if (bind(fd, &address, length) == 0)
@@ -328,10 +348,17 @@ internal sealed unsafe class SpliceSources
         return first;
     }
 
-    private bool IsWanted(SpliceProbes.ProbedIp front, int server, IPAddress at) =>
-        _known is var known && known.Find(WireAddress.Of(front.Address)) is { IsShared: false } local
-        && local.Front == front && LeftOut(local, _state.Config.Servers[server].Proxy) is null
-        && !IsOnNode(known, at) && !known.IsEncrypted(at);
+    private bool IsWanted(SpliceProbes.ProbedIp front, int server, IPAddress at)
+    {
+        var known = _known;
+        if (known.Find(WireAddress.Of(front.Address)) is not { IsShared: false } local || local.Front != front)
+        {
+            return false;
+        }
+
+        return LeftOut(local, _state.Config.Servers[server].Proxy) is null
+            && !IsOnNode(known, at) && !known.IsEncrypted(at);
+    }
 
     /// <summary>Returns why a floating IP's setting excludes a backend, or null if it does not.</summary>
     private UnprotectedReason? LeftOut(KnownFloatingIps.Local local, int backend)

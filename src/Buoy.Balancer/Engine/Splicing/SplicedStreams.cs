@@ -37,10 +37,21 @@ internal sealed unsafe class SplicedStreams<TPoller>(
             c->Flags &= ~StreamFlags.MayLeave;
         }
 
-        // A TLS hello is kept until the server has answered, for another server.
-        if (c->Unprotected != UnprotectedReason.Young || _shard.Now < SpliceSources.DueOf(c)
-            || (c->HoldLength > 0 && c->BytesOut == 0) || !Rests(&c->Client) || !Rests(s)
-            || !(_wire.Settle(&c->Client) & _wire.Settle(s)) || !_wire.Release(&c->Client))
+        if (c->Unprotected != UnprotectedReason.Young || _shard.Now < SpliceSources.DueOf(c))
+        {
+            return false;
+        }
+
+        // A TLS ClientHello is kept until the server has responded, so that it can be sent to another server.
+        bool holdsHello = c->HoldLength > 0 && c->BytesOut == 0;
+        if (holdsHello || !Rests(&c->Client) || !Rests(s))
+        {
+            return false;
+        }
+
+        bool isClientSettled = _wire.Settle(&c->Client);
+        bool isServerSettled = _wire.Settle(s);
+        if (!isClientSettled || !isServerSettled || !_wire.Release(&c->Client))
         {
             return false;
         }

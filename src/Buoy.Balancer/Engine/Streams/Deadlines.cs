@@ -204,9 +204,17 @@ internal sealed unsafe class Deadlines
     {
         var terms = SettingsOf(c);
         var (silent, other) = server ? (terms.Server, terms.Client) : (terms.Client, terms.Server);
-        return IsOpenAndEmpty(&c->Client) && IsOpenAndEmpty(c->ServerLink)
-            && (server || !_config.Proxies[c->Frontend].NoLinger)
-            && (other.TimeoutMs == 0 || other.TimeoutMs > silent.TimeoutMs);
+        if (!IsOpenAndEmpty(&c->Client) || !IsOpenAndEmpty(c->ServerLink))
+        {
+            return false;
+        }
+
+        if (!server && _config.Proxies[c->Frontend].NoLinger)
+        {
+            return false;
+        }
+
+        return other.TimeoutMs == 0 || other.TimeoutMs > silent.TimeoutMs;
 
         static bool IsOpenAndEmpty(Link* side) => side->Mode == InMode.Raw && side->OutLength == 0
             && side->PipeBytes == 0 && !side->Has(LinkFlags.InEnd | LinkFlags.OutEnd);
@@ -311,9 +319,16 @@ internal sealed unsafe class Deadlines
     /// </summary>
     private static long OfMultiplexed(Stream* c, TimeoutsConfig client)
     {
-        int? idle = c->Client.Has(LinkFlags.CloseAfter) ? FarewellMs
-            : c->Has(StreamFlags.NotFirst) ? client.HttpKeepAlive ?? client.HttpRequest ?? client.Client
-            : client.HttpRequest ?? client.Client;
+        int? idle = client.HttpRequest ?? client.Client;
+        if (c->Client.Has(LinkFlags.CloseAfter))
+        {
+            idle = FarewellMs;
+        }
+        else if (c->Has(StreamFlags.NotFirst))
+        {
+            idle = client.HttpKeepAlive ?? idle;
+        }
+
         return c->IdleFrom > 0 ? After(c->IdleFrom, idle) : Never;
     }
 

@@ -93,8 +93,12 @@ internal sealed unsafe class Relay<TPoller>(
         {
             if (dst->OutLength > 0 || src->PipeBytes > 0)
             {
-                var sent = dst->OutLength == 0 ? SendResult.Sent
-                    : src->Has(LinkFlags.Filtered) ? FlushFiltered(c, src) : _wire.Flush(dst);
+                var sent = SendResult.Sent;
+                if (dst->OutLength != 0)
+                {
+                    sent = src->Has(LinkFlags.Filtered) ? FlushFiltered(c, src) : _wire.Flush(dst);
+                }
+
                 if (sent == SendResult.Sent && src->PipeBytes > 0)
                 {
                     sent = _wire.EmptyPipe(src, dst);
@@ -459,8 +463,9 @@ internal sealed unsafe class Relay<TPoller>(
         var filters = FiltersOf(c, src);
         var delivery = SendResult.Sent;
         var dst = src->Peer;
-        while (delivery == SendResult.Sent && dst->OutLength is > 0 and var held)
+        while (delivery == SendResult.Sent && dst->OutLength > 0)
         {
+            int held = dst->OutLength;
             if (!filters.Grant(held, _shard.Now))
             {
                 // The delay is ours, so it does not count against the receiver's time-out.
@@ -479,9 +484,21 @@ internal sealed unsafe class Relay<TPoller>(
     /// <summary>Returns a link of the stream whose bandwidth-limit delay has expired, or null.</summary>
     public Link* TakeDelayed(Stream* c)
     {
-        var src = c->State != StreamState.Joined || _streams.Of(c) is not { } st ? null
-            : st.RequestFilters?.RetryAt <= _shard.Now ? &c->Client
-            : st.ResponseFilters?.RetryAt <= _shard.Now ? c->ServerLink : null;
+        if (c->State != StreamState.Joined || _streams.Of(c) is not { } st)
+        {
+            return null;
+        }
+
+        Link* src = null;
+        if (st.RequestFilters?.RetryAt <= _shard.Now)
+        {
+            src = &c->Client;
+        }
+        else if (st.ResponseFilters?.RetryAt <= _shard.Now)
+        {
+            src = c->ServerLink;
+        }
+
         if (src != null)
         {
             FiltersOf(c, src).RetryAt = Deadlines.Never;

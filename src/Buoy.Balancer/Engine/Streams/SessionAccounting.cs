@@ -86,15 +86,27 @@ internal sealed unsafe class SessionAccounting
         var needs = new LogNeeds[_config.Proxies.Count];
         foreach (var p in _config.Proxies.Where(p => p.HasFrontend))
         {
-            needs[p.Index] = SessionLine.Of(p).Needs
-                | (SessionLine.Of(p).AsksServer ? LogNeeds.ServerAddresses : LogNeeds.None)
+            var sessionLine = SessionLine.Of(p);
+            needs[p.Index] = sessionLine.Needs
                 | (p.Formats?.Structured?.Needs ?? LogNeeds.None)
-                | ((p.Formats?.Error?.Needs ?? LogNeeds.None) & LogNeeds.LocalAddress)
-                | (p.Formats?.UniqueId is { } id ? id.Needs | LogNeeds.UniqueId : LogNeeds.None);
-            needs[p.Index] |= p is { Mode: ProxyMode.Tcp, LogFormat: LogFormatKind.Custom, LogSteps: null }
+                | ((p.Formats?.Error?.Needs ?? LogNeeds.None) & LogNeeds.LocalAddress);
+            if (sessionLine.AsksServer)
+            {
+                needs[p.Index] |= LogNeeds.ServerAddresses;
+            }
+
+            if (p.Formats?.UniqueId is { } id)
+            {
+                needs[p.Index] |= id.Needs | LogNeeds.UniqueId;
+            }
+
+            if (p is { Mode: ProxyMode.Tcp, LogFormat: LogFormatKind.Custom, LogSteps: null }
                 && _profiles[p.Index].Length == 0
-                && !SessionLine.Of(p).NeedsSessionEnd && p.Formats?.Structured is not { NeedsSessionEnd: true }
-                ? LogNeeds.AtConnect : LogNeeds.None;
+                && !sessionLine.NeedsSessionEnd && p.Formats?.Structured is not { NeedsSessionEnd: true })
+            {
+                needs[p.Index] |= LogNeeds.AtConnect;
+            }
+
             foreach (var format in _profiles[p.Index].SelectMany(static profile => profile.Formats))
             {
                 needs[p.Index] |= format.Needs | (format.AsksServer ? LogNeeds.ServerAddresses : LogNeeds.None);
@@ -159,7 +171,10 @@ internal sealed unsafe class SessionAccounting
         }
 
         Enter(c->BackendCounters);
-        c->BackendCounters[(int)Counter.BytesIn] += withBytes ? c->BytesIn : 0;
+        if (withBytes)
+        {
+            c->BackendCounters[(int)Counter.BytesIn] += c->BytesIn;
+        }
     }
 
     /// <summary>Counts and logs the end of a TCP session or an HTTP request. Does so once for each.</summary>
@@ -194,11 +209,16 @@ internal sealed unsafe class SessionAccounting
             }
         }
 
-        if (!c->Has(StreamFlags.Logged) && _logs.Wants(c->Frontend)
-            && (_config.Proxies[c->Frontend].LogSteps is { } steps ? IsNoRequest(c) || steps.Contains(LogStep.Close)
-                : _config.Proxies[c->Frontend].LogFormat != LogFormatKind.None))
+        if (!c->Has(StreamFlags.Logged) && _logs.Wants(c->Frontend))
         {
-            Log(c, queue, connect, response, total, early: false, IsNoRequest(c) ? LogStep.Error : LogStep.Close);
+            var frontend = _config.Proxies[c->Frontend];
+            bool logsAtEnd = frontend.LogSteps is { } steps
+                ? IsNoRequest(c) || steps.Contains(LogStep.Close)
+                : frontend.LogFormat != LogFormatKind.None;
+            if (logsAtEnd)
+            {
+                Log(c, queue, connect, response, total, early: false, IsNoRequest(c) ? LogStep.Error : LogStep.Close);
+            }
         }
 
         c->Flags &= ~StreamFlags.Logged;
@@ -266,7 +286,9 @@ internal sealed unsafe class SessionAccounting
                 log = log with { Termination = "PR" + log.Termination[2..] };
             }
 
-            (log.Step, log.Status, log.UniqueId) = (step, status ?? log.Status, _uniqueIds.Of(c));
+            log.Step = step;
+            log.Status = status ?? log.Status;
+            log.UniqueId = _uniqueIds.Of(c);
             Send(c, ref log, named: false);
         }
     }
@@ -299,20 +321,31 @@ internal sealed unsafe class SessionAccounting
 
     private StreamPosition? Multiplexed(Stream* c, bool server)
     {
-        if ((server ? c->ServerLink : &c->Client) is var link && link == null)
+        var link = server ? c->ServerLink : &c->Client;
+        if (link == null)
         {
             return null;
         }
 
-        return link->Has(LinkFlags.Channeled) && _shard.Channels[link] is IMessageChannel own
-                ? own.Position with { ResetCode = own.ResetCode }
-            : new(0, 1, 1, null);
+        if (link->Has(LinkFlags.Channeled) && _shard.Channels[link] is IMessageChannel own)
+        {
+            return own.Position with { ResetCode = own.ResetCode };
+        }
+
+        return new(0, 1, 1, null);
     }
 
     private void Send(Stream* c, ref SessionLog log, bool named = true)
     {
-        log.Level = log.Text is null ? _streams.Of(c)?.LogLevel ?? -1
-            : _config.Proxies[c->Frontend].LogSeparateErrors ? SessionLine.ErrorLevel : SessionLine.Level;
+        if (log.Text is null)
+        {
+            log.Level = _streams.Of(c)?.LogLevel ?? -1;
+        }
+        else
+        {
+            log.Level = _config.Proxies[c->Frontend].LogSeparateErrors ? SessionLine.ErrorLevel : SessionLine.Level;
+        }
+
         log.Scope = (Needs(c) & LogNeeds.Samples) != 0 ? LogScope(c, named) : null;
         log.Profiles = _profiles[c->Frontend];
         _logs.Session(log);
@@ -378,9 +411,13 @@ internal sealed unsafe class SessionAccounting
         var proxy = _config.Proxies[c->Frontend];
         bool opening = proxy.LogFormat == LogFormatKind.None;
         char cause = c->EndCause == 0 ? '-' : (char)c->EndCause;
-        if ((proxy.DontLogNormal && !opening
-                && SessionLine.IsNormal(cause, c->Retries, c->Has(StreamFlags.Redispatched), c->Status))
-            || (proxy.DontLogNull && !early && IsNull(c)))
+        if (proxy.DontLogNormal && !opening
+            && SessionLine.IsNormal(cause, c->Retries, c->Has(StreamFlags.Redispatched), c->Status))
+        {
+            return;
+        }
+
+        if (proxy.DontLogNull && !early && IsNull(c))
         {
             return;
         }
@@ -397,8 +434,11 @@ internal sealed unsafe class SessionAccounting
         {
             log.Early = early && !opening;
 
-            // The stream still counts itself.
-            log.BackendConnections += early && c->Has(StreamFlags.InBackend) ? 1 : 0;
+            // In an early line, the stream itself still counts as a connection of the backend.
+            if (early && c->Has(StreamFlags.InBackend))
+            {
+                log.BackendConnections++;
+            }
         }
 
         Send(c, ref log);
@@ -413,19 +453,35 @@ internal sealed unsafe class SessionAccounting
     {
         var st = _streams.Of(c);
         bool http = c->Has(StreamFlags.Http);
-        bool never = http && c->RequestAt == 0; // what was never a request has nothing of one
-        bool untaken = c->Backend < 0 && c->EndPhase == (byte)'C'; // no backend: it never was a stream's request
-        bool tarpit = http && c->EndPhase == (byte)'T'; // its time counts as waiting, and the request's is not told
+        bool never = http && c->RequestAt == 0; // No valid request was received.
+        bool untaken = c->Backend < 0 && c->EndPhase == (byte)'C'; // No backend took the request.
+        bool tarpit = http && c->EndPhase == (byte)'T'; // Its time is logged as queue time, without a request time.
         bool isDropped = c->EndCause == 'P' && c->Status == 0 && st is { Phase: > RulePhase.FrontendContent };
         var ends = (needs & LogNeeds.ServerAddresses) != 0 ? ServerEnds(c) : default;
+        int server = c->Server;
+        if (st is { Cached: not null })
+        {
+            server = SessionLog.Cache;
+        }
+        else if (st is { UsesExporter: true })
+        {
+            server = SessionLog.Exporter;
+        }
+        else if (c->State == StreamState.Local || st is { Page: >= 0 })
+        {
+            server = SessionLog.Stats;
+        }
+        else if (c->Server >= 0 && _config.Servers[c->Server] is { Unseen: true, Name: "" })
+        {
+            server = -1;
+        }
+
         return new SessionLog
         {
             Frontend = c->Frontend,
             Bind = c->Bind,
             Backend = c->Backend,
-            Server = st is { Cached: not null } ? SessionLog.Cache : st is { UsesExporter: true } ? SessionLog.Exporter
-                : c->State == StreamState.Local || st is { Page: >= 0 } ? SessionLog.Stats
-                : c->Server >= 0 && _config.Servers[c->Server] is { Unseen: true, Name: "" } ? -1 : c->Server,
+            Server = server,
             Client = LogAddress.Of(c->Address),
             Local = LocalOf(c, needs),
             RequestCookie = st?.RequestCookie,
@@ -472,16 +528,26 @@ internal sealed unsafe class SessionAccounting
         var line = scope.Http && _streams.Of(c) is { Line.Text: { } text } ? text : null;
         var client = scope.Source;
         var destination = scope.Destination;
-        return SoFar(c, needs & ~LogNeeds.LocalAddress) with
+        var log = SoFar(c, needs & ~LogNeeds.LocalAddress);
+
+        // Rules of the same list may have set these addresses.
+        log = log with
         {
-            // Rules of the same list may have set them.
             Client = LogAddress.Of(client), Local = LogAddress.Of(destination) ?? LocalOf(c, needs),
             Status = scope.IsResponse ? scope.Response.Status : -1, Request = line, Backend = scope.Backend,
             UniqueId = (needs & LogNeeds.PrintedId) != 0 ? scope.UniqueId : null,
             BytesFromClient = scope.IsResponse ? c->BytesIn : 0,
-            BackendConnections = scope.Backend < 0
-                ? 0 : _backendStreams.Of(scope.Backend, _shard.Now)
-                + (c->Has(StreamFlags.InBackend) ? 0 : 1),
+        };
+        int backendConnections = 0;
+        if (scope.Backend >= 0)
+        {
+            int uncounted = c->Has(StreamFlags.InBackend) ? 0 : 1;
+            backendConnections = _backendStreams.Of(scope.Backend, _shard.Now) + uncounted;
+        }
+
+        return log with
+        {
+            BackendConnections = backendConnections,
             ServerSource = s != null ? LogAddress.Of(s->Fd, remote: false) : ServerEnds(c).Source,
             ServerAddress = s != null ? LogAddress.Of(s->Fd, remote: true) : ServerEnds(c).Server,
         };
@@ -630,7 +696,10 @@ internal sealed unsafe class SessionAccounting
         _logged = c;
         scope.Temporary.Reset();
         scope.Now = _shard.Now;
-        (scope.Frontend, scope.Backend, scope.Bind, scope.Server) = (c->Frontend, c->Backend, c->Bind, c->Server);
+        scope.Frontend = c->Frontend;
+        scope.Backend = c->Backend;
+        scope.Bind = c->Bind;
+        scope.Server = c->Server;
         scope.CurrentProxy = c->Frontend;
         var st = _streams.Of(c);
         scope.Source = c->Address;

@@ -34,13 +34,16 @@ internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines
     {
         var s = c->ServerLink;
         long due = _deadlines.Of(c, out _);
+        var source = Sockets.Read(&c->Address);
+        var destination = Sockets.Local(c->Client.Fd) ?? _destinations.Of(c);
+        var serverSource = s != null ? Sockets.Local(s->Fd) : null;
+        long expiresIn = due == Deadlines.Never ? -1 : Math.Max(0, due - _shard.Now);
+        long serverIdle = s != null ? _shard.Now - s->LastActivity : -1;
+        int serverFd = s != null ? s->Fd : -1;
         return new SessionInfo(
-            NameOf(c), c->Frontend, c->Bind, c->Backend, c->Server, Sockets.Read(&c->Address),
-            Sockets.Local(c->Client.Fd) ?? _destinations.Of(c),
-            s != null ? Sockets.Local(s->Fd) : null, c->State.ToString(), _shard.Now - c->Begin,
-            due == Deadlines.Never ? -1 : Math.Max(0, due - _shard.Now),
-            (_shard.Now - c->Client.LastActivity, s != null ? _shard.Now - s->LastActivity : -1), c->Client.Fd,
-            s != null ? s->Fd : -1, c->Retries,
+            NameOf(c), c->Frontend, c->Bind, c->Backend, c->Server, source, destination, serverSource,
+            c->State.ToString(), _shard.Now - c->Begin, expiresIn,
+            (_shard.Now - c->Client.LastActivity, serverIdle), c->Client.Fd, serverFd, c->Retries,
             c->BytesIn, c->BytesOut);
     }
 

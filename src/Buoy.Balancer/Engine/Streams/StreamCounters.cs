@@ -51,7 +51,10 @@ internal static unsafe class StreamCounters
     public static void Depart(Stream* c)
     {
         c->ServerCounters[(int)Counter.SessionsCurrent]--;
-        c->ServerCounters[(int)Counter.BytesIn] -= c->Has(StreamFlags.Uncounted) ? 0 : c->BytesIn;
+        if (!c->Has(StreamFlags.Uncounted))
+        {
+            c->ServerCounters[(int)Counter.BytesIn] -= c->BytesIn;
+        }
     }
 
     /// <summary>
@@ -101,10 +104,11 @@ internal static unsafe class StreamCounters
         const int Separators = 4;
         size += HttpHead.StartLineSize + 1 - Separators - 2;
         var fields = reply[..end];
-        while (fields.IndexOf((byte)'\n') is >= 0 and var line)
+        for (int line = fields.IndexOf((byte)'\n'); line >= 0; line = fields.IndexOf((byte)'\n'))
         {
             fields = fields[(line + 1)..];
-            int length = fields.IndexOf((byte)'\n') is >= 0 and var next ? next + 1 : fields.Length + 2;
+            int next = fields.IndexOf((byte)'\n');
+            int length = next >= 0 ? next + 1 : fields.Length + 2;
             bool connection = fields.Length > 11 && System.Text.Ascii.EqualsIgnoreCase(fields[..11], "connection:"u8);
             size -= connection ? length : Separators;
         }

@@ -6,7 +6,7 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <content>
-/// Every way in which a stream ends: it leaves its server, whose place goes to the queue, and its client is closed.
+/// All the ways in which a stream ends. It leaves its server, whose slot goes to the queue, and its client is closed.
 /// </content>
 internal sealed unsafe partial class StreamFlow<TPoller>
 {
@@ -55,9 +55,11 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     }
 
     /// <summary>Whether the server will miss some of the bytes that its client sent.</summary>
-    private static bool IsCutShort(Stream* c, Link* s) => s->Has(LinkFlags.Connected)
-        && !s->Has(LinkFlags.Stream) && !s->Has(LinkFlags.OutEnd)
-        && (c->Client.Has(LinkFlags.Error) || s->OutLength > 0 || c->Client.PipeBytes > 0);
+    private static bool IsCutShort(Stream* c, Link* s)
+    {
+        bool isOpenSocket = s->Has(LinkFlags.Connected) && !s->Has(LinkFlags.Stream) && !s->Has(LinkFlags.OutEnd);
+        return isOpenSocket && (c->Client.Has(LinkFlags.Error) || s->OutLength > 0 || c->Client.PipeBytes > 0);
+    }
 
     /// <summary>Releases the stream's slot at its server, and serves the queue.</summary>
     private void LeaveServer(Stream* c)
@@ -92,8 +94,14 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
         int outer = _serving;
         _serving = backend;
-        while (_plane.Queues.Next(backend, passed) is >= 0 and var next)
+        while (true)
         {
+            int next = _plane.Queues.Next(backend, passed);
+            if (next < 0)
+            {
+                break;
+            }
+
             if (next != _id)
             {
                 _plane.Mailboxes[next].Post(new Command(CommandKind.Serve, backend, Flag: afterEnd, Set: passed));
@@ -130,7 +138,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             int server;
             if (side is not null && _queue.IsBefore(side, c))
             {
-                if ((server = _chooser.Choose(side)) >= 0 ? _plane.TakePlace(server) : !_chooser.HasAny(backend))
+                server = _chooser.Choose(side);
+                bool leavesQueue = server >= 0 ? _plane.TakePlace(server) : !_chooser.HasAny(backend);
+                if (leavesQueue)
                 {
                     _queue.Leave(side);
                     side.Assign(server);
@@ -139,20 +149,26 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
                 side = side.Entry.Next?.Value;
             }
-            else if ((server = _chooser.Choose(c)) >= 0 && _plane.TakePlace(server))
-            {
-                _queue.Leave(c, served: true);
-                Follow(c, _path.Assign(c, server, null, 0, taken: true));
-                return server;
-            }
             else
             {
+                server = _chooser.Choose(c);
+                if (server >= 0 && _plane.TakePlace(server))
+                {
+                    _queue.Leave(c, served: true);
+                    Follow(c, _path.Assign(c, server, null, 0, taken: true));
+                    return server;
+                }
+
                 c = ServerQueue.Behind(c);
             }
 
-            if (server == ServerPicker.None && !(hasRoom ??= _plane.CanServeWaiting(backend)))
+            if (server == ServerPicker.None)
             {
-                return server;
+                hasRoom ??= _plane.CanServeWaiting(backend);
+                if (!hasRoom.Value)
+                {
+                    return server;
+                }
             }
         }
 
@@ -163,8 +179,14 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     {
         for (int i = 0; i < _config.Proxies.Count; i++)
         {
-            while (_chooser.FirstStranded(_queue.First(i)) is var c && c != null)
+            while (true)
             {
+                var c = _chooser.FirstStranded(_queue.First(i));
+                if (c == null)
+                {
+                    break;
+                }
+
                 c->QueueAt = _shard.Now;
                 c->BackendCounters[(int)Counter.ConnectErrors]++;
                 Follow(c, Outcome.Fail(503, 'S', 'C'));

@@ -5,8 +5,8 @@ using static Buoy.Balancer.Engine.StreamCounters;
 namespace Buoy.Balancer.Engine;
 
 /// <content>
-/// Step 8: two joined links, until their exchange is complete. A direction is over when its source ended and all was
-/// sent, or its receiver cannot be written to any more.
+/// Step 8: forwarding between two joined links until their exchange is complete. A direction is finished when its
+/// source has closed and all bytes were sent, or when its receiver can no longer be written to.
 /// </content>
 internal sealed unsafe partial class StreamFlow<TPoller>
 {
@@ -253,8 +253,13 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     private void TryFinish(Stream* c)
     {
         var s = c->ServerLink;
-        if (c->State != StreamState.Joined || s == null || c->Has(StreamFlags.Tunnel) || s->Mode != InMode.Done
-            || c->Client.OutLength > 0 || s->PipeBytes > 0)
+        if (c->State != StreamState.Joined || s == null || c->Has(StreamFlags.Tunnel))
+        {
+            return;
+        }
+
+        bool responseDone = s->Mode == InMode.Done && c->Client.OutLength <= 0 && s->PipeBytes <= 0;
+        if (!responseDone)
         {
             return;
         }

@@ -6,22 +6,22 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The steps of a stream, and its end. What lies below works on a stream and says how it goes on
-/// (<see cref="Outcome"/>); only here that is done, and only here a stream ends. One request, from its client to the
-/// server and back:
+/// Drives a stream through its steps. The other parts of the engine work on a stream and return what happens next
+/// (<see cref="Outcome"/>). Only this class acts on that, and only it ends a stream. These are the steps of one
+/// request, from its client to the server and back:
 /// <list type="number">
 /// <item><see cref="Acceptor{TPoller}"/> takes a client's connection; <see cref="Begin"/>.</item>
 /// <item><see cref="Wire{TPoller}"/> reads.</item>
-/// <item><see cref="Http1{TPoller}"/> finds a request's head.</item>
-/// <item><see cref="HttpRules{TPoller}"/> lets it pass, answers it, or waits; for TCP
+/// <item><see cref="Http1{TPoller}"/> parses a request's headers.</item>
+/// <item><see cref="HttpRules{TPoller}"/> lets it pass, responds to it, or waits; for TCP
 /// <see cref="TcpRules{TPoller}"/>.</item>
 /// <item><see cref="ServerConnector{TPoller}"/> enters a backend and chooses a server, or a place in the queue.</item>
-/// <item>It takes a kept connection (<see cref="ConnectionPool{TPoller}"/>), or makes one
+/// <item>It reuses an idle connection (<see cref="ConnectionPool{TPoller}"/>), or opens one
 /// (<see cref="ServerSockets"/>).</item>
-/// <item>The request goes to the server, the response's head comes back through steps 2 to 4, and goes to the
+/// <item>The request goes to the server. The response's headers come back through steps 2 to 4, and go to the
 /// client.</item>
-/// <item><see cref="Relay{TPoller}"/> moves the bodies until both ended; the exchange is counted and logged
-/// (<see cref="SessionAccounting"/>), the server's connection kept or closed.</item>
+/// <item><see cref="Relay{TPoller}"/> forwards both bodies. Then the exchange is counted and logged
+/// (<see cref="SessionAccounting"/>), and the server's connection is kept or closed.</item>
 /// </list>
 /// </summary>
 internal sealed unsafe partial class StreamFlow<TPoller>(
@@ -475,9 +475,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     {
         var c = (Stream*)_clients[loan.Stream];
         var s = _pool.Borrowed(loan);
-        if (c->Client.Kind == LinkKind.Client && c->Client.Generation == loan.Generation
-            && !c->Client.Has(LinkFlags.Dead)
-            && c->State == StreamState.Connecting && c->ServerLink == null && c->Server == loan.Server)
+        bool isSameStream = c->Client.Kind == LinkKind.Client && c->Client.Generation == loan.Generation
+            && !c->Client.Has(LinkFlags.Dead);
+        if (isSameStream && c->State == StreamState.Connecting && c->ServerLink == null && c->Server == loan.Server)
         {
             Follow(c, _path.GoOnWith(c, s));
         }
@@ -496,7 +496,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             return;
         }
 
-        if (_relay.TakeDelayed(c) is var delayed && delayed != null)
+        var delayed = _relay.TakeDelayed(c);
+        if (delayed != null)
         {
             _deadlines.Arm(c);
             Pump(delayed);

@@ -219,7 +219,9 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, IUnde
 
             if (n != -1)
             {
-                (_isOver, _isBroken, IsFlooded) = (n == 0, n != 0, _tls.IsFlooded);
+                _isOver = n == 0;
+                _isBroken = n != 0;
+                IsFlooded = _tls.IsFlooded;
                 result = n == 0 ? 0 : -ECONNRESET;
                 break;
             }

@@ -15,7 +15,13 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
     private readonly List<int> _others = [];
     private uint _turn;
 
-    public void OnResponse(int server) => _ = _failures.Count > 0 && _failures.Remove(server);
+    public void OnResponse(int server)
+    {
+        if (_failures.Count > 0)
+        {
+            _ = _failures.Remove(server);
+        }
+    }
 
     public void OnRefusal(int server) => _failures[server] = Of(server) with { Until = shard.Now + PauseMs };
 
@@ -40,8 +46,12 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
             return picked;
         }
 
-        int server = IsPaused(picked) && (FindOthers(backups: false) || FindOthers(backups: true))
-            ? _others[(int)((hash ?? _turn++) % _others.Count)] : picked;
+        int server = picked;
+        if (IsPaused(picked) && (FindOthers(backups: false) || FindOthers(backups: true)))
+        {
+            server = _others[(int)((hash ?? _turn++) % _others.Count)];
+        }
+
         if (Of(server).Unanswered == MaxUnanswered)
         {
             // A silent server is only detected at the timeout, so it is paused again at once, and only this flow tries
@@ -63,8 +73,14 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
         {
             int server = backend.Servers[i].Index;
             ref var slot = ref context.Servers[server];
-            if (slot is { Eligible: 1, Family: not 0, Weight: > 0 } && slot.Backup != 0 == backups && !IsPaused(server)
-                && context.Plane.Limit(server) is var max && (max <= 0 || context.Plane.Connections(server) < max))
+            bool isBackup = slot.Backup != 0;
+            if (slot is not { Eligible: 1, Family: not 0, Weight: > 0 } || isBackup != backups || IsPaused(server))
+            {
+                continue;
+            }
+
+            var max = context.Plane.Limit(server);
+            if (max <= 0 || context.Plane.Connections(server) < max)
             {
                 _others.Add(server);
             }

@@ -52,7 +52,8 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
 
     public void Begin(UdpListener listener, in FlowRecord record)
     {
-        (_listener, _record) = (listener, record with { Target = Target });
+        _listener = listener;
+        _record = record with { Target = Target };
         _takesRequests = _limits.Requests != 1 && !section.IsStopping;
         if (_takesRequests)
         {
@@ -117,7 +118,11 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
 
     private void Unlist()
     {
-        _ = _takesRequests && _listener!.Flows.Remove(_record.Path);
+        if (_takesRequests)
+        {
+            _ = _listener!.Flows.Remove(_record.Path);
+        }
+
         _takesRequests = false;
     }
 

@@ -66,10 +66,20 @@ internal sealed unsafe class UdpFlowPool(UdpSection section)
         }
 
         _spareCount--;
-        bool fits = flow.Source == source && (_isOneWay ? ((ReadOnlySpan<byte>)flow.Target).SequenceEqual(target)
-            : recv(flow.Descriptor, null, 0, 0) < 0 && _shard.Errno == EAGAIN);
-        Discard(fits ? null : flow);
-        return fits ? flow : null;
+        if (flow.Source == source)
+        {
+            // A one-way socket must still lead to the target. Any other must not hold a late response.
+            bool fits = _isOneWay
+                ? ((ReadOnlySpan<byte>)flow.Target).SequenceEqual(target)
+                : recv(flow.Descriptor, null, 0, 0) < 0 && _shard.Errno == EAGAIN;
+            if (fits)
+            {
+                return flow;
+            }
+        }
+
+        Discard(flow);
+        return null;
     }
 
     private UdpFlow? Open(int family, SourceConfig? source)

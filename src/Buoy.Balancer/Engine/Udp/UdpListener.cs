@@ -17,8 +17,16 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
     /// <summary>The flows that take further requests.</summary>
     public Dictionary<DatagramPath, UdpFlow> Flows { get; } = new(new SeededPathComparer());
 
-    /// <summary>An event may be older than the stop. A process that has counted no flow is exiting by then.</summary>
-    public override void OnTurn() => _ = _isLeft ? 0 : Receive();
+    /// <summary>
+    /// Ignores an event from before the stop, because a process that has counted no flow is exiting by then.
+    /// </summary>
+    public override void OnTurn()
+    {
+        if (!_isLeft)
+        {
+            _ = Receive();
+        }
+    }
 
     private int Receive()
     {

@@ -27,15 +27,20 @@ internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
     {
         // A connected socket was taken out of service by a process that has stopped meanwhile.
         bool receives = !DescriptorPassing.IsStream(socket.Fd) && ControlSocket.RemoteEndPoint(socket.Fd) is null;
-        var address = !receives ? null : Sockets.Local(socket.Fd);
-        var bind = address is null ? null : state.Config.UdpBinds
-            .FirstOrDefault(b => address.Equals(b.EndPoint) && (b.Interface ?? "") == socket.Interface);
-        if (bind is not null)
+        if (!receives || Sockets.Local(socket.Fd) is not { } address)
         {
-            Add(bind, socket.Fd);
+            return false;
         }
 
-        return bind is not null;
+        var bind = state.Config.UdpBinds
+            .FirstOrDefault(b => address.Equals(b.EndPoint) && (b.Interface ?? "") == socket.Interface);
+        if (bind is null)
+        {
+            return false;
+        }
+
+        Add(bind, socket.Fd);
+        return true;
     }
 
     /// <summary>Gives each shard a socket. Returns the error, or an empty text.</summary>
@@ -73,7 +78,11 @@ internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
         uint length = (uint)sizeof(int);
         _ = getsockopt(fd, SOL_SOCKET, LowWaterMark, &count, &length);
         count += more;
-        _ = more == 0 ? 0 : setsockopt(fd, SOL_SOCKET, LowWaterMark, &count, length);
+        if (more != 0)
+        {
+            _ = setsockopt(fd, SOL_SOCKET, LowWaterMark, &count, length);
+        }
+
         return count;
     }
 

@@ -36,10 +36,15 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
     /// <param name="variables">True if no condition of the rule list changes a variable.</param>
     public static List<ConditionGuard> Of(Condition? condition, bool variables)
     {
+        if (condition is not { Unless: false })
+        {
+            return [];
+        }
+
         List<ConditionGuard>? common = null;
         List<ConditionGuard> group = [];
         bool isStable = true, isFirst = true;
-        foreach (var term in condition is { Unless: false } ? condition.Terms : [])
+        foreach (var term in condition.Terms)
         {
             isStable &= term.Acl.Lines.All(line => IsStable(line.Expression, variables));
             if (isStable && !term.Negated && Of(term.Acl) is { } guard && !group.Exists(g => g.Key == guard.Key))
@@ -94,7 +99,8 @@ internal sealed record ConditionGuard(string Key, List<AclExpression> Lines, Lis
 
     private static string? KeyOf(AclExpression line)
     {
-        if (line.Test.Method.Input() is (SampleType.Str or SampleType.Address) and var type)
+        var type = line.Test.Method.Input();
+        if (type is SampleType.Str or SampleType.Address)
         {
             return type + Call(line.Expression.Fetch.Name, line.Expression.Arguments)
                 + string.Concat(line.Expression.Converters.Select(static c => Call(c.Entry.Name, c.Arguments)));

@@ -72,7 +72,11 @@ internal sealed class ConditionIndex
         {
             _probes[rule] = probe;
             probe.Rules[rule >> 6] |= 1UL << rule;
-            probe.First[rule >> 6] |= guard.IsFirst ? 1UL << rule : 0;
+            if (guard.IsFirst)
+            {
+                probe.First[rule >> 6] |= 1UL << rule;
+            }
+
             foreach (var set in guard.Lines.SelectMany(static line => line.Test.Sets))
             {
                 // The probe does not know a pattern that is added at run time, so it then stops ruling out this rule. A

@@ -82,8 +82,14 @@ internal sealed class ByteRegex
     {
         Span<ByteGroup> groups = stackalloc ByteGroup[MaxGroups];
         int n = 0, from = 0, next = 0;
-        while (next <= text.Length && Match(text, next, groups) is > 0 and var count && groups[0].Start >= next)
+        while (next <= text.Length)
         {
+            int count = Match(text, next, groups);
+            if (count <= 0 || groups[0].Start < next)
+            {
+                break;
+            }
+
             var (start, length) = groups[0];
             if (!text[from..start].TryCopyTo(into[n..]))
             {
@@ -99,7 +105,12 @@ internal sealed class ByteRegex
 
             n += written;
             from = start + length;
-            next = !all ? int.MaxValue : length == 0 ? from + 1 : from;
+            if (!all)
+            {
+                break;
+            }
+
+            next = length == 0 ? from + 1 : from;
         }
 
         return text[from..].TryCopyTo(into[n..]) ? n + text.Length - from : -1;

@@ -33,9 +33,15 @@ internal static class LegacyPatterns
 
     private static RegexSearch? Retry(string pattern, bool ignoreCase, bool capture, Pcre2Error error)
     {
-        // In [\w-.] the hyphen is meant as itself.
-        while (error.Code == ClassInRange && HyphenAt(pattern, error.Offset) is > 0 and var hyphen)
+        // In [\w-.] the hyphen is meant literally.
+        while (error.Code == ClassInRange)
         {
+            int hyphen = HyphenAt(pattern, error.Offset);
+            if (hyphen <= 0)
+            {
+                break;
+            }
+
             pattern = $"{pattern[..hyphen]}\\x2d{pattern[(hyphen + 1)..]}";
             if (Pcre2Pattern.Compile(ByteText.Bytes(pattern), ignoreCase, capture, out error) is { } compiled)
             {
@@ -68,8 +74,14 @@ internal static class LegacyPatterns
         pattern.LastIndexOf('-', Math.Min(offset, pattern.Length - 1));
 
     private static RegexSearch Search(Regex regex) => (text, start) =>
-        regex.Match(ByteText.Of(text), start) is { Success: true } match
-            ? match.Groups.Values
-                .SelectMany<Group, nint>(static g => g.Success ? [g.Index, g.Index + g.Length] : [-1, -1]).ToArray()
-            : default;
+    {
+        var match = regex.Match(ByteText.Of(text), start);
+        if (!match.Success)
+        {
+            return default;
+        }
+
+        return match.Groups.Values
+            .SelectMany<Group, nint>(static g => g.Success ? [g.Index, g.Index + g.Length] : [-1, -1]).ToArray();
+    };
 }

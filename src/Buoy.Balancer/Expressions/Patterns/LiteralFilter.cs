@@ -59,7 +59,12 @@ internal sealed class LiteralFilter
         _nodes[0].EndId = literals.Count;
         for (int n = 0, made = 1, depth = 0, levelEnd = 1; n < count; n++)
         {
-            (depth, levelEnd) = n == levelEnd ? (depth + 1, made) : (depth, levelEnd);
+            if (n == levelEnd)
+            {
+                depth++;
+                levelEnd = made;
+            }
+
             ref var node = ref _nodes[n];
             int at = node.FirstId, end = node.EndId;
             while (at < end && Text(at).Length == depth)
@@ -72,7 +77,8 @@ internal sealed class LiteralFilter
             node.Output = at > node.FirstId ? n : _nodes[node.Fallback].Output;
             for (; at < end; made++, node.Children++)
             {
-                byte label = _labels[made] = Text(at)[depth];
+                byte label = Text(at)[depth];
+                _labels[made] = label;
                 _nodes[made] = new Node { FirstId = at, Fallback = Step(node.Fallback, label) };
                 while (at < end && Text(at)[depth] == label)
                 {
@@ -80,7 +86,10 @@ internal sealed class LiteralFilter
                 }
 
                 _nodes[made].EndId = at;
-                _root[label] = n == 0 ? made : _root[label];
+                if (n == 0)
+                {
+                    _root[label] = made;
+                }
             }
         }
 
@@ -94,7 +103,17 @@ internal sealed class LiteralFilter
         int state = 0;
         for (int i = -1; i <= text.Length; i++)
         {
-            state = Step(state, (uint)i < (uint)text.Length ? AsciiFold.Lower(text[i]) : i < 0 ? Start : End);
+            byte label;
+            if ((uint)i < (uint)text.Length)
+            {
+                label = AsciiFold.Lower(text[i]);
+            }
+            else
+            {
+                label = i < 0 ? Start : End;
+            }
+
+            state = Step(state, label);
             for (int n = nodes[state].Output; n != 0; n = nodes[nodes[n].Fallback].Output)
             {
                 for (int k = nodes[n].FirstId; k < nodes[n].EndId; k++)
@@ -111,8 +130,16 @@ internal sealed class LiteralFilter
         while (state != 0)
         {
             ref readonly var node = ref _nodes[state];
-            int child = node.Children == 1 ? (_labels[node.FirstChild] == label ? 0 : -1)
-                : _labels.AsSpan(node.FirstChild, node.Children).IndexOf(label);
+            int child;
+            if (node.Children == 1)
+            {
+                child = _labels[node.FirstChild] == label ? 0 : -1;
+            }
+            else
+            {
+                child = _labels.AsSpan(node.FirstChild, node.Children).IndexOf(label);
+            }
+
             if (child >= 0)
             {
                 return node.FirstChild + child;

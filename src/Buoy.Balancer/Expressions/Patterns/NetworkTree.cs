@@ -34,10 +34,16 @@ internal sealed class NetworkTree
     public PatternEntry? Find(UInt128 address)
     {
         PatternEntry? best = null;
-        for (var n = Volatile.Read(ref _root); n is not null && Matches(n, address);
-            n = n.Bits < 128 ? Volatile.Read(ref Bit(address, n.Bits) ? ref n.One : ref n.Zero) : null)
+        var n = Volatile.Read(ref _root);
+        while (n is not null && Matches(n, address))
         {
             best = n.Entries.First ?? best;
+            if (n.Bits >= 128)
+            {
+                break;
+            }
+
+            n = Volatile.Read(ref Bit(address, n.Bits) ? ref n.One : ref n.Zero);
         }
 
         return best;

@@ -107,7 +107,8 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
 
     private bool AddSets(PatternReference reference)
     {
-        foreach (bool ignoreCase in _ignoreCase && HasMethods ? [false, true] : (bool[])[_ignoreCase])
+        bool[] caseModes = _ignoreCase && HasMethods ? [false, true] : [_ignoreCase];
+        foreach (bool ignoreCase in caseModes)
         {
             if (reference.AddSet(_method!.Value, ignoreCase, MapOutput.None, _resolve, out _error) is not { } set)
             {

@@ -81,14 +81,25 @@ internal static class PatternReader
 
         long low = digits > 0 ? Units.Atol(text[..digits], out _) : long.MinValue;
         bool range = digits < text.Length && text[digits] is ':' or '-';
-        string end = range ? text[(digits + 1)..] : "";
-        string rest = "";
-        long high = !range ? low : end.Length == 0 ? long.MaxValue : Units.Atol(end, out rest);
-        bool good = range ? rest.Length == 0 && (digits > 0 || end.Length > 0) && low <= high : digits > 0
-            && digits == text.Length;
-        error = good ? "" : text.AsSpan().ContainsAny(':', '-') ? $"'{text}' is not a valid number range"
-            : $"'{text}' is not a number";
-        return good ? Numbers(element, low, high) : null;
+        long high = low;
+        bool good = digits > 0 && digits == text.Length;
+        if (range)
+        {
+            string end = text[(digits + 1)..];
+            string rest = "";
+            high = end.Length == 0 ? long.MaxValue : Units.Atol(end, out rest);
+            good = rest.Length == 0 && (digits > 0 || end.Length > 0) && low <= high;
+        }
+
+        if (!good)
+        {
+            bool hasSeparator = text.AsSpan().ContainsAny(':', '-');
+            error = hasSeparator ? $"'{text}' is not a valid number range" : $"'{text}' is not a number";
+            return null;
+        }
+
+        error = "";
+        return Numbers(element, low, high);
     }
 
     private static RangeEntry Numbers(PatternElement element, long low, long high)
@@ -181,13 +192,16 @@ internal static class PatternReader
             return Entry4(element, four & cut, cut);
         }
 
-        int bits = BitsV6;
         if (colon && !host.AsSpan().ContainsAny('%', '[', ']') && IPAddress.TryParse(host, out var six)
-            && six.AddressFamily == AddressFamily.InterNetworkV6
-            && (mask is null || int.TryParse(mask, NumberStyles.None, CultureInfo.InvariantCulture, out bits))
-                && bits <= BitsV6)
+            && six.AddressFamily == AddressFamily.InterNetworkV6)
         {
-            return new NetworkEntry(element, bits, 0) { Text = six.GetAddressBytes() };
+            int bits = BitsV6;
+            bool hasBits = mask is null
+                || int.TryParse(mask, NumberStyles.None, CultureInfo.InvariantCulture, out bits);
+            if (hasBits && bits <= BitsV6)
+            {
+                return new NetworkEntry(element, bits, 0) { Text = six.GetAddressBytes() };
+            }
         }
 
         error = $"'{text}' is not a valid IPv4 or IPv6 address";
@@ -287,9 +301,14 @@ internal static class PatternReader
 
     private static uint? Lookup(string host)
     {
+        if (host.Length == 0)
+        {
+            return null;
+        }
+
         try
         {
-            foreach (var a in host.Length == 0 ? [] : Dns.GetHostAddresses(host, AddressFamily.InterNetwork))
+            foreach (var a in Dns.GetHostAddresses(host, AddressFamily.InterNetwork))
             {
                 return BinaryPrimitives.ReadUInt32BigEndian(a.GetAddressBytes());
             }

@@ -4,12 +4,12 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
-/// A list of patterns that the runtime API and rules can change: a file, shared by all that name it, or the words of
-/// one <c>acl</c> (management manual, "show map"). Changes take its lock; lookups read the version in force without
-/// one.
+/// A list of patterns that the runtime API and rules can change: a file, shared by all that name it, or the inline
+/// patterns of one <c>acl</c> (management manual, "show map"). Changes take its lock, and lookups read the current
+/// version without one.
 /// <code>
 ///   Add(…)  → element → one entry per set → the index of its version
-///   Prepare → number → Add(…, number) … → Commit(number): the indexes of that version are in force, older ones go
+///   Prepare → number → Add(…, number) … → Commit(number): that version becomes current, older ones are dropped
 /// </code>
 /// </summary>
 internal sealed class PatternReference(string file, SourcePlace place)
@@ -111,7 +111,8 @@ internal sealed class PatternReference(string file, SourcePlace place)
                 continue;
             }
 
-            int end = HasValues && text.IndexOfAny((byte)' ', (byte)'\t') is >= 0 and var blank ? blank : text.Length;
+            int blank = HasValues ? text.IndexOfAny((byte)' ', (byte)'\t') : -1;
+            int end = blank >= 0 ? blank : text.Length;
             byte[]? value = HasValues ? values.Copy(text[end..].Trim(" \t"u8)) : null;
             _elements.Add(new PatternElement(++order, _current.Number, text[..end].ToArray(), value, number));
         }
@@ -133,7 +134,11 @@ internal sealed class PatternReference(string file, SourcePlace place)
             {
                 if (Read(element, set, resolve, values, out error) is not { } entry)
                 {
-                    error += element.Line > 0 ? $" at line {element.Line} of file '{File}'" : "";
+                    if (element.Line > 0)
+                    {
+                        error += $" at line {element.Line} of file '{File}'";
+                    }
+
                     return null;
                 }
 
@@ -318,12 +323,13 @@ internal sealed class PatternReference(string file, SourcePlace place)
     {
         lock (_lock)
         {
-            if (ById(id) is [var e] && InForce(e.Pattern).IndexOf(e) is >= 0 and var nth)
+            if (ById(id) is not [var e])
             {
-                return (e.Pattern, nth);
+                return null;
             }
 
-            return null;
+            int nth = InForce(e.Pattern).IndexOf(e);
+            return nth >= 0 ? (e.Pattern, nth) : null;
         }
     }
 

@@ -102,7 +102,16 @@ internal sealed class PatternStore
         // HAProxy 3.2 has three prefixes: virt@ for a list without a file, opt@ for a file that may be missing, and
         // file@.
         int at = file.IndexOf('@');
-        string kind = at == 4 ? file[..4] : file.StartsWith("opt@", StringComparison.Ordinal) ? "opt" : "";
+        string kind = "";
+        if (at == 4)
+        {
+            kind = file[..4];
+        }
+        else if (file.StartsWith("opt@", StringComparison.Ordinal))
+        {
+            kind = "opt";
+        }
+
         error = $"failed to open pattern file <{file}>";
         string path = Language.ByteText.ToSystem(kind is "virt" or "file" or "opt" ? file[(at + 1)..] : file);
         if (kind != "virt")

@@ -19,7 +19,7 @@ internal static partial class RegexQuantifiers
             : token.Value.Replace(" ", "").Replace("\t", "").Replace("{,", "{0,"));
     }
 
-    /// <summary>Quoted text, an escape, a class or a comment, in which braces mean nothing; or a quantifier.</summary>
+    /// <summary>Matches a quantifier, or what hides braces: quoted text, an escape, a class or a comment.</summary>
     [GeneratedRegex("""
         \\Q.*?(\\E|\z) | \\c?.
         | \[ \^? \]? (?> \\Q.*?(\\E|\z) | \\c?. | \[:\^?[a-z]+:\] | [^\]] )*

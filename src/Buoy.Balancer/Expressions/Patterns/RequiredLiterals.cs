@@ -147,7 +147,10 @@ internal ref struct RequiredLiterals(ReadOnlySpan<byte> regex)
         for (char c = Next(); c != ']' && !_isUnknown; c = Next())
         {
             _isUnknown = c == '[';
-            _ = c == '\\' ? Escape() : 0;
+            if (c == '\\')
+            {
+                _ = Escape();
+            }
         }
 
         return literal;

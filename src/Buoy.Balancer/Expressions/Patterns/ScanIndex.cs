@@ -35,16 +35,16 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
     public override PatternEntry? Find(ReadOnlySpan<byte> text)
     {
         var state = _state;
-        var cached = (state.Count > 2 || method is MatchMethod.Reg or MatchMethod.Regm)
-            && PatternCache.Current is { } cache ? cache.SlotOf(state.Version, text) : default;
+        bool isWorthCaching = state.Count > 2 || method is MatchMethod.Reg or MatchMethod.Regm;
+        var cached = isWorthCaching && PatternCache.Current is { } cache ? cache.SlotOf(state.Version, text) : default;
         if (!cached.IsEmpty && cached[0].Holds(state.Version, text))
         {
-            // An entry that is being removed may have hidden a later match.
             if (cached[0].Result < 0)
             {
                 return null;
             }
 
+            // An entry that is being removed may have hidden a later match.
             return state.Entries[cached[0].Result] ?? Scan(state, text, out _);
         }
 
@@ -74,7 +74,8 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
     public override void Remove(PatternEntry entry)
     {
         var (entries, count, filter) = _state;
-        if (Array.IndexOf(entries, entry, 0, count) is >= 0 and var at)
+        int at = Array.IndexOf(entries, entry, 0, count);
+        if (at >= 0)
         {
             entries[at] = null;
             Publish(new(entries, count, filter));
@@ -111,7 +112,10 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
         {
             var required = RequiredLiterals.Of(entries[i], method);
             required?.ForEach(text => literals.Add((text, i)));
-            always[i >> 6] |= required is null ? 1UL << i : 0;
+            if (required is null)
+            {
+                always[i >> 6] |= 1UL << i;
+            }
         }
 
         return new(new(literals), always, entries.Length);

@@ -38,15 +38,19 @@ internal sealed class TextTable(bool fold)
         var table = Volatile.Read(ref _table);
         var places = table.Places;
         uint hash = Hash(key);
-        for (uint i = hash & table.Mask; Volatile.Read(ref places[i].Number) is > 0 and var n; i = (i + 1) & table.Mask)
+        for (uint i = hash & table.Mask; ; i = (i + 1) & table.Mask)
         {
+            int n = Volatile.Read(ref places[i].Number);
+            if (n <= 0)
+            {
+                return null;
+            }
+
             if (places[i].Hash == hash && table.Entries[n - 1] is { } entry && AsciiFold.Equals(key, entry.Text, fold))
             {
                 return entry;
             }
         }
-
-        return null;
     }
 
     /// <summary>Adds an entry behind those of the same key. Its text is in lower case where case is ignored.</summary>
@@ -64,8 +68,9 @@ internal sealed class TextTable(bool fold)
     public void Remove(PatternEntry entry)
     {
         var table = _table;
-        for (uint i = Hash(entry.Text) & table.Mask; table.Places[i].Number is > 0 and var n; i = (i + 1) & table.Mask)
+        for (uint i = Hash(entry.Text) & table.Mask; table.Places[i].Number > 0; i = (i + 1) & table.Mask)
         {
+            int n = table.Places[i].Number;
             if (ReferenceEquals(table.Entries[n - 1], entry))
             {
                 Volatile.Write(ref table.Entries[n - 1], null);

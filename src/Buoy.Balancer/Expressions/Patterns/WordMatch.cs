@@ -35,7 +35,8 @@ internal static class WordMatch
             return text.IsEmpty;
         }
 
-        for (int at = 0; (at = AsciiFold.IndexOf(text, word, fold, at)) >= 0; at++)
+        int at = AsciiFold.IndexOf(text, word, fold);
+        while (at >= 0)
         {
             int end = at + word.Length;
             if ((at == 0 || IsDelimiter(text[at - 1], method))
@@ -43,6 +44,8 @@ internal static class WordMatch
             {
                 return true;
             }
+
+            at = AsciiFold.IndexOf(text, word, fold, at + 1);
         }
 
         return false;

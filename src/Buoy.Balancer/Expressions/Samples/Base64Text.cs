@@ -14,7 +14,9 @@ internal static class Base64Text
         for (int i = 0; i < data.Length; i += 3)
         {
             int left = Math.Min(3, data.Length - i);
-            int bits = (data[i] << 16) | (left > 1 ? data[i + 1] << 8 : 0) | (left > 2 ? data[i + 2] : 0);
+            int second = left > 1 ? data[i + 1] : 0;
+            int third = left > 2 ? data[i + 2] : 0;
+            int bits = (data[i] << 16) | (second << 8) | third;
             for (int k = 0; k <= left; k++)
             {
                 into[n++] = alphabet[(bits >> (18 - (6 * k))) & 63];
@@ -39,8 +41,15 @@ internal static class Base64Text
 
         // Any group of four may end in padding.
         int n = 0;
-        while (!url && text.IndexOf((byte)'=') is >= 0 and var at && (at | 3) + 1 is var end && end < text.Length)
+        while (!url)
         {
+            int at = text.IndexOf((byte)'=');
+            int end = (at | 3) + 1;
+            if (at < 0 || end >= text.Length)
+            {
+                break;
+            }
+
             int part = Decode(text[..end], into[n..], url);
             if (part < 0)
             {

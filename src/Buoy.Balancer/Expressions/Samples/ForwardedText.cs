@@ -36,9 +36,9 @@ internal static class ForwardedText
     /// <summary>Splits a node into name and port. Returns null if the text is not a valid node.</summary>
     public static (string Name, string? Port)? Node(string text)
     {
-        if (Split(text) is var (name, port)
-            && (name == "unknown" || IsHidden(name) || Address(name) is not null)
-            && (port is null || IsHidden(port) || IsPort(port)))
+        var (name, port) = Split(text);
+        bool isValidName = name == "unknown" || IsHidden(name) || Address(name) is not null;
+        if (isValidName && (port is null || IsHidden(port) || IsPort(port)))
         {
             return (name, port);
         }
@@ -46,21 +46,32 @@ internal static class ForwardedText
         return null;
     }
 
-    public static bool IsHost(string text) => Split(text) is ({ Length: > 0 } name, var port)
-        && (name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') || Address(name) is not null)
-        && (port is null || IsPort(port));
+    public static bool IsHost(string text)
+    {
+        var (name, port) = Split(text);
+        if (name.Length == 0)
+        {
+            return false;
+        }
+
+        bool isDnsName = name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-');
+        return (isDnsName || Address(name) is not null) && (port is null || IsPort(port));
+    }
 
     /// <summary>Parses a dotted IPv4 address, or an IPv6 address in brackets. Returns null for anything else.</summary>
     public static IPAddress? Address(string name)
     {
-        if (IPAddress.TryParse(name, out var address)
-            && (address.AddressFamily == AddressFamily.InterNetwork ? address.ToString() == name
-                : name is ['[', .., ']'] && !name.Contains('%')))
+        if (!IPAddress.TryParse(name, out var address))
         {
-            return address;
+            return null;
         }
 
-        return null;
+        if (address.AddressFamily == AddressFamily.InterNetwork)
+        {
+            return address.ToString() == name ? address : null;
+        }
+
+        return name is ['[', .., ']'] && !name.Contains('%') ? address : null;
     }
 
     /// <summary>Formats a sample as a node's name. Returns null if it cannot be one.</summary>
@@ -105,6 +116,9 @@ internal static class ForwardedText
 
     private static bool IsPort(string text) => text.All(char.IsAsciiDigit) && ushort.TryParse(text, out _);
 
-    private static (string Name, string? Port) Split(string text) =>
-        text.LastIndexOf(':') is var at && at > text.LastIndexOf(']') ? (text[..at], text[(at + 1)..]) : (text, null);
+    private static (string Name, string? Port) Split(string text)
+    {
+        int at = text.LastIndexOf(':');
+        return at > text.LastIndexOf(']') ? (text[..at], text[(at + 1)..]) : (text, null);
+    }
 }

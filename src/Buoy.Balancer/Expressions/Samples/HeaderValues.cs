@@ -27,7 +27,15 @@ internal unsafe ref struct HeaderValues(HttpMessage message, ReadOnlySpan<byte> 
         int at = (int)(uint)Position;
         while (true)
         {
-            line = _name.IsEmpty ? (line < message.Count ? line : -1) : message.Find(_name, line);
+            if (!_name.IsEmpty)
+            {
+                line = message.Find(_name, line);
+            }
+            else if (line >= message.Count)
+            {
+                return false;
+            }
+
             if (line < 0)
             {
                 return false;
@@ -67,7 +75,8 @@ internal unsafe ref struct HeaderValues(HttpMessage message, ReadOnlySpan<byte> 
     public static int End(ReadOnlySpan<byte> value, int at)
     {
         bool quoted = false;
-        at = value[at..].IndexOfAny((byte)',', (byte)'"') is >= 0 and var plain ? at + plain : value.Length;
+        int plain = value[at..].IndexOfAny((byte)',', (byte)'"');
+        at = plain >= 0 ? at + plain : value.Length;
         for (; at < value.Length; at++)
         {
             byte b = value[at];

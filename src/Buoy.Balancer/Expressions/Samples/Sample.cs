@@ -83,7 +83,8 @@ internal unsafe struct Sample
     /// </summary>
     public bool SetCopy(SampleScope scope, ReadOnlySpan<char> text, System.Text.Encoding? encoding = null)
     {
-        int length = (encoding ??= System.Text.Encoding.Latin1).GetByteCount(text);
+        encoding ??= System.Text.Encoding.Latin1;
+        int length = encoding.GetByteCount(text);
         byte* p = scope.Temporary.Take(length);
         if (p != null)
         {

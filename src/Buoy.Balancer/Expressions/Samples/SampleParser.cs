@@ -313,7 +313,7 @@ internal static class SampleParser
         for (; at < word.Length; at++)
         {
             char c = word[at];
-            if (quote == '\0' && c is ',' or ')' && quote == '\0')
+            if (quote == '\0' && c is ',' or ')')
             {
                 break;
             }
@@ -322,7 +322,7 @@ internal static class SampleParser
             {
                 quote = '\0';
             }
-            else if (quote == '\0' && c is '\'' or '"' && quote == '\0')
+            else if (quote == '\0' && c is '\'' or '"')
             {
                 quote = c;
             }

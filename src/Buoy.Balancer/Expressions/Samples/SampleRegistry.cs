@@ -59,11 +59,11 @@ internal static class UpperLayerTables
 /// <summary>
 /// All fetches and converters by keyword.
 /// <para>
-/// How to add some: make a file <c>Fetches.Topic.cs</c> or <c>Converters.Topic.cs</c> with a static class of its own
-/// that has <c>static IEnumerable&lt;FetchEntry&gt; Entries()</c> (or ConverterEntry), one entry per keyword, and add
-/// one line to the lists below; what needs the running balancer stands in <c>Rules/Fetches</c>, with the lists of
-/// <c>FetchTables</c> there. Copy the signature and the types from <c>haproxy -dKsmp,cnv</c> (a converter is printed
-/// OUTPUT =&gt; INPUT): a test compares our table with what the original prints. An entry's function is static,
+/// To add some, create a file <c>Fetches.Topic.cs</c> or <c>Converters.Topic.cs</c> with a static class that has
+/// <c>static IEnumerable&lt;FetchEntry&gt; Entries()</c> (or ConverterEntry), one entry per keyword, and add one line
+/// to the lists below. Those that need the running balancer belong in <c>Rules/Fetches</c>, in the lists of
+/// <c>FetchTables</c>. Copy the signature and the types from <c>haproxy -dKsmp,cnv</c> (a converter is printed
+/// OUTPUT =&gt; INPUT): a test compares our table with what HAProxy prints. An entry's function is static,
 /// allocates nothing, and takes memory for new text from <c>scope.Temporary</c> (<c>Sample.SetCopy</c>). A
 /// converter gets its input already cast to its input type. Aliases are entries of their own with the same function.
 /// </para>

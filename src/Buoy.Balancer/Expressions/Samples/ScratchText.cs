@@ -15,7 +15,8 @@ internal readonly unsafe ref struct ScratchText
     public ScratchText(SampleScope scope)
     {
         int size = Math.Max(MinSpace, 4 * scope.BufferSize);
-        (_scope, _mark) = (scope, scope.Temporary.Mark);
+        _scope = scope;
+        _mark = scope.Temporary.Mark;
         _start = scope.Temporary.Take(size);
         Space = new(_start, _start == null ? 0 : size);
     }
@@ -26,7 +27,8 @@ internal readonly unsafe ref struct ScratchText
     public static byte* Of(SampleScope scope, IFormatString format, out int length)
     {
         var draft = new ScratchText(scope);
-        byte* text = draft.Keep(length = format.Write(scope, draft._start, draft.Space.Length));
+        length = format.Write(scope, draft._start, draft.Space.Length);
+        byte* text = draft.Keep(length);
         if (text == null)
         {
             length = 0;

@@ -94,8 +94,14 @@ internal static class Sha224
             a = first + second;
         }
 
-        (h[0], h[1], h[2], h[3]) = (h[0] + a, h[1] + b, h[2] + c, h[3] + d);
-        (h[4], h[5], h[6], h[7]) = (h[4] + e, h[5] + f, h[6] + g, h[7] + k);
+        h[0] += a;
+        h[1] += b;
+        h[2] += c;
+        h[3] += d;
+        h[4] += e;
+        h[5] += f;
+        h[6] += g;
+        h[7] += k;
     }
 
     private static uint Small(uint x, int a, int b, int shift) =>

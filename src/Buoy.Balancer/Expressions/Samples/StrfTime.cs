@@ -44,20 +44,36 @@ internal static class StrfTime
                 c = format[++i];
             }
 
-            s.Append(One(c, time, zone) is { } text ? Flagged(text, flag) : flag == default ? $"%{c}" : $"%{flag}{c}");
+            if (One(c, time, zone) is { } text)
+            {
+                s.Append(Flagged(text, flag));
+            }
+            else
+            {
+                s.Append(flag == default ? $"%{c}" : $"%{flag}{c}");
+            }
         }
 
         return s.ToString();
     }
 
     /// <summary>The flags of the GNU C library: no padding, spaces, zeros, upper case.</summary>
-    private static string Flagged(string text, char flag) => flag switch
+    private static string Flagged(string text, char flag)
     {
-        '^' => text.ToUpperInvariant(),
-        '-' or '_' or '0' when long.TryParse(text, NumberStyles.AllowLeadingWhite, C, out long number) =>
-            number.ToString(C).PadLeft(flag == '-' ? 0 : text.Length, flag == '_' ? ' ' : '0'),
-        _ => text,
-    };
+        if (flag == '^')
+        {
+            return text.ToUpperInvariant();
+        }
+
+        if (flag is '-' or '_' or '0' && long.TryParse(text, NumberStyles.AllowLeadingWhite, C, out long number))
+        {
+            int width = flag == '-' ? 0 : text.Length;
+            char padding = flag == '_' ? ' ' : '0';
+            return number.ToString(C).PadLeft(width, padding);
+        }
+
+        return text;
+    }
 
     private static string? One(char c, DateTimeOffset t, string zone) => c switch
     {

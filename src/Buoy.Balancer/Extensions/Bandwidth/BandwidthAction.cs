@@ -18,8 +18,11 @@ internal sealed class BandwidthAction(RuleNumber? bytes, RuleNumber? period) : R
     {
         var scope = run.Scope;
         var pacer = run.Stream.Attachment<BandwidthPacer>(Limit);
-        pacer.Start(Limit, bytes?.Of(run) is > 0 and var b ? b : Limit.Bytes,
-            period?.Of(run) is > 0 and var p ? p : Limit.Period, scope.Now);
+        long? ruleBytes = bytes?.Of(run);
+        long? rulePeriod = period?.Of(run);
+        long limitBytes = ruleBytes > 0 ? ruleBytes.Value : Limit.Bytes;
+        long limitPeriod = rulePeriod > 0 ? rulePeriod.Value : Limit.Period;
+        pacer.Start(Limit, limitBytes, limitPeriod, scope.Now);
         if (Limit.Key is { } expression)
         {
             var table = scope.State!.Tables[Limit.Table]!;

@@ -40,13 +40,13 @@ internal sealed class BandwidthParser(LoadingContext context) : ConfigurationExt
             _ = seen.Add(context[i]);
             switch (context[i])
             {
-                case "limit" or "default-limit" when Units.Size(value) is > 0 and var bytes:
+                case "limit" or "default-limit" when Units.Size(value) is { } bytes && bytes > 0:
                     limit.Bytes = bytes;
                     break;
                 case "min-size" when Units.Size(value) is { } smallest:
                     limit.Smallest = smallest;
                     break;
-                case "default-period" when Time(value) is > 0 and var ms:
+                case "default-period" when Time(value) is { } ms && ms > 0:
                     limit.Period = (int)ms;
                     break;
                 case "table":
@@ -112,7 +112,14 @@ internal sealed class BandwidthParser(LoadingContext context) : ConfigurationExt
                 return null;
             }
 
-            (bytes, period) = isLimit ? (number, period) : (bytes, number);
+            if (isLimit)
+            {
+                bytes = number;
+            }
+            else
+            {
+                period = number;
+            }
         }
 
         var action = new BandwidthAction(bytes, period);
@@ -138,8 +145,11 @@ internal sealed class BandwidthParser(LoadingContext context) : ConfigurationExt
             if (!_limits.TryGetValue((proxy, name), out var limit))
             {
                 context.AlertAt(place, $"unable to find the bandwidth filter '{name}' in '{proxy.Name}'.");
+                continue;
             }
-            else if ((action.Limit = limit).Key is not null && action.Overrides)
+
+            action.Limit = limit;
+            if (limit.Key is not null && action.Overrides)
             {
                 context.AlertAt(place, $"the filter '{name}' is shared, so a rule cannot set its limit or period.");
             }

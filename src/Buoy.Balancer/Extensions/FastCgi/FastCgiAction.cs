@@ -32,7 +32,8 @@ internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction
 
     public override RuleResult Run(RuleRun run)
     {
-        if (Resume(run) is not RuleResult.Wait and var result)
+        var result = Resume(run);
+        if (result != RuleResult.Wait)
         {
             return result;
         }
@@ -63,8 +64,8 @@ internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction
         parameters.Add("CONTENT_LENGTH"u8, Digits(Math.Max(request.BodySize, request.BodyLength), digits));
         parameters.Add("SERVER_PROTOCOL"u8, "HTTP/"u8,
             [(byte)('0' + scope.ClientMajor), (byte)'.', (byte)('0' + (scope.ClientMajor > 1 ? 0 : request.Minor))]);
-        parameters.Add("SERVER_NAME"u8,
-            request.Find("host"u8) is >= 0 and var host ? request.Lines[host].ValueBytes : Text(scope, Destination));
+        int host = request.Find("host"u8);
+        parameters.Add("SERVER_NAME"u8, host >= 0 ? request.Lines[host].ValueBytes : Text(scope, Destination));
         parameters.Add("SERVER_PORT"u8, Text(scope, Port));
         parameters.Add("REMOTE_ADDR"u8, Text(scope, Source));
         parameters.Add("REMOTE_PORT"u8, Text(scope, SourcePort));

@@ -50,7 +50,8 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
         var bytes = new ReadOnlySpan<byte>(data, (int)length);
         if (_unsent.Length > 0)
         {
-            if (Flush() is < 0 and var blocked)
+            nint blocked = Flush();
+            if (blocked < 0)
             {
                 return blocked;
             }
@@ -87,7 +88,8 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
             (_parameters ??= new()).CopyFrom(request.Parameters);
             FastCgiApplication.WriteStart(_unsent, _parameters, head);
             _response.Begin(head.First.SequenceEqual("HEAD"u8), takesChunks: !head.Start.EndsWith("1.0\r\n"u8));
-            (_next, _body) = (null, new(head));
+            _next = null;
+            _body = new(head);
             bytes = bytes[head.Length..];
         }
 

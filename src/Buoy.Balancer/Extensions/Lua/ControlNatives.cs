@@ -47,8 +47,17 @@ internal static class ControlNatives
     {
         var state = ControlOf(call).State;
         int index = (int)s.Integer(1);
-        return s.Push(state.Config.Servers[index].UnixPath ?? (state.Servers.AddressOf(index) is { } address
-            ? new IPEndPoint(address, state.Servers[index].Port).ToString() : "<unknown>"));
+        if (state.Config.Servers[index].UnixPath is { } path)
+        {
+            return s.Push(path);
+        }
+
+        if (state.Servers.AddressOf(index) is { } address)
+        {
+            return s.Push(new IPEndPoint(address, state.Servers[index].Port).ToString());
+        }
+
+        return s.Push("<unknown>");
     }
 
     /// <summary>Arguments: the proxy's index, then the type and the ID of a row of <c>show stat</c>.</summary>

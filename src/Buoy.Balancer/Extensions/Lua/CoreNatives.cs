@@ -28,11 +28,30 @@ internal static class CoreNatives
         ("address", static (_, s) => IPAddress.TryParse(s.Bytes(1), out var a) ? s.Push(a.GetAddressBytes()) : 0),
         ("reason", static (_, s) => s.Push(StatusTexts.Reason((int)s.Integer(1)))),
         ("page", static (_, s) => s.Push(StatusTexts.Page((int)s.Integer(1)).Body?.Text)),
-        ("getenv", static (call, s) => s.Push(call.State.Runtime.Loading is { } loading ? loading.Variable(s.Text(1))
-            : Environment.GetEnvironmentVariable(s.Text(1)) is { } value ? ByteText.FromSystem(value) : null)),
-        ("source", static (_, s) => ByteText.ToSystem(s.Text(1)) is var path && ReferencedFiles.Exists(path)
-            ? s.Push(LuaRuntime.Source(ReferencedFiles.ReadAllBytes(path))) : s.PushNil()),
+        ("getenv", GetEnvironmentVariable),
+        ("source", ReadSource),
     ];
+
+    private static int GetEnvironmentVariable(LuaCall call, LuaStack s)
+    {
+        if (call.State.Runtime.Loading is { } loading)
+        {
+            return s.Push(loading.Variable(s.Text(1)));
+        }
+
+        return s.Push(Environment.GetEnvironmentVariable(s.Text(1)) is { } value ? ByteText.FromSystem(value) : null);
+    }
+
+    private static int ReadSource(LuaCall call, LuaStack s)
+    {
+        string path = ByteText.ToSystem(s.Text(1));
+        if (!ReferencedFiles.Exists(path))
+        {
+            return s.PushNil();
+        }
+
+        return s.Push(LuaRuntime.Source(ReferencedFiles.ReadAllBytes(path)));
+    }
 
     /// <summary>Arguments: kind, name, function, and how many arguments a rule gives it.</summary>
     private static int Register(LuaCall call, LuaStack s)
@@ -120,16 +139,22 @@ internal static class CoreNatives
     private static int Wait(LuaCall call, LuaStack s)
     {
         RequireWait(call);
-        (call.WaitMs, call.WantsBytes) = (Math.Clamp(s.Integer(1), 0, int.MaxValue), s.IsTrue(2));
+        call.WaitMs = Math.Clamp(s.Integer(1), 0, int.MaxValue);
+        call.WantsBytes = s.IsTrue(2);
         return 0;
     }
 
     /// <summary>Arguments: level, text, and whether it goes to the targets of the stream's section.</summary>
     private static int Log(LuaCall call, LuaStack s)
     {
-        int level = s.Integer(1) is >= 0 and <= 7 and var given
-            ? (int)given : throw new LuaException("Invalid loglevel");
-        call.State.Runtime.Log(call, s.IsTrue(3) ? call.Scope?.Section ?? -1 : -1, level, s.Text(2));
+        long level = s.Integer(1);
+        if (level is < 0 or > 7)
+        {
+            throw new LuaException("Invalid loglevel");
+        }
+
+        int section = s.IsTrue(3) ? call.Scope?.Section ?? -1 : -1;
+        call.State.Runtime.Log(call, section, (int)level, s.Text(2));
         return 0;
     }
 }

@@ -72,7 +72,15 @@ internal sealed class LuaAction(LuaFunction function, byte[][] arguments, bool m
 
         run.Reply = null;
         run.ReplyCause = 'P';
-        run.ReplyStatus = run.Scope.IsResponse ? 502 : code == Deny ? 403 : 400;
+        if (run.Scope.IsResponse)
+        {
+            run.ReplyStatus = 502;
+        }
+        else
+        {
+            run.ReplyStatus = code == Deny ? 403 : 400;
+        }
+
         if (!run.Scope.Http || code == Abort)
         {
             return RuleResult.Reject;

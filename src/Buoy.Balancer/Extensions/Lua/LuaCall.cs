@@ -127,7 +127,8 @@ internal sealed unsafe class LuaCall
         WaitMs = 0;
         WantsBytes = false;
         int arguments = _hasStarted ? 0 : Stack.Count - 1;
-        _hasStarted = State.IsInScript = true;
+        State.IsInScript = true;
+        _hasStarted = true;
         int status = lua_resume(Stack.Handle, 0, arguments, out int results);
         State.IsInScript = false;
         _hasReturned = status == 0 && !_isLate;
@@ -148,17 +149,34 @@ internal sealed unsafe class LuaCall
             return LuaProgress.Done;
         }
 
-        _used += _sliceStart == 0 ? 0 : ThreadMicroseconds() - _sliceStart;
+        if (_sliceStart != 0)
+        {
+            _used += ThreadMicroseconds() - _sliceStart;
+        }
+
         if (status == Yielded && !_isLate && Wake is not null)
         {
             lua_settop(Stack.Handle, -results - 1);
             return LuaProgress.Waiting;
         }
 
-        Error = _missing is not null && Fault is not null ? Fault
-            : Describe(_isLate ? "execution timeout" : status == Yielded ? "yield not allowed"
-            : Stack.TypeOf(-1) == LuaType.String ? $"runtime error: {Stack.Text(-1)}" : "an error that is no string");
+        Error = _missing is not null && Fault is not null ? Fault : Describe(FailureReason(status));
         return LuaProgress.Failed;
+    }
+
+    private string FailureReason(int status)
+    {
+        if (_isLate)
+        {
+            return "execution timeout";
+        }
+
+        if (status == Yielded)
+        {
+            return "yield not allowed";
+        }
+
+        return Stack.TypeOf(-1) == LuaType.String ? $"runtime error: {Stack.Text(-1)}" : "an error that is no string";
     }
 
     public void NoteFault(string reason)
@@ -276,8 +294,13 @@ internal sealed unsafe class LuaCall
         }
 
         var settings = call.State.Runtime.Settings;
-        long now = ThreadMicroseconds(),
-            slice = now - (call._sliceStart = call._sliceStart == 0 ? now : call._sliceStart);
+        long now = ThreadMicroseconds();
+        if (call._sliceStart == 0)
+        {
+            call._sliceStart = now;
+        }
+
+        long slice = now - call._sliceStart;
         bool canYield = call.Wake is not null && l == call.Stack.Handle && lua_isyieldable(l) != 0;
         call._isLate |= call._used + slice > call._limit
             || (!canYield && settings.BurstMs > 0 && slice > settings.BurstMs * 1000L);

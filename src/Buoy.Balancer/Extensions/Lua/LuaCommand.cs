@@ -32,15 +32,30 @@ internal sealed class LuaCommand(ShardServices shard, LuaFunction function, stri
         }
 
         LuaCommand? command = null;
-        shard.Post(() => (command = new(shard, function, words)).WakeSoon());
+        shard.Post(() =>
+        {
+            command = new(shard, function, words);
+            command.WakeSoon();
+        });
         context.Session.Abandon = () => shard.Post(() =>
         {
             command!.Call.Cancel();
             command.Close();
         });
-        context.Session.Suspend(PollMs, () => command is not { _isOver: true } ? null
-            : command.Call.Error is { } error ? CliReply.Error($"{command._text}Lua: {error}.")
-            : new CliReply(command._text.ToString()));
+        context.Session.Suspend(PollMs, () =>
+        {
+            if (command is not { _isOver: true })
+            {
+                return null;
+            }
+
+            if (command.Call.Error is { } error)
+            {
+                return CliReply.Error($"{command._text}Lua: {error}.");
+            }
+
+            return new CliReply(command._text.ToString());
+        });
         return CliReply.Done;
     }
 

@@ -23,10 +23,13 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
     /// Returns the fetch's or converter's keyword for a Lua method name, which has <c>_</c> for each dot, dash and
     /// plus.
     /// </summary>
-    public string? NameOf(string method, bool isConverter) =>
-        (isConverter ? SampleRegistry.AllConverters.Select(static c => c.Name).Concat(runtime.Samples.Converters.Keys)
-            : SampleRegistry.AllFetches.Select(static f => f.Name).Concat(runtime.Samples.Fetches.Keys))
-        .FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method);
+    public string? NameOf(string method, bool isConverter)
+    {
+        var names = isConverter
+            ? SampleRegistry.AllConverters.Select(static c => c.Name).Concat(runtime.Samples.Converters.Keys)
+            : SampleRegistry.AllFetches.Select(static f => f.Name).Concat(runtime.Samples.Fetches.Keys);
+        return names.FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method);
+    }
 
     /// <summary>
     /// Whether the Lua method name refers to a fetch or converter that HAProxy has and Buoy does not.
@@ -115,7 +118,8 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
 
     private static int Append(Span<char> key, int mark, ReadOnlySpan<byte> text)
     {
-        (key[0], key[1]) = ((char)mark, (char)(mark >> 16));
+        key[0] = (char)mark;
+        key[1] = (char)(mark >> 16);
         return 2 + Encoding.Latin1.GetChars(text, key[2..]);
     }
 
@@ -151,8 +155,14 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
             ArgumentType.Backend => config.FindProxy(ProxySide.Backend, name)?.Index,
             ArgumentType.Server => config.FindProxy(ProxySide.Backend, server[0])
                 ?.Servers.FirstOrDefault(s => s.Name == server[1])?.Index,
-            ArgumentType.Table => scope.State!.Tables.IndexOf(name) is >= 0 and var table ? table : null,
+            ArgumentType.Table => IndexOfTable(scope, name),
             _ => argument.Resolved is null ? null : -1,
         } ?? throw new LuaException($"unable to find {ArgumentSignature.Name(argument.Type)} '{name}'");
+    }
+
+    private static int? IndexOfTable(SampleScope scope, string name)
+    {
+        int index = scope.State!.Tables.IndexOf(name);
+        return index >= 0 ? index : null;
     }
 }

@@ -55,8 +55,14 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
 
     private void Load(string path)
     {
-        string? error = !ReferencedFiles.Exists(path) ? "there is no such file" : LuaLibrary.Load() ?? _runtime.Load(
-            path, ReferencedFiles.ReadAllBytes(path), [.. context.Words.Skip(2)], context.Keyword != "lua-load");
+        string? error = "there is no such file";
+        if (ReferencedFiles.Exists(path))
+        {
+            bool isPerThread = context.Keyword != "lua-load";
+            error = LuaLibrary.Load()
+                ?? _runtime.Load(path, ReferencedFiles.ReadAllBytes(path), [.. context.Words.Skip(2)], isPerThread);
+        }
+
         if (error is not null)
         {
             context.Abort($"error in Lua file '{ByteText.FromSystem(path)}': {error}.");
@@ -69,7 +75,10 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
                 + "supported yet. A request that reaches that call gets status 500. A test for it finds nil.");
         }
 
-        _fork ??= ForkingCall().IsMatch(ByteText.Of(ReferencedFiles.ReadAllBytes(path))) ? context.Place : null;
+        if (_fork is null && ForkingCall().IsMatch(ByteText.Of(ReferencedFiles.ReadAllBytes(path))))
+        {
+            _fork = context.Place;
+        }
     }
 
     [GeneratedRegex(@"^(?:(?!--).)*?\b(os\.execute|io\.popen)\b", RegexOptions.Multiline)]

@@ -21,7 +21,12 @@ internal sealed class LuaRegexes
     /// <summary>Returns the compiled pattern, or null and an error if it is invalid.</summary>
     public ByteRegex? Find(string pattern, bool ignoreCase, out string error)
     {
-        error = Pcre2Pattern.Load() is { } problem ? throw new LuaFaultException(problem) : "";
+        if (Pcre2Pattern.Load() is { } problem)
+        {
+            throw new LuaFaultException(problem);
+        }
+
+        error = "";
         if (_cached.TryGetValue((pattern, ignoreCase), out var known))
         {
             return known;

@@ -102,7 +102,9 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
 
     public string? Prepare(ControlPlane plane)
     {
-        (Control, Shards, Tls) = (plane, new ShardServices?[plane.State.Shards], new(plane.State.Config));
+        Control = plane;
+        Shards = new ShardServices?[plane.State.Shards];
+        Tls = new(plane.State.Config);
         LuaLibrary.ExportEnvironment();
         string? error = null;
         for (int thread = 2; thread <= Shards.Length && _perThread.Count > 0 && error is null; thread++)

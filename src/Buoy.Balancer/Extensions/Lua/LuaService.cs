@@ -61,26 +61,22 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
 
         public nint Send(byte* data, nint length, bool more)
         {
-            if (HasEnded || _request.Length >= InputLimit)
+            if (HasEnded)
             {
-                if (!HasEnded)
-                {
-                    return -EAGAIN;
-                }
+                return isHttp ? length : -EPIPE;
+            }
 
-                if (isHttp)
-                {
-                    return length;
-                }
-
-                return -EPIPE;
+            if (_request.Length >= InputLimit)
+            {
+                return -EAGAIN;
             }
 
             var bytes = new ReadOnlySpan<byte>(data, (int)length);
             if (isHttp && _headers is null)
             {
                 var head = new StoredHeaders(bytes);
-                (_headers, _body) = (ByteText.Of(bytes[..head.Length]), new(head));
+                _headers = ByteText.Of(bytes[..head.Length]);
+                _body = new(head);
                 bytes = bytes[head.Length..];
             }
 
@@ -131,7 +127,19 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
 
         protected override int Read(LuaStack s)
         {
-            _ = _request.Length > 0 ? s.Push(_request.Bytes) : _isRequestOver ? s.Push(false) : s.PushNil();
+            if (_request.Length > 0)
+            {
+                _ = s.Push(_request.Bytes);
+            }
+            else if (_isRequestOver)
+            {
+                _ = s.Push(false);
+            }
+            else
+            {
+                _ = s.PushNil();
+            }
+
             _request.Clear();
             return 1;
         }

@@ -18,8 +18,7 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
         ("socket_close", Release),
         ("client_retries", static (call, s) => s.Push(Language.Units.Atoi(
             call.Shard?.Context.Config.Global.Kept.GetValueOrDefault("httpclient.retries") ?? "3"))),
-        ("socket_connected", static (call, s) => Of(call, s) is var socket && (socket.WasConnected || socket.HasEnded)
-            ? s.Push(socket.WasConnected) : s.PushNil()),
+        ("socket_connected", PushConnected),
         ("socket_read", static (call, s) => Of(call, s).Read(s)),
         ("socket_response", static (call, s) => Of(call, s).ReadResponse(s)),
         ("socket_write", static (call, s) => Of(call, s).Write(s)),
@@ -27,6 +26,13 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     ];
 
     private LuaCall Opener => opener;
+
+    /// <summary>Pushes whether the socket has connected, or nil while it is still connecting.</summary>
+    private static int PushConnected(LuaCall call, LuaStack s)
+    {
+        var socket = Of(call, s);
+        return socket.WasConnected || socket.HasEnded ? s.Push(socket.WasConnected) : s.PushNil();
+    }
 
     /// <summary>Arguments: address, port, TLS, and the host name of an HTTP request, which may need DNS.</summary>
     private static int Open(LuaCall call, LuaStack s)
@@ -36,7 +42,8 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
         int port = (int)s.Integer(2);
         string? host = s.IsTrue(4) ? s.Text(4) : null;
         string? path = target is ['/' or '\0', ..] ? target : null;
-        if (path is null & !IPAddress.TryParse(target, out var address) && host is null)
+        bool isAddress = IPAddress.TryParse(target, out var address);
+        if (path is null && !isAddress && host is null)
         {
             throw new LuaException($"connect: cannot parse destination address '{target}'");
         }
@@ -122,7 +129,12 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     {
         var socket = call.State.Sockets.GetValueOrDefault(s.Integer(1))
             ?? throw new LuaFaultException("socket is closed");
-        var wake = socket.Shard == call.Shard ? call.Wake : throw new LuaException("cannot use socket on other thread");
+        if (socket.Shard != call.Shard)
+        {
+            throw new LuaException("cannot use socket on other thread");
+        }
+
+        var wake = call.Wake;
         if (wake is not null && !socket._waiters.Contains(wake))
         {
             socket._waiters.Add(wake);
@@ -148,7 +160,19 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     private int Read(LuaStack s)
     {
         ResumeReading();
-        _ = Input.Length > 0 ? s.Push(Input.Bytes) : HasEnded || IsHalfClosed ? s.Push(false) : s.PushNil();
+        if (Input.Length > 0)
+        {
+            _ = s.Push(Input.Bytes);
+        }
+        else if (HasEnded || IsHalfClosed)
+        {
+            _ = s.Push(false);
+        }
+        else
+        {
+            _ = s.PushNil();
+        }
+
         Input.Clear();
         return 1;
     }

@@ -28,7 +28,9 @@ internal sealed unsafe class LuaState
 
     public LuaState(LuaRuntime runtime, int thread)
     {
-        (Runtime, Thread, Samples) = (runtime, thread, new(runtime));
+        Runtime = runtime;
+        Thread = thread;
+        Samples = new(runtime);
         luaL_openlibs(Main.Handle);
         int natives = KeepNatives();
         foreach (string name in Api)
@@ -158,10 +160,18 @@ internal sealed unsafe class LuaState
             NativeMemory.Free((void*)block);
             block = 0;
         }
-        else if ((more > 0 && heap->IsInScript && heap->Used + more > heap->Limit)
-            || (block = realloc(block, size)) == 0)
+        else
         {
-            return 0;
+            if (more > 0 && heap->IsInScript && heap->Used + more > heap->Limit)
+            {
+                return 0;
+            }
+
+            block = realloc(block, size);
+            if (block == 0)
+            {
+                return 0;
+            }
         }
 
         heap->Used += more;

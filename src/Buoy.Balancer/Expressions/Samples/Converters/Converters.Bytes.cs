@@ -90,7 +90,14 @@ internal static unsafe class ByteConverters
         long found = 0;
         foreach (byte b in sample.Bytes)
         {
-            found |= b < 32 ? 1L << b : b == 127 ? 1L << 32 : 0;
+            if (b < 32)
+            {
+                found |= 1L << b;
+            }
+            else if (b == 127)
+            {
+                found |= 1L << 32;
+            }
         }
 
         sample.SetBool((found & (long)arguments.Data!) != 0);

@@ -34,11 +34,14 @@ internal static unsafe class FixConverters
             "BeginString" => BeginString, "BodyLength" => BodyLength, "MsgType" => MsgType, "SenderCompID" => 49,
             "TargetCompID" => 56, "CheckSum" => CheckSum, _ => null,
         };
-        if (tag is null
-            && (!int.TryParse(text, System.Globalization.NumberStyles.None, null, out int number)
-                || (tag = number) == 0))
+        if (tag is null)
         {
-            return $"Unknown FIX tag name '{text}'";
+            if (!int.TryParse(text, System.Globalization.NumberStyles.None, null, out int number) || number == 0)
+            {
+                return $"Unknown FIX tag name '{text}'";
+            }
+
+            tag = number;
         }
 
         arguments.Data = tag;
@@ -52,8 +55,12 @@ internal static unsafe class FixConverters
         tag = 0;
         int end = rest.IndexOf(Separator);
         int equals = rest.IndexOf((byte)'=');
-        if (end < 0 || equals <= 0 || equals + 1 >= end || !Utf8Parser.TryParse(rest, out tag, out int used)
-            || used != equals || tag <= 0)
+        if (end < 0 || equals <= 0 || equals + 1 >= end)
+        {
+            return false;
+        }
+
+        if (!Utf8Parser.TryParse(rest, out tag, out int used) || used != equals || tag <= 0)
         {
             return false;
         }
@@ -96,8 +103,12 @@ internal static unsafe class FixConverters
     {
         var rest = message;
         if (!Next(ref rest, out int tag, out var value) || tag != BeginString
-            || Array.IndexOf(Versions, ByteText.Of(value)) < 0
-            || !Next(ref rest, out tag, out value) || tag != BodyLength
+            || Array.IndexOf(Versions, ByteText.Of(value)) < 0)
+        {
+            return false;
+        }
+
+        if (!Next(ref rest, out tag, out value) || tag != BodyLength
             || !Utf8Parser.TryParse(value, out int length, out int used) || used != value.Length)
         {
             return false;

@@ -93,11 +93,22 @@ internal static class HashConverters
     private static string? CheckDigest(SampleArguments arguments, SampleContext context)
     {
         string name = arguments[0]?.Text ?? "";
-        Digest? digest = name.ToLowerInvariant() is "sha224" or "sha2-224" or "sha-224" ? Sha224.HashData
-            : Algorithm(name) is { } a ? (data, into) => CryptographicOperations.HashData(a, data, into)
-            : TlsLibrary.Digest(name, [], new byte[SHA512.HashSizeInBytes]) > 0
-                ? (data, into) => TlsLibrary.Digest(name, data, into) : null;
-        return digest is null ? UnknownDigest : Keep(arguments, digest);
+        if (name.ToLowerInvariant() is "sha224" or "sha2-224" or "sha-224")
+        {
+            return Keep(arguments, Sha224.HashData);
+        }
+
+        if (Algorithm(name) is { } a)
+        {
+            return Keep(arguments, (data, into) => CryptographicOperations.HashData(a, data, into));
+        }
+
+        if (TlsLibrary.Digest(name, [], new byte[SHA512.HashSizeInBytes]) > 0)
+        {
+            return Keep(arguments, (data, into) => TlsLibrary.Digest(name, data, into));
+        }
+
+        return UnknownDigest;
     }
 
     private static HashAlgorithmName? Algorithm(string name) => name.ToLowerInvariant() switch

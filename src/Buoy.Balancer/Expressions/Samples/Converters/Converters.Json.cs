@@ -64,7 +64,12 @@ internal static unsafe class JsonConverters
     {
         int sign = text[0] == '-' ? -1 : 1;
         text = text[(sign < 0 ? 1 : 0)..];
-        int radix = text is [(byte)'0', (byte)'x' or (byte)'X', ..] ? 16 : text is [(byte)'0', ..] ? 8 : 10;
+        int radix = text switch
+        {
+            [(byte)'0', (byte)'x' or (byte)'X', ..] => 16,
+            [(byte)'0', ..] => 8,
+            _ => 10,
+        };
         double number = 0;
         foreach (byte b in text[(radix == 16 ? 2 : 0)..])
         {
@@ -124,7 +129,8 @@ internal static unsafe class JsonConverters
             rest = rest[(first + 1)..];
         }
 
-        var encoded = rest.IndexOf((byte)'.') is >= 0 and var end ? rest[..end] : rest;
+        int end = rest.IndexOf((byte)'.');
+        var encoded = end >= 0 ? rest[..end] : rest;
         byte* p = scope.Temporary.Take(encoded.Length);
         int n = p == null ? -1 : Base64Text.Decode(encoded, new Span<byte>(p, encoded.Length), url: true);
         if (n < 0)

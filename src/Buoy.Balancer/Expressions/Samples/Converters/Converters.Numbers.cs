@@ -12,7 +12,7 @@ internal static class NumberConverters
         Binary("add", Add),
         Binary("sub", Sub),
         Binary("mul", Mul),
-        Binary("div", static (a, b) => b == 0 ? long.MaxValue : a == long.MinValue && b == -1 ? long.MaxValue : a / b),
+        Binary("div", static (a, b) => b == 0 || (a == long.MinValue && b == -1) ? long.MaxValue : a / b),
         Binary("mod", static (a, b) => b is 0 or -1 ? 0 : a % b),
         Binary("and", static (a, b) => a & b),
         Binary("or", static (a, b) => a | b),

@@ -81,9 +81,10 @@ internal static class TimeConverters
         }
 
         var time = DateTimeOffset.FromUnixTimeSeconds(seconds);
-        string text = StrfTime.Format(
-            arguments[0]?.Text ?? "", local ? Linux.LocalTime.At(time) : time,
-            local ? Linux.LocalTime.ZoneAt(time) : "GMT", unit > 1 ? Math.Abs(part) * (1_000_000_000 / unit) : null);
+        var shown = local ? Linux.LocalTime.At(time) : time;
+        string zone = local ? Linux.LocalTime.ZoneAt(time) : "GMT";
+        long? nanoseconds = unit > 1 ? Math.Abs(part) * (1_000_000_000 / unit) : null;
+        string text = StrfTime.Format(arguments[0]?.Text ?? "", shown, zone, nanoseconds);
         return sample.SetCopy(scope, ByteText.Bytes(text));
     }
 }

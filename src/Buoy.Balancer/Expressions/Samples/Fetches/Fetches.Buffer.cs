@@ -223,10 +223,22 @@ internal static unsafe class BufferFetches
             return false;
         }
 
-        // HTTP/2 begins with a line that is no request.
+        // The HTTP/2 preface is not a valid HTTP/1 request, so it is checked first.
         var waiting = new ReadOnlySpan<byte>(scope.RequestBytes, scope.RequestLength);
-        var result = waiting.StartsWith(Http2Connection.Preface) ? ParseResult.Complete
-            : Http2Connection.Preface.StartsWith(waiting) ? ParseResult.Incomplete : scope.WaitingRequest.Load(scope);
+        ParseResult result;
+        if (waiting.StartsWith(Http2Connection.Preface))
+        {
+            result = ParseResult.Complete;
+        }
+        else if (Http2Connection.Preface.StartsWith(waiting))
+        {
+            result = ParseResult.Incomplete;
+        }
+        else
+        {
+            result = scope.WaitingRequest.Load(scope);
+        }
+
         if (result == ParseResult.Incomplete && !scope.Final)
         {
             sample.Flags |= SampleFlags.MayChange;

@@ -94,7 +94,7 @@ internal static unsafe class CookieFetches
             }
 
             var name = pair[..equals].Trim(" \t"u8);
-            Name = data + start + (pair[..equals].IndexOfAnyExcept(" \t"u8) is var a and > 0 ? a : 0);
+            Name = data + start + Math.Max(0, pair[..equals].IndexOfAnyExcept(" \t"u8));
             NameLength = name.Length;
             var rest = pair[(equals + 1)..];
             int lead = rest.IndexOfAnyExcept(" \t"u8);
@@ -121,7 +121,11 @@ internal static unsafe class CookieFetches
         var names = new List<byte>();
         for (var pairs = new Pairs(m, response, 0); pairs.MoveNext();)
         {
-            names.AddRange(names.Count == 0 ? [] : arguments[0] is { Length: > 0 } given ? given.Bytes[..1] : ","u8);
+            if (names.Count > 0)
+            {
+                names.AddRange(arguments[0] is { Length: > 0 } given ? given.Bytes[..1] : ","u8);
+            }
+
             names.AddRange(new ReadOnlySpan<byte>(pairs.Name, pairs.NameLength));
         }
 

@@ -37,7 +37,8 @@ internal static unsafe class DistccFetches
     private static bool Find(SampleScope scope, SampleArguments arguments, bool body, ref Sample sample)
     {
         byte* data = scope.IsResponse ? scope.ResponseBytes : scope.RequestBytes;
-        int length = data == null ? 0 : scope.IsResponse ? scope.ResponseLength : scope.RequestLength;
+        int buffered = scope.IsResponse ? scope.ResponseLength : scope.RequestLength;
+        int length = data == null ? 0 : buffered;
         long wanted = arguments.Integer(1, 0);
         int seen = 0;
         for (int at = 0; at + HeadSize <= length;)

@@ -42,9 +42,13 @@ internal static unsafe class HttpFetches
     private static IEnumerable<FetchEntry> Headers(string prefix, SampleSource source)
     {
         bool response = source == SampleSource.ResponseHeaders;
-        bool either = source == SampleSource.EitherHeaders;
         ArgumentCheck check = response ? LowerResponse : LowerName;
-        FetchFunction value = either ? AnyHeader : response ? ResponseHeader : RequestHeader;
+        FetchFunction value = source switch
+        {
+            SampleSource.EitherHeaders => AnyHeader,
+            SampleSource.ResponseHeaders => ResponseHeader,
+            _ => RequestHeader,
+        };
         return
         [
             new($"{prefix}hdr", "[string,integer]", SampleType.Str, source, value, check),
@@ -106,10 +110,22 @@ internal static unsafe class HttpFetches
     private static bool PathAndQuery(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Request, ref sample) && Part(scope.Request.PathAndQuery, ref sample);
 
-    private static bool Query(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        Ready(scope, scope.Request, ref sample) && scope.Request.UriBytes.Contains((byte)'?')
-            && Part(arguments[0] is { Length: > 0 } && scope.Request.Query.Length is > 0 and var length
-                ? scope.Request.UriBytes[^(length + 1)..] : scope.Request.Query, ref sample, mayBeEmpty: true);
+    private static bool Query(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (!Ready(scope, scope.Request, ref sample) || !scope.Request.UriBytes.Contains((byte)'?'))
+        {
+            return false;
+        }
+
+        var query = scope.Request.Query;
+        bool withQuestionMark = arguments[0] is { Length: > 0 };
+        if (withQuestionMark && query.Length > 0)
+        {
+            query = scope.Request.UriBytes[^(query.Length + 1)..];
+        }
+
+        return Part(query, ref sample, mayBeEmpty: true);
+    }
 
     private static bool Url(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Request, ref sample) && Part(scope.Request.UriBytes, ref sample);
@@ -130,7 +146,11 @@ internal static unsafe class HttpFetches
 
         var value = m.Lines[host].ValueBytes;
         var path = m.Path;
-        path = path.Length > 0 && path[0] == '/' ? path : default;
+        if (path.IsEmpty || path[0] != '/')
+        {
+            path = default;
+        }
+
         byte* p = scope.Temporary.Take(value.Length + path.Length);
         if (p == null)
         {
@@ -143,16 +163,33 @@ internal static unsafe class HttpFetches
         return true;
     }
 
-    private static bool RequestVersion(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        Ready(scope, scope.Request, ref sample)
-        && (scope.ClientMajor > 1 ? sample.SetCopy(scope, scope.ClientMajor == 2 ? "2.0"u8 : "3.0"u8)
-            : Version(scope, scope.Request, ref sample));
+    private static bool RequestVersion(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (!Ready(scope, scope.Request, ref sample))
+        {
+            return false;
+        }
+
+        if (scope.ClientMajor > 1)
+        {
+            return sample.SetCopy(scope, scope.ClientMajor == 2 ? "2.0"u8 : "3.0"u8);
+        }
+
+        return Version(scope, scope.Request, ref sample);
+    }
 
     private static bool ResponseVersion(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Response, ref sample) && Version(scope, scope.Response, ref sample);
 
-    private static bool Version(SampleScope scope, HttpMessage m, ref Sample sample) =>
-        sample.SetCopy(scope, m.Framing != Framing.Fields ? "2.0"u8 : m.Minor == 0 ? "1.0"u8 : "1.1"u8);
+    private static bool Version(SampleScope scope, HttpMessage m, ref Sample sample)
+    {
+        if (m.Framing != Framing.Fields)
+        {
+            return sample.SetCopy(scope, "2.0"u8);
+        }
+
+        return sample.SetCopy(scope, m.Minor == 0 ? "1.0"u8 : "1.1"u8);
+    }
 
     private static bool Status(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
@@ -327,9 +364,22 @@ internal static unsafe class HttpFetches
         return true;
     }
 
-    private static bool IsAddressAndPort(ReadOnlySpan<byte> text) => !text.ContainsAnyExcept(AddressAndPort)
-        && text.IndexOf((byte)':') is var colon && (colon < 0
-            || (text[(colon + 1)..] is [_, ..] port && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9')));
+    private static bool IsAddressAndPort(ReadOnlySpan<byte> text)
+    {
+        if (text.ContainsAnyExcept(AddressAndPort))
+        {
+            return false;
+        }
+
+        int colon = text.IndexOf((byte)':');
+        if (colon < 0)
+        {
+            return true;
+        }
+
+        var port = text[(colon + 1)..];
+        return !port.IsEmpty && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9');
+    }
 
     private static bool HeaderIp(SampleScope scope, HttpMessage m, SampleArguments arguments, ref Sample sample)
     {

@@ -123,11 +123,13 @@ internal static class TlsFetches
             long number = arguments.Integer(1, 1);
             text = parts.ElementAtOrDefault((int)(number < 0 ? parts.Count + number : Math.Max(0, number - 1))).Value;
         }
+        else if (arguments[2]?.Text == "rfc2253")
+        {
+            text = string.Join(',', name.Reverse().Select(p => $"{p.Type}={Escaped(p.Value)}"));
+        }
         else
         {
-            text = arguments[2]?.Text == "rfc2253"
-                ? string.Join(',', name.Reverse().Select(p => $"{p.Type}={Escaped(p.Value)}"))
-                : CertificateInfo.OnOneLine(name);
+            text = CertificateInfo.OnOneLine(name);
         }
 
         // An embedded NUL is refused, because a server could take "admin\0x" for "admin".
@@ -137,9 +139,17 @@ internal static class TlsFetches
 
     /// <summary>Escapes a value as in RFC 2253, 2.4. Otherwise it could pose as further parts of the name.</summary>
     private static string Escaped(string value) => string.Concat(value.Select((c, i) =>
-        c is < ' ' or > '~' ? $"\\{(int)c:X2}"
-        : c is ',' or '+' or '"' or '\\' or '<' or '>' or ';' || (i == 0 && c is '#' or ' ')
-            || (i == value.Length - 1 && c == ' ') ? $"\\{c}" : $"{c}"));
+    {
+        if (c is < ' ' or > '~')
+        {
+            return $"\\{(int)c:X2}";
+        }
+
+        bool isSpecial = c is ',' or '+' or '"' or '\\' or '<' or '>' or ';';
+        bool isSpecialAtStart = i == 0 && c is '#' or ' ';
+        bool isTrailingSpace = i == value.Length - 1 && c == ' ';
+        return isSpecial || isSpecialAtStart || isTrailingSpace ? $"\\{c}" : $"{c}";
+    }));
 
     private static string? CheckName(SampleArguments arguments, SampleContext context)
     {

@@ -91,12 +91,17 @@ internal static class TlsCaptureFetches
         return types.ToArray();
     }
 
-    private static FetchEntry Secret(string name, bool ofServer) => new(
-        $"ssl_{(ofServer ? 'b' : 'f')}c_{name}", "", SampleType.Str,
-        ofServer ? SampleSource.ServerConnection : SampleSource.ClientConnection,
-        (SampleScope c, SampleArguments _, ref Sample s) => (ofServer ? c.ServerTls : c.ClientTls)?.Secrets
-            .FirstOrDefault(l => l.StartsWith(name + " ", StringComparison.OrdinalIgnoreCase))
-                is { } line && s.SetCopy(c, Encoding.ASCII.GetBytes(line[(line.LastIndexOf(' ') + 1)..])));
+    private static FetchEntry Secret(string name, bool ofServer)
+    {
+        string keyword = $"ssl_{(ofServer ? 'b' : 'f')}c_{name}";
+        var source = ofServer ? SampleSource.ServerConnection : SampleSource.ClientConnection;
+        return new(keyword, "", SampleType.Str, source, (SampleScope c, SampleArguments _, ref Sample s) =>
+        {
+            var tls = ofServer ? c.ServerTls : c.ClientTls;
+            var line = tls?.Secrets.FirstOrDefault(l => l.StartsWith(name + " ", StringComparison.OrdinalIgnoreCase));
+            return line is not null && s.SetCopy(c, Encoding.ASCII.GetBytes(line[(line.LastIndexOf(' ') + 1)..]));
+        });
+    }
 
     private static FetchEntry Entry(string name, string arguments, SampleType type, Read read) => new(
         $"ssl_fc_{name}", arguments, type, SampleSource.ClientConnection,

@@ -164,8 +164,13 @@ internal static unsafe class TlsHelloFetches
             return false;
         }
 
-        bool has = hello.TryExtension(SessionTicket, out var data);
-        sample.SetInteger(!has ? 0 : data.IsEmpty ? 1 : 2);
-        return has || !hello.IsCut;
+        if (!hello.TryExtension(SessionTicket, out var data))
+        {
+            sample.SetInteger(0);
+            return !hello.IsCut;
+        }
+
+        sample.SetInteger(data.IsEmpty ? 1 : 2);
+        return true;
     }
 }

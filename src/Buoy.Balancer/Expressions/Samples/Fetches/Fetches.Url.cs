@@ -43,7 +43,11 @@ internal static unsafe class UrlFetches
         int line = m.Find("host"u8);
         var host = line < 0 ? default : m.Lines[line].ValueBytes;
         var path = query ? m.PathAndQuery : m.Path;
-        path = !path.IsEmpty && path[0] == '/' ? path : default;
+        if (path.IsEmpty || path[0] != '/')
+        {
+            path = default;
+        }
+
         byte* p = scope.Temporary.Take(host.Length + path.Length);
         if (p == null)
         {
