@@ -1,21 +1,27 @@
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// The servers that one shard passes over, because they refuse datagrams or respond to none. A datagram is not sent
-/// again, so each one that goes there is lost: until the checks notice, and without <c>check</c> for ever.
+/// The servers that one shard skips because they refuse datagrams or respond to none. Datagrams are not retransmitted,
+/// so each one sent to such a server would be lost until the health checks notice, or forever without <c>check</c>.
 /// </summary>
 internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
 {
     private const int PauseMs = 10_000;
 
-    /// <summary>A server may ignore a malformed request. So one missing response says little.</summary>
+    /// <summary>A server may ignore a malformed request, so a single missing response means little.</summary>
     private const int MaxUnanswered = 3;
 
     private readonly Dictionary<int, Failure> _failures = [];
     private readonly List<int> _others = [];
     private uint _turn;
 
-    public void OnResponse(int server) => _ = _failures.Count > 0 && _failures.Remove(server);
+    public void OnResponse(int server)
+    {
+        if (_failures.Count > 0)
+        {
+            _ = _failures.Remove(server);
+        }
+    }
 
     public void OnRefusal(int server) => _failures[server] = Of(server) with { Until = shard.Now + PauseMs };
 
@@ -29,7 +35,10 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
         };
     }
 
-    /// <summary>The server that the algorithm has picked, unless that one fails and another one does not.</summary>
+    /// <summary>
+    /// Returns the server that the algorithm has picked, or another one if the picked one is failing and the other is
+    /// not.
+    /// </summary>
     public int Replace(int picked, uint? hash)
     {
         if (_failures.Count == 0 || picked < 0)
@@ -37,11 +46,16 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
             return picked;
         }
 
-        int server = IsPaused(picked) && (FindOthers(backups: false) || FindOthers(backups: true))
-            ? _others[(int)((hash ?? _turn++) % _others.Count)] : picked;
+        int server = picked;
+        if (IsPaused(picked) && (FindOthers(backups: false) || FindOthers(backups: true)))
+        {
+            server = _others[(int)((hash ?? _turn++) % _others.Count)];
+        }
+
         if (Of(server).Unanswered == MaxUnanswered)
         {
-            // Silence shows only at the time-out, so a single flow tries it.
+            // A silent server is only detected at the timeout, so it is paused again at once, and only this flow tries
+            // it.
             OnSilence(server);
         }
 
@@ -59,8 +73,14 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
         {
             int server = backend.Servers[i].Index;
             ref var slot = ref context.Servers[server];
-            if (slot is { Eligible: 1, Family: not 0, Weight: > 0 } && slot.Backup != 0 == backups && !IsPaused(server)
-                && context.Plane.Limit(server) is var max && (max <= 0 || context.Plane.Connections(server) < max))
+            bool isBackup = slot.Backup != 0;
+            if (slot is not { Eligible: 1, Family: not 0, Weight: > 0 } || isBackup != backups || IsPaused(server))
+            {
+                continue;
+            }
+
+            var max = context.Plane.Limit(server);
+            if (max <= 0 || context.Plane.Connections(server) < max)
             {
                 _others.Add(server);
             }
@@ -69,7 +89,7 @@ internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
         return _others.Count > 0;
     }
 
-    /// <summary>A server with a new address begins anew.</summary>
+    /// <summary>Returns the server's failure record. A server with a new address starts with an empty one.</summary>
     private Failure Of(int server)
     {
         int epoch = shard.Context.Servers[server].Epoch;

@@ -7,7 +7,7 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>One socket of a <c>dgram-bind</c>. The kernel gives all datagrams of a client to the same one.</summary>
-/// <param name="owners">What <see cref="UdpPlane.CountOwners"/> gave when this process took it.</param>
+/// <param name="owners">The result of <see cref="UdpPlane.CountOwners"/> when this process took the socket.</param>
 internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, BindConfig bind, int owners)
     : SideLink(section.Shard)
 {
@@ -17,8 +17,16 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
     /// <summary>The flows that take further requests.</summary>
     public Dictionary<DatagramPath, UdpFlow> Flows { get; } = new(new SeededPathComparer());
 
-    /// <summary>An event may be older than the stop. A process that has counted no flow is exiting by then.</summary>
-    public override void OnTurn() => _ = _isLeft ? 0 : Receive();
+    /// <summary>
+    /// Ignores an event from before the stop, because a process that has counted no flow is exiting by then.
+    /// </summary>
+    public override void OnTurn()
+    {
+        if (!_isLeft)
+        {
+            _ = Receive();
+        }
+    }
 
     private int Receive()
     {
@@ -37,7 +45,7 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
             var flow = Flows.Count == 0 ? null : Flows.GetValueOrDefault(path);
             if (flow is { HasLostServer: true })
             {
-                // Responses that are on their way still arrive.
+                // The old flow still forwards the responses that are in flight.
                 flow.TakeNoMore();
                 flow = null;
             }
@@ -57,7 +65,7 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
             return;
         }
 
-        // The next process has sockets of its own. SO_REUSEPORT passes over a connected one, which can still send.
+        // The next process has sockets of its own. SO_REUSEPORT skips a connected socket, which can still send.
         var self = _address;
         bool isCutOff = connect(Descriptor, &self, self.Length) == 0;
         while (isCutOff && Receive() > 0)
@@ -77,7 +85,9 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
         Shard.Unwatch(this);
     }
 
-    /// <summary>Senders choose their addresses, so they must not know the hash.</summary>
+    /// <summary>
+    /// A randomly seeded hash. Senders choose their addresses, and must not be able to force collisions.
+    /// </summary>
     private sealed class SeededPathComparer : IEqualityComparer<DatagramPath>
     {
         public bool Equals(DatagramPath x, DatagramPath y) => x == y;

@@ -8,10 +8,15 @@ namespace Buoy.Balancer.Expressions.Patterns;
 /// </summary>
 internal sealed class LiteralFilter
 {
-    /// <summary>In a literal: the start and the end of the text. Folded text has no capitals of its own.</summary>
+    /// <summary>
+    /// Markers in a literal for the start and the end of the text. They are unambiguous because the text is folded to
+    /// lower case.
+    /// </summary>
     public const byte Start = (byte)'A', End = (byte)'Z';
 
-    /// <summary>Longer literals are cut. Any part of a required text is required too.</summary>
+    /// <summary>
+    /// Longer literals are truncated. That is safe, because any part of a required text is required too.
+    /// </summary>
     private const int MaxLength = 64;
 
     /// <summary>In breadth-first order, so that a node's children are neighbours. 0 is the root.</summary>
@@ -19,21 +24,26 @@ internal sealed class LiteralFilter
     private readonly byte[] _labels;
     private readonly int[] _root = new int[256];
 
-    /// <summary>The literals' numbers, sorted by their texts.</summary>
+    /// <summary>The literals' IDs, sorted by their texts.</summary>
     private readonly int[] _ids;
 
     private struct Node
     {
         public int FirstChild, Children;
 
-        /// <summary>Its longest proper suffix that is a node; the longest suffix at which literals end.</summary>
+        /// <summary>
+        /// Fallback is the node of the longest proper suffix. Output is the node of the longest suffix at which
+        /// literals end.
+        /// </summary>
         public int Fallback, Output;
 
-        /// <summary>The literals that end here. Until the node is built, all that pass through it.</summary>
+        /// <summary>
+        /// The range of literals that end here. Until the node is built, it covers all that pass through it.
+        /// </summary>
         public int FirstId, EndId;
     }
 
-    /// <param name="literals">In lower case and not empty. Several may share a number.</param>
+    /// <param name="literals">The literals, in lower case and not empty. Several may share an ID.</param>
     public LiteralFilter(List<(byte[] Text, int Id)> literals)
     {
         literals.Sort(static (a, b) => a.Text.AsSpan().SequenceCompareTo(b.Text));
@@ -49,7 +59,12 @@ internal sealed class LiteralFilter
         _nodes[0].EndId = literals.Count;
         for (int n = 0, made = 1, depth = 0, levelEnd = 1; n < count; n++)
         {
-            (depth, levelEnd) = n == levelEnd ? (depth + 1, made) : (depth, levelEnd);
+            if (n == levelEnd)
+            {
+                depth++;
+                levelEnd = made;
+            }
+
             ref var node = ref _nodes[n];
             int at = node.FirstId, end = node.EndId;
             while (at < end && Text(at).Length == depth)
@@ -62,7 +77,8 @@ internal sealed class LiteralFilter
             node.Output = at > node.FirstId ? n : _nodes[node.Fallback].Output;
             for (; at < end; made++, node.Children++)
             {
-                byte label = _labels[made] = Text(at)[depth];
+                byte label = Text(at)[depth];
+                _labels[made] = label;
                 _nodes[made] = new Node { FirstId = at, Fallback = Step(node.Fallback, label) };
                 while (at < end && Text(at)[depth] == label)
                 {
@@ -70,21 +86,34 @@ internal sealed class LiteralFilter
                 }
 
                 _nodes[made].EndId = at;
-                _root[label] = n == 0 ? made : _root[label];
+                if (n == 0)
+                {
+                    _root[label] = made;
+                }
             }
         }
 
         ReadOnlySpan<byte> Text(int i) => literals[i].Text.AsSpan(0, Math.Min(MaxLength, literals[i].Text.Length));
     }
 
-    /// <summary>Sets the bit of each literal's number that occurs.</summary>
+    /// <summary>Sets the bit for the ID of each literal that occurs in the text.</summary>
     public void Mark(ReadOnlySpan<byte> text, Span<ulong> found)
     {
         var nodes = _nodes;
         int state = 0;
         for (int i = -1; i <= text.Length; i++)
         {
-            state = Step(state, (uint)i < (uint)text.Length ? AsciiFold.Lower(text[i]) : i < 0 ? Start : End);
+            byte label;
+            if ((uint)i < (uint)text.Length)
+            {
+                label = AsciiFold.Lower(text[i]);
+            }
+            else
+            {
+                label = i < 0 ? Start : End;
+            }
+
+            state = Step(state, label);
             for (int n = nodes[state].Output; n != 0; n = nodes[nodes[n].Fallback].Output)
             {
                 for (int k = nodes[n].FirstId; k < nodes[n].EndId; k++)
@@ -101,8 +130,16 @@ internal sealed class LiteralFilter
         while (state != 0)
         {
             ref readonly var node = ref _nodes[state];
-            int child = node.Children == 1 ? (_labels[node.FirstChild] == label ? 0 : -1)
-                : _labels.AsSpan(node.FirstChild, node.Children).IndexOf(label);
+            int child;
+            if (node.Children == 1)
+            {
+                child = _labels[node.FirstChild] == label ? 0 : -1;
+            }
+            else
+            {
+                child = _labels.AsSpan(node.FirstChild, node.Children).IndexOf(label);
+            }
+
             if (child >= 0)
             {
                 return node.FirstChild + child;

@@ -4,12 +4,14 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>
-/// sub, dir, dom, reg: the first pattern that matches. A <see cref="LiteralFilter"/> names those worth trying, and the
-/// <see cref="PatternCache"/> knows the texts that come again.
+/// The index for sub, dir, dom and reg, which finds the first pattern that matches. A <see cref="LiteralFilter"/>
+/// selects the patterns worth trying, and the <see cref="PatternCache"/> remembers the results for texts that recur.
 /// </summary>
 internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIndex
 {
-    /// <summary>Fewer patterns are tried faster than filtered. The bits of more would not fit on the stack.</summary>
+    /// <summary>
+    /// With fewer patterns, trying them all is faster than filtering. With more, their bits would not fit on the stack.
+    /// </summary>
     private const int MinFiltered = 8, MaxFiltered = 1 << 16;
     private static long _versions;
     private volatile State _state = new([], 0, null);
@@ -18,10 +20,13 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
     private int _changes;
 
     /// <summary>Covers the first patterns; those added later are tried one by one.</summary>
-    /// <param name="Always">The bits of patterns without a required literal.</param>
+    /// <param name="Always">A bit set of the patterns without a required literal, which are always tried.</param>
     private sealed record Filter(LiteralFilter Literals, ulong[] Always, int Count);
 
-    /// <summary>Each change publishes a new one, which outdates all cached results. A removed entry is null.</summary>
+    /// <summary>
+    /// A snapshot of the index. Each change publishes a new one, which invalidates all cached results. A removed entry
+    /// is null.
+    /// </summary>
     private sealed record State(PatternEntry?[] Entries, int Count, Filter? Filter)
     {
         public long Version { get; } = Interlocked.Increment(ref _versions);
@@ -30,20 +35,20 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
     public override PatternEntry? Find(ReadOnlySpan<byte> text)
     {
         var state = _state;
-        var cached = (state.Count > 2 || method is MatchMethod.Reg or MatchMethod.Regm)
-            && PatternCache.Current is { } cache ? cache.SlotOf(state.Version, text) : default;
+        bool isWorthCaching = state.Count > 2 || method is MatchMethod.Reg or MatchMethod.Regm;
+        var cached = isWorthCaching && PatternCache.Current is { } cache ? cache.SlotOf(state.Version, text) : default;
         if (!cached.IsEmpty && cached[0].Holds(state.Version, text))
         {
-            // An entry that is being removed may have hidden a later match.
             if (cached[0].Result < 0)
             {
                 return null;
             }
 
+            // An entry that is being removed may have hidden a later match.
             return state.Entries[cached[0].Result] ?? Scan(state, text, out _);
         }
 
-        // A match that PCRE2 gave up is counted each time.
+        // A result is not cached if PCRE2 reached a limit, so that this is counted each time.
         long limits = Pcre2Pattern.LimitsReached;
         var entry = Scan(state, text, out int at);
         if (!cached.IsEmpty && limits == Pcre2Pattern.LimitsReached)
@@ -69,7 +74,8 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
     public override void Remove(PatternEntry entry)
     {
         var (entries, count, filter) = _state;
-        if (Array.IndexOf(entries, entry, 0, count) is >= 0 and var at)
+        int at = Array.IndexOf(entries, entry, 0, count);
+        if (at >= 0)
         {
             entries[at] = null;
             Publish(new(entries, count, filter));
@@ -106,7 +112,10 @@ internal sealed class ScanIndex(MatchMethod method, bool ignoreCase) : PatternIn
         {
             var required = RequiredLiterals.Of(entries[i], method);
             required?.ForEach(text => literals.Add((text, i)));
-            always[i >> 6] |= required is null ? 1UL << i : 0;
+            if (required is null)
+            {
+                always[i >> 6] |= 1UL << i;
+            }
         }
 
         return new(new(literals), always, entries.Length);

@@ -27,7 +27,7 @@ internal static class WordMatch
         return pattern[start..end];
     }
 
-    /// <summary>Does the word stand anywhere in the text? An empty one only in an empty text.</summary>
+    /// <summary>Whether the word occurs anywhere in the text. An empty word occurs only in an empty text.</summary>
     public static bool Find(ReadOnlySpan<byte> text, ReadOnlySpan<byte> word, MatchMethod method, bool fold)
     {
         if (word.IsEmpty)
@@ -35,7 +35,8 @@ internal static class WordMatch
             return text.IsEmpty;
         }
 
-        for (int at = 0; (at = AsciiFold.IndexOf(text, word, fold, at)) >= 0; at++)
+        int at = AsciiFold.IndexOf(text, word, fold);
+        while (at >= 0)
         {
             int end = at + word.Length;
             if ((at == 0 || IsDelimiter(text[at - 1], method))
@@ -43,6 +44,8 @@ internal static class WordMatch
             {
                 return true;
             }
+
+            at = AsciiFold.IndexOf(text, word, fold, at + 1);
         }
 
         return false;

@@ -7,7 +7,9 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// <summary>One element of a Forwarded field, and the nodes in it (RFC 7239, 4 to 6).</summary>
 internal static class ForwardedText
 {
-    /// <summary>Its values without their quotes; null where any is wrong, unknown or there twice.</summary>
+    /// <summary>
+    /// Returns the element's values without their quotes, or null if any is invalid, unknown or repeated.
+    /// </summary>
     public static Dictionary<string, string>? Read(string element)
     {
         var values = new Dictionary<string, string>();
@@ -31,12 +33,12 @@ internal static class ForwardedText
         return values;
     }
 
-    /// <summary>Null where it is no node.</summary>
+    /// <summary>Splits a node into name and port. Returns null if the text is not a valid node.</summary>
     public static (string Name, string? Port)? Node(string text)
     {
-        if (Split(text) is var (name, port)
-            && (name == "unknown" || IsHidden(name) || Address(name) is not null)
-            && (port is null || IsHidden(port) || IsPort(port)))
+        var (name, port) = Split(text);
+        bool isValidName = name == "unknown" || IsHidden(name) || Address(name) is not null;
+        if (isValidName && (port is null || IsHidden(port) || IsPort(port)))
         {
             return (name, port);
         }
@@ -44,24 +46,35 @@ internal static class ForwardedText
         return null;
     }
 
-    public static bool IsHost(string text) => Split(text) is ({ Length: > 0 } name, var port)
-        && (name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') || Address(name) is not null)
-        && (port is null || IsPort(port));
-
-    /// <summary>Four numbers, or IPv6 in brackets.</summary>
-    public static IPAddress? Address(string name)
+    public static bool IsHost(string text)
     {
-        if (IPAddress.TryParse(name, out var address)
-            && (address.AddressFamily == AddressFamily.InterNetwork ? address.ToString() == name
-                : name is ['[', .., ']'] && !name.Contains('%')))
+        var (name, port) = Split(text);
+        if (name.Length == 0)
         {
-            return address;
+            return false;
         }
 
-        return null;
+        bool isDnsName = name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-');
+        return (isDnsName || Address(name) is not null) && (port is null || IsPort(port));
     }
 
-    /// <summary>A sample as a node's name; null where it cannot be one.</summary>
+    /// <summary>Parses a dotted IPv4 address, or an IPv6 address in brackets. Returns null for anything else.</summary>
+    public static IPAddress? Address(string name)
+    {
+        if (!IPAddress.TryParse(name, out var address))
+        {
+            return null;
+        }
+
+        if (address.AddressFamily == AddressFamily.InterNetwork)
+        {
+            return address.ToString() == name ? address : null;
+        }
+
+        return name is ['[', .., ']'] && !name.Contains('%') ? address : null;
+    }
+
+    /// <summary>Formats a sample as a node's name. Returns null if it cannot be one.</summary>
     public static string? Name(SampleScope scope, Sample sample) => (sample.Type, Text(scope, sample)) switch
     {
         (SampleType.Ipv4, var text) => text,
@@ -70,7 +83,7 @@ internal static class ForwardedText
         (_, var text) => Hidden(text),
     };
 
-    /// <summary>Likewise as its port.</summary>
+    /// <summary>Formats a sample as a node's port. Returns null if it cannot be one.</summary>
     public static string? Port(SampleScope scope, Sample sample)
     {
         if (sample.Type != SampleType.Sint)
@@ -103,6 +116,9 @@ internal static class ForwardedText
 
     private static bool IsPort(string text) => text.All(char.IsAsciiDigit) && ushort.TryParse(text, out _);
 
-    private static (string Name, string? Port) Split(string text) =>
-        text.LastIndexOf(':') is var at && at > text.LastIndexOf(']') ? (text[..at], text[(at + 1)..]) : (text, null);
+    private static (string Name, string? Port) Split(string text)
+    {
+        int at = text.LastIndexOf(':');
+        return at > text.LastIndexOf(']') ? (text[..at], text[(at + 1)..]) : (text, null);
+    }
 }

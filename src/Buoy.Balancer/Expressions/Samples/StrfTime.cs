@@ -9,10 +9,12 @@ internal static class StrfTime
     private static readonly CultureInfo C = CultureInfo.InvariantCulture;
 
     /// <summary>The format with its conversions replaced; an unknown one stays as it is.</summary>
-    /// <param name="format">Of strftime.</param>
-    /// <param name="time">With the offset of its zone.</param>
+    /// <param name="format">A strftime format.</param>
+    /// <param name="time">The time, with the offset of its zone.</param>
     /// <param name="zone">The zone's name at that time.</param>
-    /// <param name="nanoseconds">For %N and %3N, as date(1) has them; null = they are unknown conversions.</param>
+    /// <param name="nanoseconds">
+    /// The fraction for %N and %3N, as in date(1). If it is null, they count as unknown conversions.
+    /// </param>
     public static string Format(string format, DateTimeOffset time, string zone, long? nanoseconds = null)
     {
         var s = new StringBuilder();
@@ -42,20 +44,36 @@ internal static class StrfTime
                 c = format[++i];
             }
 
-            s.Append(One(c, time, zone) is { } text ? Flagged(text, flag) : flag == default ? $"%{c}" : $"%{flag}{c}");
+            if (One(c, time, zone) is { } text)
+            {
+                s.Append(Flagged(text, flag));
+            }
+            else
+            {
+                s.Append(flag == default ? $"%{c}" : $"%{flag}{c}");
+            }
         }
 
         return s.ToString();
     }
 
     /// <summary>The flags of the GNU C library: no padding, spaces, zeros, upper case.</summary>
-    private static string Flagged(string text, char flag) => flag switch
+    private static string Flagged(string text, char flag)
     {
-        '^' => text.ToUpperInvariant(),
-        '-' or '_' or '0' when long.TryParse(text, NumberStyles.AllowLeadingWhite, C, out long number) =>
-            number.ToString(C).PadLeft(flag == '-' ? 0 : text.Length, flag == '_' ? ' ' : '0'),
-        _ => text,
-    };
+        if (flag == '^')
+        {
+            return text.ToUpperInvariant();
+        }
+
+        if (flag is '-' or '_' or '0' && long.TryParse(text, NumberStyles.AllowLeadingWhite, C, out long number))
+        {
+            int width = flag == '-' ? 0 : text.Length;
+            char padding = flag == '_' ? ' ' : '0';
+            return number.ToString(C).PadLeft(width, padding);
+        }
+
+        return text;
+    }
 
     private static string? One(char c, DateTimeOffset t, string zone) => c switch
     {

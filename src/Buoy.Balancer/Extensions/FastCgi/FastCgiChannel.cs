@@ -42,15 +42,16 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
     public void Begin(StreamRules stream) => _next = stream.Attachment<FastCgiRequest>(_application);
 
     /// <summary>
-    /// While records wait for the socket, the last byte is reported as not taken. So the engine calls again when there
-    /// is room, with that byte first.
+    /// While records wait for the socket, the last byte is reported as not sent. The engine then calls again when the
+    /// socket is writable, with that byte first.
     /// </summary>
     public nint Send(byte* data, nint length, bool more)
     {
         var bytes = new ReadOnlySpan<byte>(data, (int)length);
         if (_unsent.Length > 0)
         {
-            if (Flush() is < 0 and var blocked)
+            nint blocked = Flush();
+            if (blocked < 0)
             {
                 return blocked;
             }
@@ -87,7 +88,8 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
             (_parameters ??= new()).CopyFrom(request.Parameters);
             FastCgiApplication.WriteStart(_unsent, _parameters, head);
             _response.Begin(head.First.SequenceEqual("HEAD"u8), takesChunks: !head.Start.EndsWith("1.0\r\n"u8));
-            (_next, _body) = (null, new(head));
+            _next = null;
+            _body = new(head);
             bytes = bytes[head.Length..];
         }
 

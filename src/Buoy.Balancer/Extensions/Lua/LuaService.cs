@@ -9,12 +9,15 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>A function of <c>core.register_service</c>, in a server's place.</summary>
+/// <summary>A function of <c>core.register_service</c>, which takes the place of a server.</summary>
 internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
 {
     public IGatewayChannel Open(GatewayLink link, ServerConfig server) => new Channel(link, function, isHttp);
 
-    /// <summary>The script runs in turns of its own, never inside the engine's reads and sends.</summary>
+    /// <summary>
+    /// The channel to a running service. The script runs in its own turns of the event loop, never inside the engine's
+    /// reads and sends.
+    /// </summary>
     private sealed unsafe class Channel(GatewayLink link, LuaFunction function, bool isHttp)
         : LuaApplet(link.Shard, function, function.StateOf(link.Shard.Context.Id)), IGatewayChannel
     {
@@ -42,7 +45,7 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
             Call.Scope = link.Scope();
             base.OnTurn();
 
-            // No rules run here that would take the failure from the shard's scope.
+            // No rules run here that would clear the failure from the shard's scope.
             Call.Scope.Failure = null;
             if (Call.Error is not null && isHttp && !_hasDelivered)
             {
@@ -58,26 +61,22 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
 
         public nint Send(byte* data, nint length, bool more)
         {
-            if (HasEnded || _request.Length >= InputLimit)
+            if (HasEnded)
             {
-                if (!HasEnded)
-                {
-                    return -EAGAIN;
-                }
+                return isHttp ? length : -EPIPE;
+            }
 
-                if (isHttp)
-                {
-                    return length;
-                }
-
-                return -EPIPE;
+            if (_request.Length >= InputLimit)
+            {
+                return -EAGAIN;
             }
 
             var bytes = new ReadOnlySpan<byte>(data, (int)length);
             if (isHttp && _headers is null)
             {
                 var head = new StoredHeaders(bytes);
-                (_headers, _body) = (ByteText.Of(bytes[..head.Length]), new(head));
+                _headers = ByteText.Of(bytes[..head.Length]);
+                _body = new(head);
                 bytes = bytes[head.Length..];
             }
 
@@ -128,7 +127,19 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
 
         protected override int Read(LuaStack s)
         {
-            _ = _request.Length > 0 ? s.Push(_request.Bytes) : _isRequestOver ? s.Push(false) : s.PushNil();
+            if (_request.Length > 0)
+            {
+                _ = s.Push(_request.Bytes);
+            }
+            else if (_isRequestOver)
+            {
+                _ = s.Push(false);
+            }
+            else
+            {
+                _ = s.PushNil();
+            }
+
             _request.Clear();
             return 1;
         }

@@ -5,8 +5,8 @@ using static Buoy.Linux.LuaLibrary;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>
-/// One interpreter: that of <c>lua-load</c>, or a shard's. It is used only inside <see cref="LuaCall.Enter"/>, and
-/// lives as long as the process.
+/// One Lua interpreter: the shared one of <c>lua-load</c>, or a shard's own. It is used only inside
+/// <see cref="LuaCall.Enter"/>, and lives as long as the process.
 /// </summary>
 internal sealed unsafe class LuaState
 {
@@ -28,7 +28,9 @@ internal sealed unsafe class LuaState
 
     public LuaState(LuaRuntime runtime, int thread)
     {
-        (Runtime, Thread, Samples) = (runtime, thread, new(runtime));
+        Runtime = runtime;
+        Thread = thread;
+        Samples = new(runtime);
         luaL_openlibs(Main.Handle);
         int natives = KeepNatives();
         foreach (string name in Api)
@@ -55,15 +57,17 @@ internal sealed unsafe class LuaState
     /// <summary>References to what was registered, by kind and name.</summary>
     public Dictionary<string, int> Functions { get; } = [];
 
-    /// <summary>Tasks from before the shards ran.</summary>
+    /// <summary>The tasks that were registered before the shards started.</summary>
     public List<int> EarlyTasks { get; } = [];
 
     public Dictionary<long, LuaSocket> Sockets { get; } = [];
 
-    /// <summary>Calls that wait for an item of any queue. Each looks at its own when it is woken.</summary>
+    /// <summary>The calls that wait for an item of any queue. When woken, each checks its own queue.</summary>
     public HashSet<LuaCall> QueueReaders { get; } = [];
 
-    /// <summary>The last function that a script has looked up and Buoy lacks. The script may keep that nil.</summary>
+    /// <summary>
+    /// The last function that a script has looked up and Buoy does not have. The script may keep the nil that it got.
+    /// </summary>
     public string? MissingFunction { get; set; }
 
     public RuntimeVariables Variables { get; } = new();
@@ -76,10 +80,12 @@ internal sealed unsafe class LuaState
 
     public int TcpTransactionClass => field != 0 ? field : field = Functions["api TCP TXN"];
 
-    /// <summary>Only a script's own allocations may be refused: that is a longjmp.</summary>
+    /// <summary>
+    /// Whether script code is running. Only its allocations may be refused, because Lua then does a longjmp.
+    /// </summary>
     public ref bool IsInScript => ref _heap->IsInScript;
 
-    /// <summary>Runs a chunk to its end. Gives its error, or null.</summary>
+    /// <summary>Runs a chunk to its end. Returns its error, or null.</summary>
     public string? Run(ReadOnlySpan<byte> code, string name, Func<LuaStack, int> pushArguments)
     {
         var call = new LuaCall();
@@ -92,7 +98,7 @@ internal sealed unsafe class LuaState
         return error;
     }
 
-    /// <summary>Runs a function to its end, at start-up. Gives its error, or null.</summary>
+    /// <summary>Runs a function to its end, at start-up. Returns its error, or null.</summary>
     public string? Run(int function, Func<LuaStack, int> pushArguments)
     {
         var call = new LuaCall { IsStartup = true };
@@ -131,7 +137,9 @@ internal sealed unsafe class LuaState
 
     public void Collect() => _ = lua_gc(Main.Handle, 2);
 
-    /// <summary>Lua's own allocator is faster, so this one is used only with a limit. Both use realloc.</summary>
+    /// <summary>
+    /// Installs a counting allocator if there is a limit; otherwise Lua's own is faster. Both use realloc.
+    /// </summary>
     public void LimitMemory(long bytes)
     {
         if (bytes > 0)
@@ -152,17 +160,25 @@ internal sealed unsafe class LuaState
             NativeMemory.Free((void*)block);
             block = 0;
         }
-        else if ((more > 0 && heap->IsInScript && heap->Used + more > heap->Limit)
-            || (block = realloc(block, size)) == 0)
+        else
         {
-            return 0;
+            if (more > 0 && heap->IsInScript && heap->Used + more > heap->Limit)
+            {
+                return 0;
+            }
+
+            block = realloc(block, size);
+            if (block == 0)
+            {
+                return 0;
+            }
         }
 
         heap->Used += more;
         return block;
     }
 
-    /// <summary>Makes the table of natives. Each has its number and that table as upvalues.</summary>
+    /// <summary>Creates the table of native functions. Each has its index and that table as upvalues.</summary>
     private int KeepNatives()
     {
         lua_createtable(Main.Handle, 1, Natives.Length);
@@ -178,8 +194,8 @@ internal sealed unsafe class LuaState
     }
 
     /// <summary>
-    /// A native fails by marking the table of natives as to-be-closed. Its <c>__close</c> raises the error after this
-    /// frame is gone.
+    /// Calls a native function. To raise an error, it marks the table of natives as to-be-closed, whose <c>__close</c>
+    /// then raises it after this managed frame is gone.
     /// </summary>
     [UnmanagedCallersOnly]
     private static int Dispatch(nint l)

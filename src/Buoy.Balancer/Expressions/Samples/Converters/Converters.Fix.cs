@@ -4,7 +4,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// <c>fix_is_valid</c> and <c>fix_tag_value</c> (manual 7.3.1): Financial Information eXchange, its first message.
+/// <c>fix_is_valid</c> and <c>fix_tag_value</c> (manual 7.3.1), which read the first message of the Financial
+/// Information eXchange protocol.
 /// </summary>
 internal static unsafe class FixConverters
 {
@@ -14,7 +15,7 @@ internal static unsafe class FixConverters
     private const int MsgType = 35;
     private const int CheckSum = 10;
 
-    /// <summary>"10=nnn" and its separator.</summary>
+    /// <summary>The length of "10=nnn" and its separator.</summary>
     private const int CheckSumSize = 7;
 
     private static readonly string[] Versions = ["FIX.4.0", "FIX.4.1", "FIX.4.2", "FIX.4.3", "FIX.4.4", "FIXT.1.1"];
@@ -33,26 +34,33 @@ internal static unsafe class FixConverters
             "BeginString" => BeginString, "BodyLength" => BodyLength, "MsgType" => MsgType, "SenderCompID" => 49,
             "TargetCompID" => 56, "CheckSum" => CheckSum, _ => null,
         };
-        if (tag is null
-            && (!int.TryParse(text, System.Globalization.NumberStyles.None, null, out int number)
-                || (tag = number) == 0))
+        if (tag is null)
         {
-            return $"Unknown FIX tag name '{text}'";
+            if (!int.TryParse(text, System.Globalization.NumberStyles.None, null, out int number) || number == 0)
+            {
+                return $"Unknown FIX tag name '{text}'";
+            }
+
+            tag = number;
         }
 
         arguments.Data = tag;
         return null;
     }
 
-    /// <summary>Takes the next field; false where there is none, or what is there is none.</summary>
+    /// <summary>Reads the next field. Returns false if there is none or it is malformed.</summary>
     private static bool Next(ref ReadOnlySpan<byte> rest, out int tag, out ReadOnlySpan<byte> value)
     {
         value = default;
         tag = 0;
         int end = rest.IndexOf(Separator);
         int equals = rest.IndexOf((byte)'=');
-        if (end < 0 || equals <= 0 || equals + 1 >= end || !Utf8Parser.TryParse(rest, out tag, out int used)
-            || used != equals || tag <= 0)
+        if (end < 0 || equals <= 0 || equals + 1 >= end)
+        {
+            return false;
+        }
+
+        if (!Utf8Parser.TryParse(rest, out tag, out int used) || used != equals || tag <= 0)
         {
             return false;
         }
@@ -71,7 +79,7 @@ internal static unsafe class FixConverters
             {
                 fixed (byte* p = value)
                 {
-                    // It points into what the sample pointed to.
+                    // The value is a part of the input sample's memory, so the pointer stays valid.
                     sample.SetText(p, value.Length, SampleType.Bin);
                 }
 
@@ -79,7 +87,7 @@ internal static unsafe class FixConverters
             }
         }
 
-        // The end of the message: nothing more comes.
+        // The message has ended, so the result is final.
         sample.Flags &= ~SampleFlags.MayChange;
         return false;
     }
@@ -95,8 +103,12 @@ internal static unsafe class FixConverters
     {
         var rest = message;
         if (!Next(ref rest, out int tag, out var value) || tag != BeginString
-            || Array.IndexOf(Versions, ByteText.Of(value)) < 0
-            || !Next(ref rest, out tag, out value) || tag != BodyLength
+            || Array.IndexOf(Versions, ByteText.Of(value)) < 0)
+        {
+            return false;
+        }
+
+        if (!Next(ref rest, out tag, out value) || tag != BodyLength
             || !Utf8Parser.TryParse(value, out int length, out int used) || used != value.Length)
         {
             return false;

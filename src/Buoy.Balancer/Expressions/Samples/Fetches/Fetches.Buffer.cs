@@ -4,10 +4,13 @@ using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
-/// <summary>What was received of a side and not yet sent on (manual 7.3.5), as TCP content rules see it.</summary>
+/// <summary>
+/// Fetches on the bytes that were received from one side and not yet forwarded (manual 7.3.5), as TCP content rules see
+/// them.
+/// </summary>
 internal static unsafe class BufferFetches
 {
-    /// <summary>Bytes of a length field at most.</summary>
+    /// <summary>The maximum size of a length field, in bytes.</summary>
     private const int MaxLength = 4;
 
     public static IEnumerable<FetchEntry> Entries() =>
@@ -220,10 +223,22 @@ internal static unsafe class BufferFetches
             return false;
         }
 
-        // HTTP/2 begins with a line that is no request.
+        // The HTTP/2 preface is not a valid HTTP/1 request, so it is checked first.
         var waiting = new ReadOnlySpan<byte>(scope.RequestBytes, scope.RequestLength);
-        var result = waiting.StartsWith(Http2Connection.Preface) ? ParseResult.Complete
-            : Http2Connection.Preface.StartsWith(waiting) ? ParseResult.Incomplete : scope.WaitingRequest.Load(scope);
+        ParseResult result;
+        if (waiting.StartsWith(Http2Connection.Preface))
+        {
+            result = ParseResult.Complete;
+        }
+        else if (Http2Connection.Preface.StartsWith(waiting))
+        {
+            result = ParseResult.Incomplete;
+        }
+        else
+        {
+            result = scope.WaitingRequest.Load(scope);
+        }
+
         if (result == ParseResult.Incomplete && !scope.Final)
         {
             sample.Flags |= SampleFlags.MayChange;
@@ -277,7 +292,9 @@ internal static unsafe class BufferFetches
         return true;
     }
 
-    /// <summary>Bytes of TPKT and X.224 headers, and with the label of the cookie behind them.</summary>
+    /// <summary>
+    /// The length of the TPKT and X.224 headers, without and with the "Cookie:" label that follows them.
+    /// </summary>
     private const int RdpHeaders = 11, RdpHead = RdpHeaders + 7;
 
     private static bool RdpCookieCount(SampleScope scope, SampleArguments arguments, ref Sample sample)
@@ -293,7 +310,7 @@ internal static unsafe class BufferFetches
         return true;
     }
 
-    /// <summary>More bytes may come and change it.</summary>
+    /// <summary>Marks the sample as not final if more bytes may arrive.</summary>
     private static void Open(SampleScope scope, ref Sample sample)
     {
         if (scope.AwaitsBytes)

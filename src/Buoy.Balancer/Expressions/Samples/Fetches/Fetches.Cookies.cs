@@ -30,7 +30,9 @@ internal static unsafe class CookieFetches
                 Number(c, response ? c.Response : c.Request, response, a, ref s)),
     ];
 
-    /// <summary>name=value pairs of Cookie lines; in a Set-Cookie line a semicolon ends them.</summary>
+    /// <summary>
+    /// Enumerates the name=value pairs of Cookie or Set-Cookie headers. In a Set-Cookie header, a semicolon ends them.
+    /// </summary>
     private ref struct Pairs(HttpMessage message, bool response, long position)
     {
         private int _line = (int)(position >> 32);
@@ -92,7 +94,7 @@ internal static unsafe class CookieFetches
             }
 
             var name = pair[..equals].Trim(" \t"u8);
-            Name = data + start + (pair[..equals].IndexOfAnyExcept(" \t"u8) is var a and > 0 ? a : 0);
+            Name = data + start + Math.Max(0, pair[..equals].IndexOfAnyExcept(" \t"u8));
             NameLength = name.Length;
             var rest = pair[(equals + 1)..];
             int lead = rest.IndexOfAnyExcept(" \t"u8);
@@ -119,7 +121,11 @@ internal static unsafe class CookieFetches
         var names = new List<byte>();
         for (var pairs = new Pairs(m, response, 0); pairs.MoveNext();)
         {
-            names.AddRange(names.Count == 0 ? [] : arguments[0] is { Length: > 0 } given ? given.Bytes[..1] : ","u8);
+            if (names.Count > 0)
+            {
+                names.AddRange(arguments[0] is { Length: > 0 } given ? given.Bytes[..1] : ","u8);
+            }
+
             names.AddRange(new ReadOnlySpan<byte>(pairs.Name, pairs.NameLength));
         }
 
@@ -147,7 +153,8 @@ internal static unsafe class CookieFetches
                 continue;
             }
 
-            // Without a test for each, the last one of a name counts; without a name, the first of all.
+            // Unless an ACL iterates over all values, the result is the last cookie with the name, or the first cookie
+            // if no name is given.
             if (found && (scope.Iterate || name.IsEmpty))
             {
                 sample.Flags |= SampleFlags.NotLast;

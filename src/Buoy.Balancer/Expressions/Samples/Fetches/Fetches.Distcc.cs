@@ -4,8 +4,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
-/// distcc's messages (manual 7.3.5): tokens of four letters and a number in eight hexadecimal digits, some with a body
-/// of as many bytes behind them.
+/// Fetches on distcc's messages (manual 7.3.5). They consist of tokens of four letters and a number in eight
+/// hexadecimal digits. Some tokens are followed by a body of that many bytes.
 /// </summary>
 internal static unsafe class DistccFetches
 {
@@ -37,7 +37,8 @@ internal static unsafe class DistccFetches
     private static bool Find(SampleScope scope, SampleArguments arguments, bool body, ref Sample sample)
     {
         byte* data = scope.IsResponse ? scope.ResponseBytes : scope.RequestBytes;
-        int length = data == null ? 0 : scope.IsResponse ? scope.ResponseLength : scope.RequestLength;
+        int buffered = scope.IsResponse ? scope.ResponseLength : scope.RequestLength;
+        int length = data == null ? 0 : buffered;
         long wanted = arguments.Integer(1, 0);
         int seen = 0;
         for (int at = 0; at + HeadSize <= length;)

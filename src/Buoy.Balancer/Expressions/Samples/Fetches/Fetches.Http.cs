@@ -42,9 +42,13 @@ internal static unsafe class HttpFetches
     private static IEnumerable<FetchEntry> Headers(string prefix, SampleSource source)
     {
         bool response = source == SampleSource.ResponseHeaders;
-        bool either = source == SampleSource.EitherHeaders;
         ArgumentCheck check = response ? LowerResponse : LowerName;
-        FetchFunction value = either ? AnyHeader : response ? ResponseHeader : RequestHeader;
+        FetchFunction value = source switch
+        {
+            SampleSource.EitherHeaders => AnyHeader,
+            SampleSource.ResponseHeaders => ResponseHeader,
+            _ => RequestHeader,
+        };
         return
         [
             new($"{prefix}hdr", "[string,integer]", SampleType.Str, source, value, check),
@@ -57,7 +61,10 @@ internal static unsafe class HttpFetches
         ];
     }
 
-    /// <summary>Only <c>hdr</c> itself may mean either message.</summary>
+    /// <summary>
+    /// Returns the source for <c>hdr_cnt</c>, <c>hdr_val</c> and <c>hdr_ip</c>. Only <c>hdr</c> itself may mean either
+    /// message.
+    /// </summary>
     private static SampleSource Own(SampleSource source)
     {
         if (source == SampleSource.EitherHeaders)
@@ -103,10 +110,22 @@ internal static unsafe class HttpFetches
     private static bool PathAndQuery(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Request, ref sample) && Part(scope.Request.PathAndQuery, ref sample);
 
-    private static bool Query(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        Ready(scope, scope.Request, ref sample) && scope.Request.UriBytes.Contains((byte)'?')
-            && Part(arguments[0] is { Length: > 0 } && scope.Request.Query.Length is > 0 and var length
-                ? scope.Request.UriBytes[^(length + 1)..] : scope.Request.Query, ref sample, mayBeEmpty: true);
+    private static bool Query(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (!Ready(scope, scope.Request, ref sample) || !scope.Request.UriBytes.Contains((byte)'?'))
+        {
+            return false;
+        }
+
+        var query = scope.Request.Query;
+        bool withQuestionMark = arguments[0] is { Length: > 0 };
+        if (withQuestionMark && query.Length > 0)
+        {
+            query = scope.Request.UriBytes[^(query.Length + 1)..];
+        }
+
+        return Part(query, ref sample, mayBeEmpty: true);
+    }
 
     private static bool Url(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Request, ref sample) && Part(scope.Request.UriBytes, ref sample);
@@ -127,7 +146,11 @@ internal static unsafe class HttpFetches
 
         var value = m.Lines[host].ValueBytes;
         var path = m.Path;
-        path = path.Length > 0 && path[0] == '/' ? path : default;
+        if (path.IsEmpty || path[0] != '/')
+        {
+            path = default;
+        }
+
         byte* p = scope.Temporary.Take(value.Length + path.Length);
         if (p == null)
         {
@@ -140,16 +163,33 @@ internal static unsafe class HttpFetches
         return true;
     }
 
-    private static bool RequestVersion(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        Ready(scope, scope.Request, ref sample)
-        && (scope.ClientMajor > 1 ? sample.SetCopy(scope, scope.ClientMajor == 2 ? "2.0"u8 : "3.0"u8)
-            : Version(scope, scope.Request, ref sample));
+    private static bool RequestVersion(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (!Ready(scope, scope.Request, ref sample))
+        {
+            return false;
+        }
+
+        if (scope.ClientMajor > 1)
+        {
+            return sample.SetCopy(scope, scope.ClientMajor == 2 ? "2.0"u8 : "3.0"u8);
+        }
+
+        return Version(scope, scope.Request, ref sample);
+    }
 
     private static bool ResponseVersion(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Response, ref sample) && Version(scope, scope.Response, ref sample);
 
-    private static bool Version(SampleScope scope, HttpMessage m, ref Sample sample) =>
-        sample.SetCopy(scope, m.Framing != Framing.Fields ? "2.0"u8 : m.Minor == 0 ? "1.0"u8 : "1.1"u8);
+    private static bool Version(SampleScope scope, HttpMessage m, ref Sample sample)
+    {
+        if (m.Framing != Framing.Fields)
+        {
+            return sample.SetCopy(scope, "2.0"u8);
+        }
+
+        return sample.SetCopy(scope, m.Minor == 0 ? "1.0"u8 : "1.1"u8);
+    }
 
     private static bool Status(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
@@ -215,8 +255,8 @@ internal static unsafe class HttpFetches
     private static ReadOnlySpan<byte> Name(SampleArguments arguments) => ((SampleArgument)arguments.Data!).Bytes;
 
     /// <summary>
-    /// One comma-separated value: with a number that occurrence (negative: from the end), else one after the other in
-    /// an ACL, and the last where only one is asked for.
+    /// Fetches one comma-separated value of a header. An occurrence number selects it, from the end if negative.
+    /// Without one, an ACL gets all values in turn, and any other caller gets the last.
     /// </summary>
     private static bool Header(SampleScope scope, HttpMessage m, SampleArguments arguments, ref Sample sample)
     {
@@ -239,7 +279,7 @@ internal static unsafe class HttpFetches
         return Occurrence(m, Name(arguments), occurrence, ref sample);
     }
 
-    /// <summary>The value with that number, from 1, or from the end where it is negative.</summary>
+    /// <summary>Fetches the value with that number, counted from 1, or from the end if it is negative.</summary>
     public static bool Occurrence(HttpMessage m, ReadOnlySpan<byte> name, long occurrence, ref Sample sample)
     {
         if (occurrence < 0)
@@ -311,7 +351,7 @@ internal static unsafe class HttpFetches
             return false;
         }
 
-        // 32 bits that wrap, as the original reads header numbers.
+        // The number wraps at 32 bits, as in HAProxy.
         uint value = 0;
         var text = sample.Bytes;
         int i = text.Length > 0 && text[0] == '-' ? 1 : 0;
@@ -324,9 +364,22 @@ internal static unsafe class HttpFetches
         return true;
     }
 
-    private static bool IsAddressAndPort(ReadOnlySpan<byte> text) => !text.ContainsAnyExcept(AddressAndPort)
-        && text.IndexOf((byte)':') is var colon && (colon < 0
-            || (text[(colon + 1)..] is [_, ..] port && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9')));
+    private static bool IsAddressAndPort(ReadOnlySpan<byte> text)
+    {
+        if (text.ContainsAnyExcept(AddressAndPort))
+        {
+            return false;
+        }
+
+        int colon = text.IndexOf((byte)':');
+        if (colon < 0)
+        {
+            return true;
+        }
+
+        var port = text[(colon + 1)..];
+        return !port.IsEmpty && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9');
+    }
 
     private static bool HeaderIp(SampleScope scope, HttpMessage m, SampleArguments arguments, ref Sample sample)
     {
@@ -491,7 +544,7 @@ internal static unsafe class HttpFetches
             return false;
         }
 
-        // A part of a message: it does not move.
+        // The bytes are a part of the message, whose memory does not move.
         fixed (byte* p = part)
         {
             sample.SetText(p, part.Length);
@@ -500,7 +553,9 @@ internal static unsafe class HttpFetches
         return true;
     }
 
-    /// <summary>Is the head there? If not, it may still come in TCP content rules.</summary>
+    /// <summary>
+    /// Whether the message's headers are available. If not, they may still arrive while TCP content rules wait.
+    /// </summary>
     public static bool Ready(SampleScope scope, HttpMessage message, ref Sample sample)
     {
         if (message.Present)
