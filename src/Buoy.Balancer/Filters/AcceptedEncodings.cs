@@ -4,7 +4,7 @@ using Buoy.Http;
 
 namespace Buoy.Balancer.Filters;
 
-/// <summary>Content codings as one bit each: those that a client takes, or that an answer has.</summary>
+/// <summary>A set of content codings: those that a client accepts, or those of a response's body.</summary>
 [Flags]
 internal enum ContentCodings : uint
 {
@@ -19,10 +19,10 @@ internal enum ContentCodings : uint
     Pack200 = 128,
     AesGcm = 256,
 
-    /// <summary>Anything.</summary>
+    /// <summary>Every registered coding.</summary>
     All = 0x1ff,
 
-    /// <summary>A coding that nobody registered.</summary>
+    /// <summary>A coding that is not registered.</summary>
     Unknown = 0x200,
 }
 
@@ -31,7 +31,10 @@ internal static class AcceptedEncodings
 {
     private const int FullQuality = 1000;
 
-    /// <summary>Parts a coding from its weight, in thousandths; what is no number weighs nothing.</summary>
+    /// <summary>
+    /// Returns the coding of a list element, and its q-value in thousandths. A q-value that is not a number counts as
+    /// 0.
+    /// </summary>
     public static ReadOnlySpan<byte> Split(ReadOnlySpan<byte> element, out int quality)
     {
         quality = FullQuality;
@@ -74,7 +77,8 @@ internal static class AcceptedEncodings
     }
 
     /// <summary>
-    /// What a request takes. Without a word about it, everything; identity unless it is refused by name.
+    /// Returns the codings that a request accepts. Without Accept-Encoding it accepts all. Identity is accepted unless
+    /// it is refused by name.
     /// </summary>
     public static ContentCodings Of(HttpMessage request)
     {
@@ -100,7 +104,7 @@ internal static class AcceptedEncodings
         return codings;
     }
 
-    /// <summary>What an answer's body is coded in.</summary>
+    /// <summary>Returns the codings of a response's body.</summary>
     public static ContentCodings OfResponse(HttpMessage response)
     {
         var codings = ContentCodings.None;

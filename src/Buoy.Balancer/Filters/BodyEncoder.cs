@@ -4,8 +4,8 @@ using System.IO.Hashing;
 namespace Buoy.Balancer.Filters;
 
 /// <summary>
-/// Compresses one body after the other, and frames it in chunks. It keeps only checksums. What it made stands in a
-/// buffer that all bodies of a shard share, until the next call.
+/// Compresses one body at a time, and frames it in chunks. It keeps only checksums between calls. Its output is in a
+/// buffer that all bodies of a shard share, and is valid until the next call.
 /// </summary>
 internal sealed class BodyEncoder(EncodedBytes into)
 {
@@ -14,7 +14,9 @@ internal sealed class BodyEncoder(EncodedBytes into)
     private uint _adler, _length;
     private bool _begun, _ended;
 
-    /// <summary>RFC 1952 and RFC 1950; both say "fastest".</summary>
+    /// <summary>
+    /// The gzip header (RFC 1952) or the zlib header (RFC 1950). Both declare the fastest compression level.
+    /// </summary>
     private ReadOnlySpan<byte> Header => _algorithm switch
     {
         CompressionAlgorithm.Gzip => [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 4, 3],
@@ -67,7 +69,8 @@ internal sealed class BodyEncoder(EncodedBytes into)
     }
 
     /// <summary>
-    /// The piece as a chunk: all that was given is in it. <paramref name="last"/>: the body ends, with these trailers.
+    /// Finishes the piece, and returns it as a chunk that contains everything added so far. If <paramref name="last"/>
+    /// is true, the body ends with these trailers.
     /// </summary>
     public ReadOnlySpan<byte> End(bool last, ReadOnlySpan<byte> trailers)
     {

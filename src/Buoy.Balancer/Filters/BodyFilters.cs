@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Filters;
 
 /// <summary>
-/// The filters of one direction of a stream. All see the content as it came. The encoder, if any, replaces it, and
-/// pacers decide when the result is sent.
+/// The body filters for one direction of a stream. All of them see the original content. The encoder, if there is one,
+/// replaces the content, and pacers (bandwidth limits) decide when the result is sent.
 /// </summary>
 internal sealed class BodyFilters
 {
@@ -19,10 +19,10 @@ internal sealed class BodyFilters
 
     public BodyEncoder? Encoder { get; private set; }
 
-    /// <summary>When held bytes are offered to the pacers again.</summary>
+    /// <summary>When to ask the pacers again for the bytes that they have held back.</summary>
     public long RetryAt { get; set; } = long.MaxValue;
 
-    /// <summary>Bytes that the pacers have let pass, and the receiver has not taken yet.</summary>
+    /// <summary>The number of bytes that the pacers have allowed, but the receiver has not taken yet.</summary>
     public int Granted { get; set; }
 
     public void Add(IBodyFilter filter)
@@ -43,9 +43,10 @@ internal sealed class BodyFilters
     }
 
     /// <summary>
-    /// Takes the next bytes as they came, and gives those to send, which are valid until the next call.
+    /// Passes the next received bytes through the filters. Returns the bytes to send, which are valid until the next
+    /// call.
     /// </summary>
-    /// <param name="trailers">Those of a body that is not chunked.</param>
+    /// <param name="trailers">The trailers of a body that is not chunked.</param>
     public ReadOnlySpan<byte> Take(
         ReadOnlySpan<byte> bytes, bool last, bool chunked = false, ReadOnlySpan<byte> trailers = default)
     {
@@ -83,7 +84,10 @@ internal sealed class BodyFilters
         return Encoder.End(last, DropsTrailers ? default : trailers);
     }
 
-    /// <summary>Asks the pacers for up to that many bytes, unless some are still granted. False: none yet.</summary>
+    /// <summary>
+    /// Asks the pacers for up to that many bytes, unless some are still granted. Returns false if nothing may be sent
+    /// yet.
+    /// </summary>
     public bool Grant(int bytes, long now)
     {
         if (Granted > 0)

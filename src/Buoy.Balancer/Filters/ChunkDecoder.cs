@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Filters;
 
 /// <summary>
-/// Takes the framing off a chunked body that comes in pieces. The framing was checked before (<see
-/// cref="Http.BodyTracker"/>), so that nothing here can be wrong.
+/// Removes the framing from a chunked body that arrives in pieces. It checks nothing, because
+/// <see cref="Http.BodyTracker"/> has already validated the framing.
 /// </summary>
 internal struct ChunkDecoder
 {
@@ -14,7 +14,7 @@ internal struct ChunkDecoder
     private int _trailerLength;
     private bool _skipsTrailers;
 
-    /// <summary>Ready for another body.</summary>
+    /// <summary>Prepares the decoder for another body.</summary>
     public void Reset()
     {
         _part = Part.Size;
@@ -22,14 +22,15 @@ internal struct ChunkDecoder
         _trailerLength = 0;
     }
 
-    /// <summary>The last chunk and the trailers were read.</summary>
+    /// <summary>Whether the last chunk and the trailers have been read.</summary>
     public readonly bool Done => _part == Part.Done;
 
-    /// <summary>Trailer lines with their line ends, without the empty one behind them.</summary>
+    /// <summary>The trailer lines with their line ends, without the empty line that follows them.</summary>
     public readonly ReadOnlySpan<byte> Trailers => _trailers.AsSpan(0, _trailerLength);
 
     /// <summary>
-    /// Reads on; <paramref name="data"/> is what it found of the content. The number of bytes it read.
+    /// Reads up to the end of the next piece of content, which it returns in <paramref name="data"/>. Returns the
+    /// number of bytes consumed.
     /// </summary>
     public int Read(ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> data)
     {
@@ -52,7 +53,7 @@ internal struct ChunkDecoder
         return i;
     }
 
-    /// <summary>Copies the content of a body's beginning, and gives its length.</summary>
+    /// <summary>Decodes the beginning of a chunked body into a buffer, and returns the length of the content.</summary>
     public static int Decode(ReadOnlySpan<byte> bytes, Span<byte> into)
     {
         var decoder = new ChunkDecoder { _skipsTrailers = true };

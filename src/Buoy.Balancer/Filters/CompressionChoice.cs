@@ -5,8 +5,8 @@ using Buoy.Http;
 namespace Buoy.Balancer.Filters;
 
 /// <summary>
-/// Which answers are compressed, and how: by what a request accepts, then by what the answer is (configuration manual
-/// 4.2 "compression algo" has the list of conditions).
+/// Decides which responses are compressed, and with which algorithm: first by what the request accepts, then by the
+/// response's headers (configuration manual 4.2 "compression algo" has the list of conditions).
 /// </summary>
 internal static unsafe class CompressionChoice
 {
@@ -18,7 +18,10 @@ internal static unsafe class CompressionChoice
     private static readonly SampleArgument Gzip = new(ArgumentType.Text, "gzip");
     private static readonly SampleArgument Deflate = new(ArgumentType.Text, "deflate");
 
-    /// <summary>The algorithm for answers to this request; with offload, the server does not learn of it.</summary>
+    /// <summary>
+    /// Chooses the algorithm for the response to this request. With offload, it also removes Accept-Encoding from the
+    /// request.
+    /// </summary>
     public static CompressionAlgorithm Choose(HttpMessage request, CompressionConfig config, bool offload)
     {
         if (config.Algorithms.Count == 0 || request.Minor == 0 || IsOldBrowser(request))
@@ -62,7 +65,8 @@ internal static unsafe class CompressionChoice
     }
 
     /// <summary>
-    /// Changes the answer's head for a compressed body; false, and nothing is changed, where the answer stays as it is.
+    /// Changes the message's headers for a compressed body. Returns false, and changes nothing, if the message is not
+    /// to be compressed.
     /// </summary>
     public static bool Begin(
         SampleScope scope, CompressionAlgorithm algorithm, CompressionConfig config, bool response = true)
@@ -101,7 +105,7 @@ internal static unsafe class CompressionChoice
         return true;
     }
 
-    /// <summary>Its name, as <c>res.comp_algo</c> gives it.</summary>
+    /// <summary>Returns the algorithm's name, as <c>res.comp_algo</c> reports it.</summary>
     public static string Name(CompressionAlgorithm algorithm) => algorithm switch
     {
         CompressionAlgorithm.Identity => "identity", CompressionAlgorithm.Gzip => "gzip",
@@ -127,8 +131,8 @@ internal static unsafe class CompressionChoice
     }
 
     /// <summary>
-    /// Browsers of the Mozilla/4 kind cannot be trusted with it, but for Internet Explorer 7 to 9, and 6 with the
-    /// second service pack; looked for where these write it.
+    /// Mozilla/4 browsers cannot be trusted with compression, except for Internet Explorer 7 to 9, and 6 with Service
+    /// Pack 2. These are recognized at fixed offsets in the User-Agent.
     /// </summary>
     private static bool IsOldBrowser(HttpMessage request)
     {
@@ -156,7 +160,7 @@ internal static unsafe class CompressionChoice
             || (agent[VersionAt] == '6' && (agent.Length < PackAt + 3 || !agent[PackAt..].StartsWith("SV1"u8)));
     }
 
-    /// <summary>Has the body an end that is known, and anything in it?</summary>
+    /// <summary>Returns true if the body's end can be recognized, and the body is not declared to be empty.</summary>
     private static bool IsFramed(HttpMessage m, out bool chunked)
     {
         int coding = m.Find("transfer-encoding"u8);
@@ -211,7 +215,10 @@ internal static unsafe class CompressionChoice
         return false;
     }
 
-    /// <summary>One well-formed entity tag at most; <paramref name="at"/> is its line, -1 = there is none.</summary>
+    /// <summary>
+    /// Returns true if the message has no ETag, or exactly one that is well-formed. <paramref name="at"/> is the index
+    /// of that header, or -1 if there is none.
+    /// </summary>
     private static bool TagAllows(HttpMessage m, out int at)
     {
         at = m.Find("etag"u8);
@@ -229,7 +236,9 @@ internal static unsafe class CompressionChoice
         return tag.Length >= 2 && tag[0] == '"' && tag[^1] == '"' && m.Find("etag"u8, at + 1) < 0;
     }
 
-    /// <summary>Some caches read only one Vary line, so the server's is extended.</summary>
+    /// <summary>
+    /// Adds Accept-Encoding to Vary. An existing header is extended, because some caches read only one Vary line.
+    /// </summary>
     private static void AddVary(SampleScope scope, HttpMessage m)
     {
         int last = -1;
@@ -261,7 +270,7 @@ internal static unsafe class CompressionChoice
         line.ValueLength += (before == 0 ? 0 : 1) + VaryValue.Length;
     }
 
-    /// <summary>A strong tag speaks of the very bytes, which change: it becomes a weak one.</summary>
+    /// <summary>Makes a strong ETag weak. A strong one identifies the exact bytes, which compression changes.</summary>
     private static void Weaken(SampleScope scope, ref HeaderLine line)
     {
         byte* p = line.Value[0] == 'W' ? null : scope.Temporary.Take(line.ValueLength + 2);

@@ -5,7 +5,7 @@ internal enum CompressionAlgorithm : byte
 {
     None,
 
-    /// <summary>Chunked, and nothing else: to look at the mechanism.</summary>
+    /// <summary>Only applies chunked encoding, without compressing. It is meant for debugging.</summary>
     Identity,
     Gzip,
 
@@ -20,17 +20,20 @@ internal enum CompressionAlgorithm : byte
 internal sealed record CompressionConfig
 {
     /// <summary>
-    /// In the order in which a client's words are compared with them: what was named last comes first.
+    /// The algorithms, in the order in which they are matched against Accept-Encoding: the one configured last comes
+    /// first.
     /// </summary>
     public IReadOnlyList<CompressionAlgorithm> Algorithms { get; init; } = [];
 
-    /// <summary>Beginnings of content types, lower-case; none = every answer.</summary>
+    /// <summary>
+    /// The prefixes of the content types to compress, in lower case. If the list is empty, every type is compressed.
+    /// </summary>
     public IReadOnlyList<string> Types { get; init; } = [];
 
-    /// <summary>minsize-res: an answer that is known to be shorter stays as it is, bytes.</summary>
+    /// <summary><c>minsize-res</c>, in bytes. A response that is known to be shorter is not compressed.</summary>
     public long Smallest { get; init; }
 
-    /// <summary>Servers are not told that the client takes compressed answers.</summary>
+    /// <summary>Whether Accept-Encoding is removed from requests, so that servers do not compress.</summary>
     public bool Offload { get; init; }
 
     /// <summary><c>algo-req</c>, <c>type-req</c> and <c>minsize-req</c>.</summary>

@@ -5,26 +5,34 @@ using System.Runtime.Intrinsics;
 namespace Buoy.Balancer.Filters;
 
 /// <summary>
-/// Deflate (RFC 1951) with greedy matches and the fixed Huffman codes. A block refers to nothing before it and ends at
-/// a byte, so a stream keeps no state, and one deflater serves all streams of a shard.
+/// Deflate (RFC 1951) with greedy matching and the fixed Huffman codes. A block refers to no earlier block and ends on
+/// a byte boundary, so a stream keeps no state, and one deflater serves all streams of a shard.
 /// </summary>
 internal sealed unsafe class Deflater
 {
-    /// <summary>The window: no distance within a block is too far.</summary>
+    /// <summary>The size of deflate's window, so that every distance within a block can be encoded.</summary>
     public const int MaxBlock = 32768;
 
     private const int MinMatch = 4, MaxMatch = 256, HashBits = 13, StoredHeader = 5, EndOfBlockBits = 7;
 
-    /// <summary>Where <see cref="Codes"/> has the lengths and the distance symbols, behind the literals.</summary>
+    /// <summary>
+    /// The offsets in <see cref="Codes"/> of the length codes and the distance codes, which follow the literals.
+    /// </summary>
     private const int Lengths = 256, Distances = Lengths + MaxMatch + 1;
 
-    /// <summary>Each code's bits in the order of sending, above one byte with their number.</summary>
+    /// <summary>
+    /// The Huffman codes. In each entry the low byte is the number of bits, and the rest holds the bits in the order in
+    /// which they are sent.
+    /// </summary>
     private static readonly uint[] Codes = MakeCodes();
 
-    /// <summary>Where four bytes with that hash last began.</summary>
+    /// <summary>Maps the hash of four bytes to the position where such bytes last began.</summary>
     private readonly ushort[] _seen = new ushort[1 << HashBits];
 
-    /// <summary>The room that a block needs: nine bits for a byte, its frame, and the slack of wide stores.</summary>
+    /// <summary>
+    /// Returns the output space that a block needs: nine bits for each byte, the block's framing, and slack for
+    /// eight-byte writes.
+    /// </summary>
     public static int MaxOutput(int length) => length + (length / 8) + 32;
 
     /// <summary>Compresses one block; returns the bytes written.</summary>
@@ -33,7 +41,7 @@ internal sealed unsafe class Deflater
         ArgumentOutOfRangeException.ThrowIfGreaterThan(block.Length, MaxBlock);
         ArgumentOutOfRangeException.ThrowIfLessThan(into.Length, MaxOutput(block.Length));
 
-        // A stale position could lie beyond this block, and would let one response shape another.
+        // A stale position could lie beyond this block, and would let one response influence another's output.
         Array.Clear(_seen);
         fixed (byte* input = block, start = into)
         fixed (ushort* seen = _seen)
@@ -62,7 +70,7 @@ internal sealed unsafe class Deflater
         nint at = 0;
         if (length > 0)
         {
-            // An empty slot names position 0, which must lie behind.
+            // An empty hash slot means position 0, so that position must be passed before matching starts.
             bits.Put(codes[input[at++]]);
         }
 
@@ -103,7 +111,7 @@ internal sealed unsafe class Deflater
             bits.Put(codes[input[at++]]);
         }
 
-        // An empty stored block brings a stream that goes on to the end of a byte.
+        // A block that is not the last is followed by an empty stored block, which pads the stream to a byte boundary.
         bits.Put(0, endBits);
         bits.Put(0, -bits.Count & 7);
         if (!last)
@@ -114,7 +122,10 @@ internal sealed unsafe class Deflater
         return bits.Next;
     }
 
-    /// <summary>Stores eight bytes for each code and advances by the complete ones, which needs no branch.</summary>
+    /// <summary>
+    /// Writes bits without branching: it stores eight bytes for each code, and advances by the number of complete
+    /// bytes.
+    /// </summary>
     private struct Bits
     {
         public byte* Next;
@@ -136,7 +147,10 @@ internal sealed unsafe class Deflater
         }
     }
 
-    /// <summary>RFC 1951, 3.2.5 and 3.2.6. Distance symbols all have five bits, and come without that number.</summary>
+    /// <summary>
+    /// Builds <see cref="Codes"/> (RFC 1951, 3.2.5 and 3.2.6). Distance codes all have five bits, so their entries omit
+    /// the count.
+    /// </summary>
     private static uint[] MakeCodes()
     {
         uint[] codes = new uint[Distances + 30];

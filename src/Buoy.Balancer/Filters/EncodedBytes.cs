@@ -1,9 +1,11 @@
 namespace Buoy.Balancer.Filters;
 
-/// <summary>What all compressed bodies of a shard share: the compressor, its input, and one chunk of output.</summary>
+/// <summary>
+/// The buffers that all compressed bodies of a shard share: the compressor, its input, and one chunk of output.
+/// </summary>
 internal sealed class EncodedBytes
 {
-    /// <summary>Room for the size of the chunk: eight digits and a line end.</summary>
+    /// <summary>The space reserved for the chunk's size line: eight digits and CRLF.</summary>
     private const int Front = 10;
     private readonly Deflater _deflater = new();
 
@@ -46,7 +48,7 @@ internal sealed class EncodedBytes
         }
     }
 
-    /// <summary>The content as a chunk, with the end of the body where it is the last one.</summary>
+    /// <summary>Returns the output as a chunk. If it is the last, the final chunk and the trailers follow it.</summary>
     public ReadOnlySpan<byte> Chunk(bool last, ReadOnlySpan<byte> trailers)
     {
         int start = Front;

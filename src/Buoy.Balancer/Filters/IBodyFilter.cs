@@ -1,23 +1,27 @@
 namespace Buoy.Balancer.Filters;
 
-/// <summary>One step of a body on its way (configuration manual 9). Rules add it, and adapt the headers.</summary>
+/// <summary>
+/// A filter that a message body passes through (configuration manual 9). The rule that adds it also adapts the headers.
+/// </summary>
 internal interface IBodyFilter
 {
-    /// <summary>Sees the next content, without chunk framing.</summary>
+    /// <summary>Called with the next piece of content, without chunk framing.</summary>
     void Add(ReadOnlySpan<byte> content)
     {
     }
 
-    /// <summary>The body is whole. Not called for one that is cut short.</summary>
+    /// <summary>Called when the body is complete. Not called for a truncated body.</summary>
     void Complete(ReadOnlySpan<byte> trailers)
     {
     }
 }
 
-/// <summary>A filter that holds bytes back.</summary>
+/// <summary>A filter that limits how fast a body is sent.</summary>
 internal interface IBodyPacer : IBodyFilter
 {
-    /// <summary>How many of these bytes may be sent now. If none, it gives the time to ask again.</summary>
+    /// <summary>
+    /// Returns how many of these bytes may be sent now. If it returns 0, it also sets the time to ask again.
+    /// </summary>
     int Allow(int bytes, long now, out long retryAt);
 
     void Spend(int bytes, long now);

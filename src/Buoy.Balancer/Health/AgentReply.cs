@@ -3,32 +3,34 @@ using System.Globalization;
 namespace Buoy.Balancer.Health;
 
 /// <summary>
-/// A line of an agent (configuration manual 5.2 <c>agent-check</c>): words in any order, separated by commas, spaces
-/// and tabs; what follows a word that begins with "#" is told to the operator.
+/// An agent's reply line (configuration manual 5.2 <c>agent-check</c>). It has words in any order, separated by commas,
+/// spaces and tabs. A word that begins with "#" starts a comment, which is shown to the operator.
 /// </summary>
 public sealed record AgentReply
 {
     private static readonly char[] Separators = [' ', '\t', ',', '\r', '\n'];
 
-    /// <summary>up, down, stopped or fail: passed, failed; otherwise unchanged.</summary>
+    /// <summary>
+    /// Passed for "up", failed for "down", "stopped" or "fail", and otherwise <see cref="CheckStatus.Checked"/>.
+    /// </summary>
     public CheckStatus Status { get; init; } = CheckStatus.Checked;
 
-    /// <summary>The words and the comment as they are shown.</summary>
+    /// <summary>The description of the reply, as it is shown to the operator.</summary>
     public string Info { get; init; } = "";
 
-    /// <summary>ready, drain or maint; null = none of them.</summary>
+    /// <summary>"ready", "drain" or "maint", or null if the reply has none of them.</summary>
     public string? Admin { get; init; }
 
-    /// <summary>Percent of the initial weight; null = unchanged.</summary>
+    /// <summary>The new weight as a percentage of the initial one, or null if the reply has none.</summary>
     public int? Percent { get; init; }
 
-    /// <summary>An absolute weight; null = unchanged.</summary>
+    /// <summary>The new absolute weight, or null if the reply has none.</summary>
     public int? Weight { get; init; }
 
-    /// <summary>Limit of connections; null = unchanged.</summary>
+    /// <summary>The new connection limit, or null if the reply has none.</summary>
     public int? MaxConn { get; init; }
 
-    /// <summary>Reads a line. Never fails: what it does not know, it reports.</summary>
+    /// <summary>Parses a line. It never fails: problems are reported in <see cref="Info"/>.</summary>
     public static AgentReply Read(string line)
     {
         string comment = "";

@@ -2,15 +2,17 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Health;
 
-/// <summary>Replies that no pattern describes. Null = more bytes are needed.</summary>
+/// <summary>
+/// Parses the health check replies that no pattern can describe. The parsers return null if more bytes are needed.
+/// </summary>
 internal static class BuiltInReplies
 {
     private static readonly CheckReport Good = new(CheckStatus.L7Ok, 0, "");
     private static readonly CheckReport Malformed = new(CheckStatus.L7Response, 0, "");
 
     /// <summary>
-    /// The MySQL handshake packet (number 0), or the packet behind it: 3 bytes of length, the sequence number, then the
-    /// payload, which begins with 0xFF, an error code and a text where it is an error.
+    /// Parses the MySQL handshake packet (number 0), or the packet after it. A packet has 3 bytes of length, the
+    /// sequence number, and the payload. An error's payload is 0xFF, an error code and a text.
     /// </summary>
     public static CheckReport? Mysql(ReadOnlySpan<byte> data, bool closed, bool second)
     {
@@ -102,7 +104,8 @@ internal static class BuiltInReplies
     private static int Length(ReadOnlySpan<byte> packet) => packet[0] | (packet[1] << 8) | (packet[2] << 16);
 
     /// <summary>
-    /// How long a BER element is, its head included; what is too long to be an answer counts as its head only.
+    /// Returns the length of a BER element, including its tag and length bytes. If the content is too long for a reply,
+    /// only those bytes are counted.
     /// </summary>
     private static int WholeLength(ReadOnlySpan<byte> data)
     {
@@ -117,7 +120,7 @@ internal static class BuiltInReplies
         return 2 + bytes + (length is > 0 and < 1L << (8 * MaxLength) ? (int)length : 0);
     }
 
-    /// <summary>A length of BER: one byte, or 0x80 + n and n bytes.</summary>
+    /// <summary>Skips a BER length, which is either one byte, or 0x80 + n followed by n bytes.</summary>
     private static bool SkipLength(ReadOnlySpan<byte> data, ref int at)
     {
         if (at >= data.Length)

@@ -2,7 +2,9 @@ using System.Buffers;
 
 namespace Buoy.Balancer.Health;
 
-/// <summary>What a check has received. It is pooled, because each collection of garbage stops all shards.</summary>
+/// <summary>
+/// The bytes that a health check has received. The array is pooled, because each garbage collection pauses all shards.
+/// </summary>
 internal sealed class CheckBuffer(int size) : IDisposable
 {
     private byte[]? _bytes;
@@ -11,7 +13,7 @@ internal sealed class CheckBuffer(int size) : IDisposable
 
     public ReadOnlyMemory<byte> Memory => _bytes.AsMemory(0, Count);
 
-    /// <summary>What does not fit is dropped.</summary>
+    /// <summary>Appends the bytes, and drops those that do not fit.</summary>
     public void Add(ReadOnlySpan<byte> data)
     {
         data = data[..Math.Min(size - Count, data.Length)];

@@ -4,7 +4,7 @@ using Buoy.Balancer.Health;
 
 namespace Buoy.Balancer.Health;
 
-/// <summary>What a health check speaks.</summary>
+/// <summary>The protocol of a health check.</summary>
 public enum CheckKind
 {
     /// <summary>Connect only, or <c>option tcp-check</c> with its rules.</summary>
@@ -23,14 +23,16 @@ public enum CheckKind
 /// <summary>option httpchk METHOD URI VERSION.</summary>
 public sealed record HttpCheckConfig(string Method, string Uri, string Version)
 {
-    /// <summary>Headers hidden behind the version, the old way.</summary>
+    /// <summary>Headers given in the legacy syntax, appended to the version after \r\n.</summary>
     public IReadOnlyList<(string Name, CheckText Value)> Headers { get; init; } = [];
 
-    /// <summary>Body hidden behind the headers; null = none.</summary>
+    /// <summary>A body given in the legacy syntax, after those headers, or null.</summary>
     public CheckText? Body { get; init; }
 }
 
-/// <summary>How a backend checks, beside its <see cref="CheckKind"/>: rules and arguments of the options.</summary>
+/// <summary>
+/// A backend's health check rules, and the arguments of its check options. See also <see cref="CheckKind"/>.
+/// </summary>
 public sealed record CheckRulesConfig
 {
     /// <summary>The <c>tcp-check</c> rules.</summary>
@@ -45,7 +47,7 @@ public sealed record CheckRulesConfig
     /// <summary>http-check send-state.</summary>
     public bool SendState { get; init; }
 
-    /// <summary>User of mysql-check and pgsql-check; null = none.</summary>
+    /// <summary>The user of mysql-check and pgsql-check, or null if none is given.</summary>
     public string? User { get; init; }
 
     /// <summary>mysql-check … pre-41.</summary>
@@ -64,19 +66,19 @@ public sealed record CheckRulesConfig
 /// <summary>One rule of a check (configuration manual 4.2 <c>tcp-check</c>, <c>http-check</c>).</summary>
 public abstract record CheckStep
 {
-    /// <summary>Its own comment; null = none.</summary>
+    /// <summary>The rule's <c>comment</c> argument, or null.</summary>
     public string? Comment { get; init; }
 }
 
-/// <summary>tcp-check comment: the comment of the rule behind it.</summary>
+/// <summary><c>tcp-check comment</c>, which gives a comment to the rule that follows it.</summary>
 public sealed record CheckComment : CheckStep;
 
-/// <summary>set-var, set-var-fmt: one of expression and format.</summary>
+/// <summary><c>set-var</c>, which has an expression, or <c>set-var-fmt</c>, which has a format.</summary>
 public sealed record CheckSetVariable : CheckStep
 {
     internal VariableName Name { get; init; }
 
-    /// <summary><c>ifset</c>, <c>ifgt</c> …: all must hold.</summary>
+    /// <summary>Conditions such as <c>ifset</c> and <c>ifgt</c>. The variable is set only if all are true.</summary>
     internal IReadOnlyList<string> Conditions { get; init; } = [];
 
     internal SampleExpression? Expression { get; init; }
@@ -93,52 +95,52 @@ public sealed record CheckUnsetVariable : CheckStep
 /// <summary>tcp-check connect.</summary>
 public sealed record CheckConnect : CheckStep
 {
-    /// <summary>null = the check's or server's port.</summary>
+    /// <summary>The port, or null to use the check's or the server's port.</summary>
     public int? Port { get; init; }
 
-    /// <summary>What gives the port when it is not fixed; null = it is.</summary>
+    /// <summary>The expression that gives the port, or null if the port is fixed.</summary>
     internal SampleExpression? PortExpression { get; init; }
 
-    /// <summary>null = the check's or server's address.</summary>
+    /// <summary>The address, or null to use the check's or the server's address.</summary>
     public IPAddress? Address { get; init; }
 
-    /// <summary>The port behind <see cref="Address"/>, which counts where <see cref="Port"/> is null.</summary>
+    /// <summary>The port written after <see cref="Address"/>. It is used if <see cref="Port"/> is null.</summary>
     public int? AddressPort { get; init; }
     public bool SendProxy { get; init; }
 
     /// <summary>ssl: the connection is encrypted.</summary>
     public bool Tls { get; init; }
 
-    /// <summary>sni; null = the server line's, with <see cref="Default"/>.</summary>
+    /// <summary><c>sni</c>. If it is null and <see cref="Default"/> is set, the server line's name is used.</summary>
     public string? ServerName { get; init; }
 
-    /// <summary>alpn; null = the server line's.</summary>
+    /// <summary><c>alpn</c>, or null to use the server line's protocols.</summary>
     public IReadOnlyList<string>? Protocols { get; init; }
 
-    /// <summary>proto; null = as the server line or the handshake says.</summary>
+    /// <summary><c>proto</c>, or null if the server line or the TLS handshake decides.</summary>
     public string? Protocol { get; init; }
 
-    /// <summary>Through the SOCKS4 proxy of the server line.</summary>
+    /// <summary>Whether to connect through the server line's SOCKS4 proxy.</summary>
     public bool ViaSocks4 { get; init; }
 
-    /// <summary>Close in good order instead of by a reset.</summary>
+    /// <summary>Whether to close the connection cleanly instead of resetting it.</summary>
     public bool Linger { get; init; }
 
-    /// <summary>The server line's settings (check-send-proxy) hold.</summary>
+    /// <summary>Whether the server line's settings, such as check-send-proxy, apply.</summary>
     public bool Default { get; init; }
 }
 
 /// <summary>tcp-check send, send-binary, send-lf, send-binary-lf.</summary>
 public sealed record CheckSend(byte[] Data) : CheckStep
 {
-    /// <summary>Evaluated instead of <see cref="Data"/>; null = not.</summary>
+    /// <summary>If not null, this log-format text is evaluated and sent instead of <see cref="Data"/>.</summary>
     public CheckText? Text { get; init; }
 
     /// <summary><see cref="Text"/> evaluates to hexadecimal digits.</summary>
     public bool Hexadecimal { get; init; }
 }
 
-/// <summary>http-check send. Null = not given: OPTIONS, /, HTTP/1.0.</summary>
+/// <summary><c>http-check send</c>. A null method, URI or version defaults to OPTIONS, / or HTTP/1.0.</summary>
 public sealed record CheckHttpSend : CheckStep
 {
     public string? Method { get; init; }
@@ -148,7 +150,7 @@ public sealed record CheckHttpSend : CheckStep
     public CheckText? Body { get; init; }
 }
 
-/// <summary>What an expect rule looks at.</summary>
+/// <summary>The kind of match of an expect rule.</summary>
 public enum CheckMatch
 {
     String,
@@ -160,25 +162,25 @@ public enum CheckMatch
     Header,
     FullHeader,
 
-    /// <summary>Parsers of the built-in protocols.</summary>
+    /// <summary>This and the next four use the parsers of the built-in protocols.</summary>
     MysqlGreeting,
     MysqlReply,
     Ldap,
     Spop,
     Agent,
 
-    /// <summary><c>expect custom</c> without a parser of its own: always good.</summary>
+    /// <summary><c>expect custom</c> without a parser of its own, which always passes.</summary>
     Anything,
 }
 
-/// <summary>Does a regular expression match somewhere in a response?</summary>
+/// <summary>Returns true if a regular expression matches somewhere in a response.</summary>
 public delegate bool CheckPattern(ReadOnlySpan<byte> text);
 
-/// <summary>A header's name or value to find: how, and what.</summary>
+/// <summary>A pattern for a header's name or value, with its match method.</summary>
 /// <param name="Method">str, beg, end, sub, reg.</param>
 public sealed record HeaderPattern(string Method, CheckText Text, CheckPattern? Regex)
 {
-    /// <summary>Does the text fit what the pattern evaluated to?</summary>
+    /// <summary>Returns true if the text matches the evaluated pattern.</summary>
     public bool Matches(string text, string pattern, bool ignoreCase)
     {
         var how = ignoreCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
@@ -196,14 +198,15 @@ public sealed record HeaderPattern(string Method, CheckText Text, CheckPattern? 
 /// <summary>tcp-check expect, http-check expect.</summary>
 public sealed record CheckExpect(CheckMatch Match) : CheckStep
 {
-    /// <summary>Preceded by "!".</summary>
+    /// <summary>Whether the match is negated with "!".</summary>
     public bool Inverse { get; init; }
 
-    /// <summary>The bytes of string and binary.</summary>
+    /// <summary>The bytes to find, for <c>string</c> and <c>binary</c>.</summary>
     public byte[] Pattern { get; init; } = [];
 
     /// <summary>
-    /// string-lf and binary-lf: what <see cref="Pattern"/> is made of when it is needed; null = it is fixed.
+    /// For <c>string-lf</c> and <c>binary-lf</c>: the format that is evaluated in place of <see cref="Pattern"/>. Null
+    /// if the pattern is fixed.
     /// </summary>
     public CheckText? PatternText { get; init; }
 
@@ -211,12 +214,15 @@ public sealed record CheckExpect(CheckMatch Match) : CheckStep
     public string Text { get; init; } = "";
     public CheckPattern? Regex { get; init; }
 
-    /// <summary>Status codes, from … to.</summary>
+    /// <summary>The ranges of status codes that match.</summary>
     public IReadOnlyList<(int From, int To)> Codes { get; init; } = [];
     public HeaderPattern? Name { get; init; }
     public HeaderPattern? Value { get; init; }
 
-    /// <summary>Bytes to have before looking; -1 = look at once, wait for more while it does not match.</summary>
+    /// <summary>
+    /// <c>min-recv</c>: the bytes to receive before matching. -1 means to match at once, and to wait for more bytes as
+    /// long as there is no match.
+    /// </summary>
     public int MinRecv { get; init; } = -1;
     public CheckStatus? OkStatus { get; init; }
     public CheckStatus? ErrorStatus { get; init; }
@@ -224,12 +230,16 @@ public sealed record CheckExpect(CheckMatch Match) : CheckStep
     public CheckText? OnSuccess { get; init; }
     public CheckText? OnError { get; init; }
 
-    /// <summary>status-code: what gives the code of the report; null = the reply does.</summary>
+    /// <summary>
+    /// <c>status-code</c>: the expression that gives the reported code, or null to take it from the reply.
+    /// </summary>
     internal SampleExpression? CodeExpression { get; init; }
 
-    /// <summary>Built-in protocols: the code is the number in front of the reply, the text what follows it.</summary>
+    /// <summary>
+    /// For built-in protocols: the reply begins with the code to report, which is followed by the text.
+    /// </summary>
     public bool CodeInReply { get; init; }
 
-    /// <summary>Built-in protocols: where in the reply the text of an error begins; null = none is shown.</summary>
+    /// <summary>For built-in protocols: the offset of the error text in the reply, or null if none is shown.</summary>
     public int? ErrorTextAt { get; init; }
 }

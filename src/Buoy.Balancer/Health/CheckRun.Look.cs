@@ -59,7 +59,8 @@ public sealed partial class CheckRun
     }
 
     /// <summary>
-    /// What an expect rule looks for; null, with the check's end, where a log-format made nothing of use.
+    /// Returns the bytes that an expect rule searches for. If its log-format gives an empty or invalid pattern, returns
+    /// null and fails the check with <paramref name="failed"/>.
     /// </summary>
     private byte[]? Pattern(CheckExpect e, out CheckEffect failed)
     {

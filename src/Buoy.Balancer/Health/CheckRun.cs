@@ -11,30 +11,32 @@ namespace Buoy.Balancer.Health;
 /// </code>
 /// </summary>
 /// <param name="script">The steps.</param>
-/// <param name="stopped">The server is down: a 404 is no soft stop then.</param>
+/// <param name="stopped">
+/// Whether the server is down. A 404 then fails the check even with <c>disable-on-404</c>.
+/// </param>
 /// <param name="state">The value of X-Haproxy-Server-State.</param>
 public sealed partial class CheckRun(CheckScript script, bool stopped, Func<string> state) : IDisposable
 {
-    /// <summary>Longest information of a report; what is longer is cut.</summary>
+    /// <summary>The maximum length of a report's text. A longer text is truncated.</summary>
     public const int MaxInfo = 127;
 
     private readonly CheckBuffer _data = new(script.BufferSize);
     private int _at = -1;
     private bool _connected;
 
-    /// <summary>TLS: under way, and done.</summary>
+    /// <summary>Whether a TLS handshake is in progress, and whether one has succeeded.</summary>
     private bool _shaking, _encrypted;
     private bool _closed;
     private HttpCheckReply? _http;
     private CheckExpect? _passed;
 
-    /// <summary>What a built-in protocol's parser has to say of a good reply.</summary>
+    /// <summary>The text that a built-in protocol's parser has returned for a good reply.</summary>
     private string _note = "";
 
     /// <summary>The code of the last reply.</summary>
     private int _code;
 
-    /// <summary>Evaluates what is not literal; null where nothing is, or in a test.</summary>
+    /// <summary>Evaluates expressions and log-formats. Null if the script has none, and in tests.</summary>
     internal CheckSamples? Samples { get; init; }
 
     private CheckStep? Current
@@ -50,7 +52,9 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         }
     }
 
-    /// <summary>The Host header without its port; null if there is none, or if a rule says how to connect.</summary>
+    /// <summary>
+    /// Returns the Host header without its port. Returns null if there is none, or if the script has a connect rule.
+    /// </summary>
     public string? Host()
     {
         var send = script.ImplicitConnect ? script.Steps.OfType<CheckHttpSend>().FirstOrDefault() : null;
@@ -68,7 +72,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     public bool OnlyConnects => script.Steps.Skip(_at + 1).TakeWhile(static s => s is not CheckConnect)
         .All(static s => s is not (CheckSend or CheckHttpSend or CheckExpect));
 
-    /// <summary>The first thing to do.</summary>
+    /// <summary>Returns the first action.</summary>
     public CheckEffect Begin() => script.ImplicitConnect ? new(CheckAction.Connect) : Next();
 
     /// <inheritdoc/>
@@ -78,7 +82,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         _data.Dispose();
     }
 
-    /// <summary>The connection is open.</summary>
+    /// <summary>Called when the connection is open.</summary>
     public CheckEffect OnConnected()
     {
         _connected = true;
@@ -91,22 +95,25 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     }
 
     /// <summary>
-    /// The connection is open, and a TLS handshake begins; <see cref="OnConnected"/> follows when it is done.
+    /// Called when TCP has connected and a TLS handshake begins. <see cref="OnConnected"/> is called when the handshake
+    /// is done.
     /// </summary>
     public void OnHandshake() => _shaking = true;
 
-    /// <summary>There will be no TLS.</summary>
+    /// <summary>Called when the TLS handshake has failed.</summary>
     public CheckEffect OnHandshakeFailed(string error) => Fail(CheckStatus.L6Response, 0, error + Place());
 
-    /// <summary>The connection could not be opened; the system's words.</summary>
-    /// <param name="local">This machine refused to try a Unix socket: nothing was heard of the server.</param>
+    /// <summary>Called with the system's error message when the connection could not be opened.</summary>
+    /// <param name="local">
+    /// True if the local system refused to connect to a Unix socket, so that the server was never reached.
+    /// </param>
     public CheckEffect OnConnectFailed(string error, bool local = false) =>
         Fail(local ? CheckStatus.SocketError : CheckStatus.L4Connect, 0, error + Place());
 
-    /// <summary>A proxy on the way did not connect.</summary>
+    /// <summary>Called when an intermediate proxy has failed to connect.</summary>
     public CheckEffect OnProxyFailed(string error) => Fail(CheckStatus.SocketError, 0, error);
 
-    /// <summary>All of the last <see cref="CheckAction.Send"/> is on its way.</summary>
+    /// <summary>Called when all bytes of the last <see cref="CheckAction.Send"/> have been sent.</summary>
     public CheckEffect OnSent()
     {
         _data.Clear();
@@ -114,7 +121,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         return Next();
     }
 
-    /// <summary>Bytes came.</summary>
+    /// <summary>Called when bytes have been received.</summary>
     public CheckEffect OnData(ReadOnlySpan<byte> data)
     {
         _data.Add(data);
@@ -131,7 +138,9 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         return new(CheckAction.Read);
     }
 
-    /// <summary>No more will come: an orderly end, or the system's words for an error.</summary>
+    /// <summary>
+    /// Called when the connection has closed, with the system's error message, or with null for a clean close.
+    /// </summary>
     public CheckEffect OnClosed(string? error)
     {
         _closed = true;
@@ -153,7 +162,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         return new(CheckAction.Read);
     }
 
-    /// <summary>Time is up.</summary>
+    /// <summary>Called when the check has timed out.</summary>
     public CheckEffect OnExpired()
     {
         if (script.PassesInSilence && _connected)
@@ -218,7 +227,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     }
 
     /// <summary>
-    /// A rule whose port is an expression, with the port that it gives now; none, or 0, is the server's.
+    /// Evaluates the rule's port expression, if it has one. If that gives nothing or 0, the server's port is used.
     /// </summary>
     private CheckConnect Fixed(CheckConnect rule)
     {
@@ -231,7 +240,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             ? port : null };
     }
 
-    /// <summary>The bytes that a text makes; null where it should be hexadecimal digits and is not.</summary>
+    /// <summary>Evaluates a text to bytes. Returns null if it should be hexadecimal digits and is not.</summary>
     private byte[]? Made(CheckText text, bool hexadecimal)
     {
         Know();
@@ -242,7 +251,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     /// <summary>Lets expressions see what was received up to now.</summary>
     private void Know() => Samples?.Received(_data.Memory.Span, _http);
 
-    /// <summary>The code of the report: what status-code says, else the reply's.</summary>
+    /// <summary>Returns the code to report: the value of <c>status-code</c>, or else the reply's code.</summary>
     private int Code(CheckExpect e)
     {
         if (e.CodeExpression is { } expression && Samples is not null)
@@ -254,7 +263,9 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         return _code;
     }
 
-    /// <summary>A text of an expect rule, null where it has none.</summary>
+    /// <summary>
+    /// Evaluates an expect rule's <c>on-success</c> or <c>on-error</c> text. Returns null if the rule has none.
+    /// </summary>
     private string? ExpectText(CheckText? text)
     {
         if (text?.Format is not null)
@@ -358,7 +369,9 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
 
     private int Number => _at + 1;
 
-    /// <summary>" at step …" of a script that the operator wrote.</summary>
+    /// <summary>
+    /// Returns the " at step …" part of a message. It is empty unless the script consists of tcp-check rules.
+    /// </summary>
     private string Place()
     {
         if (script.Flavor != CheckFlavor.TcpRules)
@@ -388,7 +401,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         return FormattableString.Invariant($" at step {Number} of tcp-check ({what}){comment}");
     }
 
-    /// <summary>A step's own comment, or that of the rule "comment" before it.</summary>
+    /// <summary>Returns a step's own comment, or else that of a <c>comment</c> rule just before it.</summary>
     private string? Comment(CheckStep step) => step.Comment
         ?? (_at > 0 && _at < script.Steps.Count && script.Steps[_at - 1] is CheckComment before
             ? before.Comment : null);
@@ -419,6 +432,6 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         return n;
     }
 
-    /// <summary>As long as the original keeps it.</summary>
+    /// <summary>Truncates the text to the length that HAProxy keeps.</summary>
     private static string Cut(string info) => info.Length > MaxInfo ? info[..MaxInfo] : info;
 }

@@ -4,9 +4,9 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Health;
 
 /// <summary>
-/// What rules of a check may look at and remember (configuration manual 7.3, "tcp-check rule"): the reply so far, the
-/// connection, and variables. The scope is shared by all checks of the control thread and filled for each evaluation;
-/// the variables are the run's own and go with it.
+/// Evaluates expressions for a check's rules (configuration manual 7.3, "tcp-check rule"), which can use the reply so
+/// far, the connection, and variables. All checks of the control thread share the scope, so it is filled again for each
+/// evaluation. The variables belong to this run and are freed with it.
 /// </summary>
 internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int server) : IDisposable
 {
@@ -16,13 +16,17 @@ internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int se
     private int _length;
     private HttpCheckReply? _reply;
 
-    /// <summary>Monotonic time, ms.</summary>
+    /// <summary>Returns the monotonic time in milliseconds.</summary>
     public required Func<long> Now { get; init; }
 
-    /// <summary>The connection, whose addresses are asked for when something is evaluated; -1 = none.</summary>
+    /// <summary>
+    /// Returns the check's socket, or -1 if there is none. Its addresses are read at each evaluation.
+    /// </summary>
     public Func<int> Socket { get; init; } = static () => -1;
 
-    /// <summary>What was received up to now; the reply, where it is HTTP and its head is whole.</summary>
+    /// <summary>
+    /// Records the bytes received so far, and the parsed reply if it is HTTP and its headers are complete.
+    /// </summary>
     public void Received(ReadOnlySpan<byte> data, HttpCheckReply? reply)
     {
         if (_received.Length < data.Length)
@@ -35,14 +39,14 @@ internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int se
         _reply = reply;
     }
 
-    /// <summary>The text of a format now, Latin-1.</summary>
+    /// <summary>Evaluates a format to a Latin-1 string.</summary>
     public string Text(IFormatString format)
     {
         Fill();
         return ByteText.Of(new(ScratchText.Of(scope, format, out int length), length));
     }
 
-    /// <summary>The number an expression gives now; null where it gives none.</summary>
+    /// <summary>Evaluates an expression to a number. Returns null if it gives none.</summary>
     public long? Number(SampleExpression expression)
     {
         Fill();
@@ -51,7 +55,7 @@ internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int se
             return null;
         }
 
-        // Bytes have no cast to a number: here the digits that they begin with are one.
+        // A binary sample cannot be cast to a number, so its leading digits are parsed.
         if (sample.Type == SampleType.Bin)
         {
             return Units.Atol(ByteText.Of(sample.Bytes), out _);
@@ -65,7 +69,9 @@ internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int se
         return null;
     }
 
-    /// <summary>set-var, set-var-fmt: without a sample the variable stays as it was.</summary>
+    /// <summary>
+    /// Runs <c>set-var</c> or <c>set-var-fmt</c>. If there is no sample, the variable is not changed.
+    /// </summary>
     public void Set(CheckSetVariable rule)
     {
         string text = rule.Value?.Evaluate(this) ?? "";
@@ -137,7 +143,7 @@ internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int se
     }
 
     /// <summary>
-    /// A copy in the scope's memory; null where a reply uses that up (its buffer is made that large).
+    /// Copies the bytes to the scope's memory. Returns null if that is used up, although it is sized to hold a reply.
     /// </summary>
     private byte* Copy(ReadOnlySpan<byte> text)
     {

@@ -4,20 +4,20 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Health;
 
-/// <summary>Whose script it is: messages differ.</summary>
+/// <summary>The origin of a check's script, which determines the wording of its messages.</summary>
 public enum CheckFlavor
 {
-    /// <summary>No option: a connection only.</summary>
+    /// <summary>No check option: the check only connects.</summary>
     Plain,
 
-    /// <summary>option tcp-check: messages name the step.</summary>
+    /// <summary><c>option tcp-check</c>, whose messages name the step.</summary>
     TcpRules,
     Http,
     BuiltIn,
     Agent,
 }
 
-/// <summary>A check as a sequence of steps; all kinds but external-check are made into one.</summary>
+/// <summary>A check as a sequence of steps. Every kind of check except external-check is translated into one.</summary>
 public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> Steps)
 {
     /// <summary>http-check disable-on-404.</summary>
@@ -29,22 +29,22 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
     /// <summary>A UDP check that expects nothing: it waits for an ICMP error, and passes without one.</summary>
     public bool PassesInSilence { get; init; }
 
-    /// <summary>Bytes of a reply that are looked at.</summary>
+    /// <summary>The maximum number of bytes of a reply that are examined.</summary>
     public int BufferSize { get; init; } = 16384;
 
     /// <summary>tune.http.maxhdr.</summary>
     public int MaxHeaders { get; init; }
 
-    /// <summary>Header names may have blanks.</summary>
+    /// <summary>Whether header names may contain blanks.</summary>
     public bool IsRelaxed { get; init; }
 
-    /// <summary>h1-case-adjust, where the backend applies it.</summary>
+    /// <summary>The <c>h1-case-adjust</c> names, or null if the backend does not apply them.</summary>
     public IReadOnlyDictionary<string, string>? HeaderCase { get; init; }
 
-    /// <summary>No rule says where to connect: the server line does.</summary>
+    /// <summary>Whether the script has no connect rule, so that the server line determines the connection.</summary>
     public bool ImplicitConnect => !Steps.Any(s => s is CheckConnect);
 
-    /// <summary>Something in it is evaluated while it runs.</summary>
+    /// <summary>Whether the script has variables, expressions or log-formats that are evaluated at run time.</summary>
     public bool Evaluates { get; } = Steps.Any(s => s switch
     {
         CheckSetVariable or CheckUnsetVariable => true,
@@ -89,18 +89,21 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
         };
     }
 
-    /// <summary>An agent's script: what is sent, then one line is read.</summary>
+    /// <summary>Returns the script of an agent check, which sends the bytes and then reads one line.</summary>
     public static CheckScript OfAgent(byte[] send) =>
         new(CheckFlavor.Agent, [new CheckSend(send), new CheckExpect(CheckMatch.Agent)]);
 
-    /// <summary>The option's request where no rule sends one, and the expectation where none follows the last
-    /// send.</summary>
+    /// <summary>
+    /// Completes the http-check rules. It inserts the request of <c>option httpchk</c>, if there is one, and expects a
+    /// status from 200 to 399 if no expect rule follows the last send.
+    /// </summary>
     private static List<CheckStep> HttpSteps(HttpCheckConfig? option, IReadOnlyList<CheckStep> rules)
     {
         var steps = rules.ToList();
         if (option is not null)
         {
-            // The request is the first thing on the first connection, before a comment on what is expected.
+            // The request goes directly after the first connect rule, so that a comment rule stays next to its expect
+            // rule.
             int connect = steps.FindIndex(s => s is CheckConnect);
             steps.Insert(connect + 1, new CheckHttpSend
             {
@@ -120,14 +123,18 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
 
     private static CheckExpect Pattern(string regex) => new(CheckMatch.Regex) { Regex = BuiltIn(regex) };
 
-    /// <summary>A file without regular expressions of its own must not need PCRE2.</summary>
+    /// <summary>
+    /// Uses .NET's regular expressions, so that a configuration that has none of its own does not need PCRE2.
+    /// </summary>
     private static CheckPattern BuiltIn(string pattern)
     {
         var regex = new Regex(pattern, RegexOptions.CultureInvariant);
         return text => regex.IsMatch(ByteText.Of(text));
     }
 
-    /// <summary>option ssl-hello-chk: an SSLv3 ClientHello; a handshake or an alert is a good answer.</summary>
+    /// <summary>
+    /// <c>option ssl-hello-chk</c> sends an SSLv3 ClientHello. A handshake message or an alert passes the check.
+    /// </summary>
     private static CheckStep[] SslHello()
     {
         byte[] random = [0, 0, 0, 0, .. "HAPROXYSSLCHK\nHAPROXYSSLCHK\n"u8];
@@ -153,7 +160,9 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
         ];
     }
 
-    /// <summary>option mysql-check: the greeting, and with a user the answer to an authentication.</summary>
+    /// <summary>
+    /// <c>option mysql-check</c> expects the greeting. With a user, it also logs in and expects the response.
+    /// </summary>
     private static CheckStep[] Mysql(string? user, bool pre41)
     {
         var connect = new CheckConnect { Default = true, Linger = true };
@@ -178,7 +187,10 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
         ];
     }
 
-    /// <summary>option pgsql-check: a StartupMessage; an authentication request is good, an error is not.</summary>
+    /// <summary>
+    /// <c>option pgsql-check</c> sends a StartupMessage. An authentication request passes the check, and an error fails
+    /// it.
+    /// </summary>
     private static CheckStep[] Pgsql(string user)
     {
         byte[] parameters = [.. "user\0"u8, .. ByteText.Bytes(user), 0, 0];

@@ -6,10 +6,10 @@ public enum CheckStatus
     Unknown = 0,
     Initializing = 1,
 
-    /// <summary>An agent answered, and changed nothing.</summary>
+    /// <summary>An agent has replied without changing the server's status.</summary>
     Checked = 3,
 
-    /// <summary>Errors of the traffic counted as a failed check (<c>observe</c>).</summary>
+    /// <summary>Errors in real traffic were counted as a failed check (<c>observe</c>).</summary>
     Analyzed = 4,
     SocketError = 5,
     L4Ok = 6,
@@ -65,7 +65,7 @@ public static class CheckStatusText
         _ => "UNK",
     };
 
-    /// <summary>The sentence of logs and of <c>check_desc</c>.</summary>
+    /// <summary>Returns the description that logs and <c>check_desc</c> show.</summary>
     public static string Description(this CheckStatus s) => s switch
     {
         CheckStatus.Initializing => "Initializing",
@@ -89,7 +89,7 @@ public static class CheckStatusText
         _ => "Unknown",
     };
 
-    /// <summary>Passed or failed.</summary>
+    /// <summary>Returns whether the status counts as passed, failed or neither.</summary>
     public static CheckResult Result(this CheckStatus s) => s switch
     {
         CheckStatus.Unknown or CheckStatus.Initializing => CheckResult.Unknown,
@@ -99,7 +99,9 @@ public static class CheckStatusText
         _ => CheckResult.Failed,
     };
 
-    /// <summary>True where a code (an HTTP status, an exit code, 0) belongs to the outcome.</summary>
+    /// <summary>
+    /// Returns true if the status is reported with a code, such as an HTTP status or an exit code. The code may be 0.
+    /// </summary>
     public static bool HasCode(this CheckStatus s) => s is CheckStatus.L7Ok or CheckStatus.L7OkConditional
         or CheckStatus.L7Status or CheckStatus.ProcessError or CheckStatus.ProcessTimeout or CheckStatus.ProcessOk;
 }

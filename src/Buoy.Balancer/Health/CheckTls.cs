@@ -4,58 +4,68 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Health;
 
-/// <summary>Bounds of the protocol version, as the wire has them: 0x0301 is TLS 1.0, 0x0304 is TLS 1.3.</summary>
-/// <param name="Lowest">ssl-min-ver; 0 = not said.</param>
-/// <param name="Highest">ssl-max-ver; 0 = not said.</param>
+/// <summary>The allowed TLS versions, numbered as in the protocol: 0x0301 is TLS 1.0, and 0x0304 is TLS 1.3.</summary>
+/// <param name="Lowest"><c>ssl-min-ver</c>, or 0 if it is not set.</param>
+/// <param name="Highest"><c>ssl-max-ver</c>, or 0 if it is not set.</param>
 /// <param name="Without">Bits 0 to 4: no-sslv3, no-tlsv10 … no-tlsv13.</param>
 public readonly record struct TlsVersions(int Lowest, int Highest, int Without);
 
-/// <summary>TLS of a server (configuration manual 5.2): of its traffic (<c>ssl</c>) and of its health checks.</summary>
+/// <summary>
+/// A server's TLS settings (configuration manual 5.2), both for its traffic (<c>ssl</c>) and for its health checks.
+/// </summary>
 public sealed record CheckTls
 {
-    /// <summary>ssl: its traffic is encrypted.</summary>
+    /// <summary><c>ssl</c>: traffic to the server is encrypted.</summary>
     public bool IsOn { get; init; }
 
-    /// <summary>Its line or default-server says <c>ssl</c>, so the runtime API may undo a <c>no-ssl</c>.</summary>
+    /// <summary>
+    /// Whether the server line or default-server has <c>ssl</c>, so that the runtime API may undo a <c>no-ssl</c>.
+    /// </summary>
     public bool IsOffered { get; init; }
 
-    /// <summary>sni: the name that traffic asks for; null = none.</summary>
+    /// <summary><c>sni</c>: the server name for traffic connections, or null.</summary>
     internal SampleExpression? TrafficName { get; init; }
 
-    /// <summary>sni-auto: what stands in for a missing <see cref="TrafficName"/> in HTTP mode.</summary>
+    /// <summary>
+    /// <c>sni-auto</c>: the server name that is used in HTTP mode if <see cref="TrafficName"/> is not set.
+    /// </summary>
     internal SampleExpression? AutomaticName { get; init; }
 
-    /// <summary>check-sni-auto: without check-sni, an HTTP check asks for the host of its request.</summary>
+    /// <summary>
+    /// <c>check-sni-auto</c>: without <c>check-sni</c>, an HTTP check uses its request's host as the server name.
+    /// </summary>
     public bool ChecksAskForHost { get; init; }
 
-    /// <summary>renegotiate; null = as ssl-default-server-options says.</summary>
+    /// <summary><c>renegotiate</c>, or null to follow ssl-default-server-options.</summary>
     public bool? Renegotiates { get; init; }
 
-    /// <summary>no-ssl-reuse: every connection agrees on keys of its own.</summary>
+    /// <summary><c>no-ssl-reuse</c>: sessions are not resumed, so every connection does a full handshake.</summary>
     public bool NoReuse { get; init; }
 
-    /// <summary>no-tls-tickets; null = as ssl-default-server-options says.</summary>
+    /// <summary><c>no-tls-tickets</c>, or null to follow ssl-default-server-options.</summary>
     public bool? NoTickets { get; init; }
 
-    /// <summary>What traffic offers of <see cref="TrafficProtocols"/>, as the wire has it.</summary>
+    /// <summary>
+    /// The protocols of <see cref="TrafficProtocols"/> that traffic connections offer, in ALPN's wire format.
+    /// </summary>
     public byte[] TrafficWire { get; init; } = [];
 
-    /// <summary>check-ssl, or what <c>ssl</c> means for checks.</summary>
+    /// <summary>Whether checks use TLS, because of <c>check-ssl</c> or because <c>ssl</c> applies to them.</summary>
     public bool Always { get; init; }
 
     /// <summary>no-check-ssl: <c>ssl</c> does not apply to checks.</summary>
     public bool HasPlainChecks { get; init; }
 
-    /// <summary>verify; null = required, unless ssl-server-verify says otherwise.</summary>
+    /// <summary><c>verify</c>. Null means required, unless ssl-server-verify overrides that.</summary>
     public bool? Verify { get; init; }
 
-    /// <summary>Path of ca-file; @system-ca = what the system trusts.</summary>
+    /// <summary>The path of <c>ca-file</c>. "@system-ca" means the system's CAs.</summary>
     public string? Authorities { get; init; }
 
     /// <summary>Path of crl-file.</summary>
     public string? Revocations { get; init; }
 
-    /// <summary>Path of crt: shown to servers that ask for a certificate.</summary>
+    /// <summary>The path of <c>crt</c>, the client certificate for servers that request one.</summary>
     public string? Certificate { get; init; }
     public string? Ciphers { get; init; }
     public string? CipherSuites { get; init; }
@@ -76,13 +86,13 @@ public sealed record CheckTls
     /// <summary>verifyhost.</summary>
     public string? VerifyName { get; init; }
 
-    /// <summary>check-alpn; null = <see cref="TrafficProtocols"/>.</summary>
+    /// <summary><c>check-alpn</c>, or null to use <see cref="TrafficProtocols"/>.</summary>
     public IReadOnlyList<string>? Protocols { get; init; }
 
     /// <summary>alpn.</summary>
     public IReadOnlyList<string> TrafficProtocols { get; init; } = [];
 
-    /// <summary>What sessions are opened with; null = neither traffic nor checks use TLS.</summary>
+    /// <summary>The TLS context for connections to the server, or null if neither traffic nor checks use TLS.</summary>
     public BackendTlsContext? Exit { get; init; }
 
     /// <inheritdoc cref="Exit"/>
@@ -95,10 +105,10 @@ public sealed record CheckTls
         text.Split(',', StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>
-    /// A session for a connection of a check, as the server line and a connect rule say; null where it is not to be
-    /// encrypted.
+    /// Creates the TLS session for a check's connection, from the server line and the connect rule. Returns null if the
+    /// connection does not use TLS.
     /// </summary>
-    /// <param name="rule">null = the server line alone says how to connect.</param>
+    /// <param name="rule">The connect rule, or null if only the server line applies.</param>
     public TlsClientSession? Open(CheckConnect? rule, CheckRun? run = null)
     {
         bool line = rule is null or { Default: true };
@@ -112,7 +122,7 @@ public sealed record CheckTls
         return new TlsClientSession(Context, name, name ?? VerifyName, Wire(protocols));
     }
 
-    /// <summary>The text of a check whose server has a certificate for another name.</summary>
+    /// <summary>Returns the check's error message for a server certificate that has the wrong name.</summary>
     public string OtherName(CheckConnect? rule)
     {
         if ((rule?.ServerName ?? (rule is null or { Default: true } ? ServerName : null)) is null)
@@ -123,7 +133,7 @@ public sealed record CheckTls
         return "Server presented an SSL certificate different from the expected one";
     }
 
-    /// <summary>Protocols as the wire has them: each name behind its length.</summary>
+    /// <summary>Encodes protocols in ALPN's wire format, in which each name follows its length.</summary>
     internal static byte[] Wire(IEnumerable<string> protocols) =>
         [.. protocols.Where(p => p.Length < 256).SelectMany(p => (byte[])[(byte)p.Length, .. ByteText.Bytes(p)])];
 }

@@ -3,21 +3,21 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Health;
 
-/// <summary>What the bytes so far amount to.</summary>
+/// <summary>The result of parsing the bytes received so far.</summary>
 internal enum HttpReadOutcome
 {
-    /// <summary>The head is not whole.</summary>
+    /// <summary>The headers are not complete yet.</summary>
     More,
 
-    /// <summary>Not HTTP.</summary>
+    /// <summary>The reply is not valid HTTP.</summary>
     Bad,
 
-    /// <summary>The head is there, of the body at least a part.</summary>
+    /// <summary>The headers are complete. The body may still be incomplete.</summary>
     Head,
 }
 
 /// <summary>
-/// The reply to a health check (RFC 9112), strictly read: status line, headers, body with its framing.
+/// A strict parser for the HTTP reply to a health check (RFC 9112): the status line, the headers, and the framed body.
 /// </summary>
 internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
 {
@@ -27,23 +27,23 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
     private long _length = -1;
     private bool _chunked;
 
-    /// <summary>Names in lower case.</summary>
+    /// <summary>The headers, with their names in lower case.</summary>
     public IReadOnlyList<(string Name, string Value)> Fields => _headers;
 
-    /// <summary>Minor version.</summary>
+    /// <summary>The minor HTTP version.</summary>
     public int Minor { get; private set; }
 
     public int Status { get; private set; }
 
     public string Reason { get; private set; } = "";
 
-    /// <summary>Nothing more of the body will come, or fits.</summary>
+    /// <summary>Whether the body has ended, or the buffer is full.</summary>
     public bool Complete { get; private set; }
 
     /// <summary>The body so far, without framing.</summary>
     public ReadOnlySpan<byte> Body => _body.Span;
 
-    /// <summary>Reads all bytes so far anew. The body may point into them.</summary>
+    /// <summary>Parses the reply, given all bytes received so far. <see cref="Body"/> may point into them.</summary>
     public HttpReadOutcome Read(ReadOnlyMemory<byte> data, bool closed, bool full)
     {
         if (_headEnd < 0)
@@ -60,7 +60,10 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
         return HttpReadOutcome.Head;
     }
 
-    /// <summary>Is there such a header, and one of its values (or, full, the whole value) like this?</summary>
+    /// <summary>
+    /// Returns true if a header has a matching name and a matching item in its comma-separated value. With
+    /// <paramref name="full"/>, the whole value is matched instead.
+    /// </summary>
     public bool HasHeader(HeaderPattern name, HeaderPattern? value, bool full, CheckSamples? samples)
     {
         string wantedName = name.Text.Evaluate(samples), wanted = value?.Text.Evaluate(samples) ?? "";
@@ -103,7 +106,7 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
 
             if (line.Length == 0 && lines.Count == 0)
             {
-                // Empty lines before an answer do not count (RFC 9112 2.2).
+                // Empty lines before the status line are ignored (RFC 9112 2.2).
                 continue;
             }
 
@@ -115,7 +118,7 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
             string text = ByteText.Of(line);
             if (lines.Count > 1 && text[0] is ' ' or '\t')
             {
-                // A folded line is one line with spaces in place of its ends (RFC 9112 5.2).
+                // A folded line continues the previous one, with spaces in place of the line break (RFC 9112 5.2).
                 lines[^1] += "  " + text;
                 continue;
             }

@@ -9,8 +9,8 @@ namespace Buoy.Balancer.Health;
 internal static class HttpCheckRequest
 {
     /// <summary>
-    /// The bytes of a send rule, with the header of <c>send-state</c> when there is a state to tell. A header or body
-    /// that evaluates to nothing is left out.
+    /// Builds the request of a send rule, with the header of <c>send-state</c> if a state is given. A header or body
+    /// that evaluates to an empty string is left out.
     /// </summary>
     public static byte[] Build(
         CheckHttpSend send, string? state, CheckSamples? samples, IReadOnlyDictionary<string, string>? cases = null)
@@ -55,8 +55,8 @@ internal static class HttpCheckRequest
     }
 
     /// <summary>
-    /// The connection decides whether HTTP/2 is spoken, and an HTTP/1 server refuses a version above its own. As in
-    /// HAProxy, a text that is no version stays as it is.
+    /// Lowers any version above HTTP/1.1 to that. Whether HTTP/2 is used depends on the connection, and an HTTP/1
+    /// server refuses a version above its own. As in HAProxy, a text that is not a version is left unchanged.
     /// </summary>
     private static string VersionOf(string named)
     {

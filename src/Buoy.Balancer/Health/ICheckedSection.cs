@@ -1,21 +1,21 @@
 namespace Buoy.Balancer.Health;
 
-/// <summary>What a backend says of its checks.</summary>
+/// <summary>The health check settings of a backend.</summary>
 public interface ICheckedSection
 {
-    /// <summary>What they speak.</summary>
+    /// <summary>The protocol of the checks.</summary>
     CheckKind Check { get; }
 
-    /// <summary>option httpchk; null = none.</summary>
+    /// <summary><c>option httpchk</c>, or null if it is not set.</summary>
     HttpCheckConfig? HttpCheck { get; }
 
-    /// <summary>Rules and arguments of the options.</summary>
+    /// <summary>The check rules, and the arguments of the check options.</summary>
     CheckRulesConfig CheckRules { get; }
 
     /// <summary>option tcp-check was given.</summary>
     bool TcpCheckOption { get; }
 
-    /// <summary>Its rules send and expect datagrams.</summary>
+    /// <summary>Whether the rules send and expect UDP datagrams.</summary>
     bool HasUdpChecks => false;
 
     /// <summary>option accept-unsafe-violations-in-http-response.</summary>

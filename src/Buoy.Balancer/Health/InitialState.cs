@@ -1,17 +1,19 @@
 namespace Buoy.Balancer.Health;
 
-/// <summary>How a server begins, also after maintenance (configuration manual of 3.2, 5.2 "init-state").</summary>
+/// <summary>
+/// A server's state at startup and after maintenance (configuration manual of 3.2, 5.2 "init-state").
+/// </summary>
 public enum InitialState
 {
     /// <summary>Up: the first failed check takes it down.</summary>
     Up,
 
-    /// <summary>Up, as one that nothing was ever wrong with.</summary>
+    /// <summary>Up with full health: it takes <c>fall</c> failed checks to go down.</summary>
     FullyUp,
 
     /// <summary>Down, until one check is passed.</summary>
     Down,
 
-    /// <summary>Down, until as many checks are passed as for any that was down.</summary>
+    /// <summary>Down, until <c>rise</c> checks have passed.</summary>
     FullyDown,
 }

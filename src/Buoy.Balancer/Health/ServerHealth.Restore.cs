@@ -1,22 +1,26 @@
 namespace Buoy.Balancer.Health;
 
-/// <summary>States that come from outside.</summary>
+/// <summary>Sets a state that comes from another process or node, rather than from checks.</summary>
 public sealed partial class ServerHealth
 {
-    /// <summary>Goes on with the counter of another balancer that has the same state.</summary>
+    /// <summary>Takes over the health counter from another balancer, in which the server has the same state.</summary>
     public void Continue(int health) => Health = Math.Clamp(health, 0, Full);
 
-    /// <summary>Begins as down or as stopping. One passed check brings it up, as with <c>init-state down</c>.</summary>
+    /// <summary>
+    /// Starts the server as down or as stopping. One passed check brings it up, as with <c>init-state down</c>.
+    /// </summary>
     public void BeginFailed(OperationalState state)
     {
         State = state;
         Health = state == OperationalState.Stopped ? Rise - 1 : Rise;
     }
 
-    /// <summary>The state that a predecessor saved, in place of the first one.</summary>
-    /// <param name="enabled">The maintenance of the configuration had been ended.</param>
-    /// <param name="health">The counter; null = it stays.</param>
-    /// <param name="since">When the state was entered, ms.</param>
+    /// <summary>Replaces the initial state with the one that the previous process saved.</summary>
+    /// <param name="enabled">
+    /// True if the server is <c>disabled</c> in the configuration, but was enabled at run time.
+    /// </param>
+    /// <param name="health">The saved health counter, or null to choose one that fits the state.</param>
+    /// <param name="since">When the state was entered, in milliseconds.</param>
     public void Restore(OperationalState state, AdminFlags admin, bool enabled, int? health, long since)
     {
         if (enabled)

@@ -12,7 +12,7 @@ public enum OperationalState
     /// <summary>Up.</summary>
     Running = 2,
 
-    /// <summary>Up, takes no new sessions but those of persistence.</summary>
+    /// <summary>Up, but takes only persistent sessions.</summary>
     Stopping = 3,
 }
 
@@ -38,17 +38,20 @@ public enum AdminFlags
     /// <summary>The tracked server drains.</summary>
     InheritedDrain = 0x10,
 
-    /// <summary>Its name has no address.</summary>
+    /// <summary>In maintenance because the server's DNS name resolves to no address.</summary>
     ResolutionMaintenance = 0x20,
 
-    /// <summary>Its name was set on the runtime API.</summary>
+    /// <summary>The server's DNS name was set on the runtime API.</summary>
     NameSet = 0x40,
 
-    /// <summary>Every kind of maintenance; that of the configuration is a forced one, and only remembered.</summary>
+    /// <summary>
+    /// The flags that put a server into maintenance. <c>disabled</c> acts through ForcedMaintenance, and
+    /// ConfiguredMaintenance only records its origin.
+    /// </summary>
     AnyMaintenance = ForcedMaintenance | InheritedMaintenance | ResolutionMaintenance,
 }
 
-/// <summary>What a step changed, for the host to publish and to log.</summary>
+/// <summary>The change of state that an event has caused, which the caller publishes and logs.</summary>
 public enum HealthEffect
 {
     None,
@@ -78,7 +81,7 @@ public enum HealthEffect
 /// </summary>
 public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool hasCheck = true, bool hasAgent = false)
 {
-    /// <summary>How it begins.</summary>
+    /// <summary>The server's <c>init-state</c>.</summary>
     public InitialState First { get; init; }
 
     /// <summary>Consecutive good checks that bring a server up.</summary>
@@ -87,16 +90,17 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
     /// <summary>Consecutive bad checks that take a server down.</summary>
     public int Fall { get; } = Math.Max(1, fall);
 
-    /// <summary>Time in ms over which the weight grows after a start; 0 = at once.</summary>
+    /// <summary>
+    /// The time in ms over which the weight grows after the server comes up. 0 means full weight at once.
+    /// </summary>
     public int SlowStart { get; } = slowStart;
 
     /// <summary>The counter, 0 … <see cref="Full"/>.</summary>
     public int Health { get; private set; } = Math.Max(1, rise);
 
-    /// <summary>Health of a server that nothing is wrong with.</summary>
+    /// <summary>The maximum value of the health counter.</summary>
     public int Full => Rise + Fall - 1;
 
-    /// <summary>The state.</summary>
     public OperationalState State { get; private set; } = OperationalState.Running;
 
     /// <summary>Maintenance and drain.</summary>
@@ -114,29 +118,31 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
     /// <summary>Sum in ms of the times spent down before the last change.</summary>
     private long _downBefore;
 
-    /// <summary>The agent's counter: 1 = it says up, or has said nothing; 0 = down.</summary>
+    /// <summary>1 if the agent has reported "up" or nothing yet, and 0 if it has reported "down".</summary>
     public int AgentHealth { get; private set; } = 1;
 
-    /// <summary>An agent is asked: what it says counts beside the checks.</summary>
+    /// <summary>Whether the server has an agent check, whose result counts in addition to the health checks.</summary>
     public bool HasAgent { get; set; } = hasAgent;
 
-    /// <summary>Checks are made.</summary>
+    /// <summary>Whether the server has health checks.</summary>
     public bool HasCheck { get; set; } = hasCheck;
 
     /// <summary>In maintenance of any kind.</summary>
     public bool InMaintenance => (Admin & AdminFlags.AnyMaintenance) != 0;
 
-    /// <summary>Told to drain.</summary>
+    /// <summary>Whether the server is in drain mode, forced or inherited.</summary>
     public bool Draining => (Admin & (AdminFlags.ForcedDrain | AdminFlags.InheritedDrain)) != 0;
 
-    /// <summary>Connections may go there.</summary>
+    /// <summary>Whether connections may be sent to the server.</summary>
     public bool Usable => State != OperationalState.Stopped && !InMaintenance;
 
     /// <summary>Sum in ms of the times spent down, the current one included.</summary>
     public long DownTime(long now) => _downBefore + (State == OperationalState.Stopped ? now - LastChange : 0);
 
-    /// <summary>How much of the weight holds, in sixteenths: 16 but in slowstart, which grows in steps of a
-    /// second.</summary>
+    /// <summary>
+    /// Returns the effective share of the weight, in sixteenths. It is 16, except during slowstart, when it grows once
+    /// a second.
+    /// </summary>
     public int Throttle(long now)
     {
         if (State != OperationalState.Starting || SlowStart <= 0)
@@ -148,7 +154,9 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
         return (int)Math.Clamp(((16 * seconds) + slow) / slow, 1, 16);
     }
 
-    /// <summary>It gets clients, although it has lately failed a check or has not had one.</summary>
+    /// <summary>
+    /// Whether the server gets clients although it has recently failed a check, or has not had one yet.
+    /// </summary>
     public bool IsInDoubt => Usable && Health < Full;
 
     /// <summary>Time in ms until the next check is due after this one.</summary>
@@ -172,7 +180,7 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
         return inter;
     }
 
-    /// <summary>Sets the time from which the first state counts.</summary>
+    /// <summary>Sets the initial state, and the time at which it began.</summary>
     public void Begin(long now, AdminFlags admin)
     {
         LastChange = now;
@@ -182,7 +190,7 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
             State = OperationalState.Stopped;
             Health = 0;
 
-            // A name without an address counts as a way down, the keyword "disabled" does not.
+            // An unresolved name counts as a change to down, but the keyword "disabled" does not.
             Downs = (admin & AdminFlags.ResolutionMaintenance) != 0 ? 1 : 0;
             return;
         }
@@ -198,7 +206,7 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
         InitialState.FullyUp => Full, InitialState.Down => Rise - 1, InitialState.FullyDown => 0, _ => Rise,
     };
 
-    /// <summary>A check came to an end.</summary>
+    /// <summary>Applies the result of a finished health check.</summary>
     public HealthEffect OnCheck(CheckResult result, long now)
     {
         if (InMaintenance || result is CheckResult.Unknown or CheckResult.Neutral)
@@ -255,12 +263,15 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
     }
 
     /// <summary>
-    /// The next failed check is the last but one (<c>on-error sudden-death</c>), or the last (<c>mark-down</c>).
+    /// Lowers the health so that two more failed checks take the server down (<c>on-error sudden-death</c>), or, with
+    /// <paramref name="last"/>, one (<c>mark-down</c>).
     /// </summary>
     public void Weaken(bool last) => Health = Math.Min(Health, last ? Rise : Rise + 1);
 
-    /// <summary>The agent answered. Only "up" and "down" (passed, failed with <paramref name="down"/>) count: that it
-    /// cannot be reached says nothing of the server.</summary>
+    /// <summary>
+    /// Applies an agent's reply. Only an explicit "up" or "down" counts, because an unreachable agent says nothing
+    /// about the server.
+    /// </summary>
     public HealthEffect OnAgent(bool up, bool down, long now)
     {
         if (!up && !down)
@@ -292,7 +303,7 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
         return HealthEffect.None;
     }
 
-    /// <summary>No agent speaks against it.</summary>
+    /// <summary>Whether there is no agent, or it has not reported the server as down.</summary>
     private bool AgentAgrees => !HasAgent || AgentHealth > 0;
 
     /// <summary>The runtime API's <c>set server … health</c>.</summary>
@@ -323,7 +334,7 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
         return Enter(state, now);
     }
 
-    /// <summary>The tracked server went this way (<c>track</c>): so does this one.</summary>
+    /// <summary>Follows the tracked server into its new state (<c>track</c>).</summary>
     public HealthEffect Follow(OperationalState state, long now)
     {
         if (InMaintenance)
@@ -351,7 +362,7 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
         return Enter(state, now);
     }
 
-    /// <summary>Time passes: ends slowstart.</summary>
+    /// <summary>Called periodically. Ends slowstart when its time is over.</summary>
     public HealthEffect OnTick(long now)
     {
         if (State == OperationalState.Starting && now - LastChange >= SlowStart)
@@ -382,8 +393,9 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
     }
 
     /// <summary>
-    /// Removes flags. Leaving the last maintenance the server begins anew: up with health = rise, to be proven by a
-    /// check where there is one, unless <see cref="First"/> says otherwise.
+    /// Clears maintenance or drain flags. When the last maintenance flag is cleared, the server starts again in its
+    /// initial state (<see cref="First"/>). By default that is up with health = rise, which the next check must
+    /// confirm.
     /// </summary>
     public HealthEffect ClearAdmin(AdminFlags flags, long now)
     {

@@ -12,7 +12,7 @@ internal readonly ref struct SpopValue(SampleType type, long number = 0, ReadOnl
     public ReadOnlySpan<byte> Bytes { get; } = bytes;
 }
 
-/// <summary>Reads the items of a frame. After a malformed one, all are empty.</summary>
+/// <summary>Reads the items of an SPOP frame. After a malformed item, all further reads return empty values.</summary>
 internal ref struct SpopReader(ReadOnlySpan<byte> frame)
 {
     public ReadOnlySpan<byte> Rest { get; private set; } = frame;
@@ -45,7 +45,10 @@ internal ref struct SpopReader(ReadOnlySpan<byte> frame)
         return number;
     }
 
-    /// <summary>The type is the low half of its byte, although the specification draws it first.</summary>
+    /// <summary>
+    /// Reads a typed value. The type is in the low four bits of the first byte, although the specification draws it
+    /// first.
+    /// </summary>
     public SpopValue Value()
     {
         byte type = Byte();

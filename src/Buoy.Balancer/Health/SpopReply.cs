@@ -21,7 +21,7 @@ internal static class SpopReply
         return output.Bytes.ToArray();
     }
 
-    /// <summary>The verdict; null = more bytes are needed.</summary>
+    /// <summary>Returns the check's result, or null if more bytes are needed.</summary>
     public static CheckReport? Read(ReadOnlySpan<byte> data, bool closed, int bufferSize)
     {
         var session = Session(new(), bufferSize);

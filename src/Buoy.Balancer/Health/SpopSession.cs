@@ -25,10 +25,10 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
 
     public bool Pipelines { get; private set; } = pipelines;
 
-    /// <summary>Why it is over; null while it is not.</summary>
+    /// <summary>The SPOP status code with which the session has ended, or null while it has not.</summary>
     public int? Status { get; private set; }
 
-    /// <summary>What the agent said when it disconnected; null if it has not.</summary>
+    /// <summary>The message in the agent's DISCONNECT frame, or null if it has sent none.</summary>
     public string? Message { get; private set; }
 
     /// <param name="engineId">Empty for a health check.</param>
@@ -52,7 +52,7 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         Status = SpopStatus.Normal;
     }
 
-    /// <summary>False, and nothing is sent, if the frame would be too big for the agent.</summary>
+    /// <summary>Returns false, and sends nothing, if the frame would be too big for the agent.</summary>
     public bool SendNotify(ulong stream, ReadOnlySpan<byte> messages) => Send(Notify, stream, messages);
 
     private bool Send(byte type, ulong stream, ReadOnlySpan<byte> payload)
@@ -73,7 +73,9 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         return true;
     }
 
-    /// <summary>Takes whole frames from the input, up to the next ACK. False if there is none.</summary>
+    /// <summary>
+    /// Consumes complete frames from the input, up to the next ACK. Returns false if there is no ACK.
+    /// </summary>
     public bool NextAck(scoped ref ReadOnlySpan<byte> input, out ulong stream, out ReadOnlySpan<byte> actions)
     {
         while (Status is null && BinaryPrimitives.TryReadUInt32BigEndian(input, out uint length))
@@ -105,7 +107,10 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         return false;
     }
 
-    /// <summary>The first value that is wrong gives the status, and one that is missing only after that.</summary>
+    /// <summary>
+    /// Returns an error status, or null if the agent's HELLO is valid. The first wrong value decides the status, and
+    /// takes precedence over a missing one.
+    /// </summary>
     private int? ReadHello(SpopReader frame)
     {
         bool hasVersion = false;
@@ -154,7 +159,7 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         return null;
     }
 
-    /// <summary>2.0, which may be written as 2.00.</summary>
+    /// <summary>Accepts only version 2.0, which may be written as 2.00.</summary>
     private static bool IsSupported(string version) => Version.TryParse(version, out var v) && v == new Version(2, 0);
 
     private int ReadDisconnect(SpopReader frame)

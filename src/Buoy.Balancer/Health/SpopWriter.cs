@@ -50,7 +50,7 @@ internal static class SpopWriter
         into.Append(value.Bytes);
     }
 
-    /// <summary>A pair of the type UINT32, which only the connection's own frames use.</summary>
+    /// <summary>Writes a name and a UINT32 value. Only the HELLO and DISCONNECT frames use that type.</summary>
     public static void Pair(ByteQueue into, ReadOnlySpan<byte> name, int value)
     {
         Text(into, name);

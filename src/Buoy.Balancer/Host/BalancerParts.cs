@@ -7,7 +7,7 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Host;
 
-/// <summary>The real parts of a balancer: shards and control thread.</summary>
+/// <summary>Creates the real data plane and control plane of a balancer.</summary>
 public sealed class BalancerParts : IBalancerParts
 {
     /// <inheritdoc/>
@@ -17,10 +17,16 @@ public sealed class BalancerParts : IBalancerParts
     /// <inheritdoc/>
     public IControlPlane CreateControl(BalancerState state) => new Control(state);
 
-    /// <summary>The control plane as the process wants it: what cannot be opened is an exception.</summary>
+    /// <summary>
+    /// Adapts <see cref="ControlPlane"/> to <see cref="IControlPlane"/>, which reports errors in opening sockets as
+    /// exceptions.
+    /// </summary>
     private sealed class Control : IControlPlane
     {
-        /// <summary>Clients wait so long at most for the runtime state; then it arrives beside them.</summary>
+        /// <summary>
+        /// The longest time that clients wait for the replicated runtime state. After that they are served while it
+        /// arrives.
+        /// </summary>
         private const int CatchUpMs = 2000;
 
         private readonly ControlPlane _plane;
@@ -63,7 +69,8 @@ public sealed class BalancerParts : IBalancerParts
                     $"BUOY_COUNTERS is '{_counters}', expected 'node' or 'cluster': each node counts for itself.");
             }
 
-            // A master's workers would share one socket. The daemon connects to such a worker itself.
+            // A master's workers would all share the inherited socket, so they do not use it. The daemon connects to
+            // each worker itself.
             if (!_isWorker && ClusterSocket.OpenReplica() is { } fd)
             {
                 Replicate(fd);

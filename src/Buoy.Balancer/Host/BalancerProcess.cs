@@ -6,26 +6,30 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// A started balancer's main thread: signals, soft stop and its deadline, the heartbeat. It owns no connection. USR1
-/// stops softly, TERM and INT at once (the process then ends by that signal, as HAProxy does), HUP logs states, TTOU
-/// pauses the listeners while a younger process binds their addresses, TTIN resumes them.
+/// The main thread of a running balancer. It handles signals, the soft stop and its deadline, and the heartbeat, and
+/// owns no connection. USR1 begins a soft stop. TERM and INT stop at once, and the process then dies by that signal, as
+/// HAProxy does. HUP logs the servers' states. TTOU pauses the listeners while a newer process binds their addresses,
+/// and TTIN resumes them.
 /// </summary>
 internal sealed class BalancerProcess : IDisposable
 {
-    /// <summary>With the shortest hang_timeout, the daemon gets suspicious after 500 ms.</summary>
+    /// <summary>In milliseconds. With the shortest hang_timeout, the daemon suspects a hang after 500 ms.</summary>
     private const int HeartbeatInterval = 300;
 
-    /// <summary>A shard that sleeps does not hang, unless it cannot wake. One in so many beats tries that.</summary>
+    /// <summary>
+    /// An idle shard counts as healthy. Once in this many heartbeats it is woken, to check that it still can wake.
+    /// </summary>
     private const int HeartbeatsPerWake = 16;
     private const int DrainInterval = 50;
     private const int Warning = 4;
 
-    /// <summary>No daemon waits longer for the kept clients to leave.</summary>
+    /// <summary>The longest time that a daemon waits for HTTP keep-alive clients to disconnect.</summary>
     private const int MaxLeaveMs = 5000;
 
     /// <summary>
-    /// Clients that connect before any server has an address would be turned away: they wait in the listeners' queues,
-    /// in ms at most as long as a nameserver is given for its answer.
+    /// The longest time, in ms, that the start waits for the servers' names to resolve. It equals the time that a
+    /// nameserver gets to respond. Clients wait in the listeners' backlogs meanwhile, because they would be turned away
+    /// while no server has an address.
     /// </summary>
     private const int NamesLimit = 1000;
     private readonly EventLoop _loop = new();
@@ -47,7 +51,9 @@ internal sealed class BalancerProcess : IDisposable
     private bool _drained;
     private bool _isSuperseded;
 
-    /// <summary>The shards will post an answer to the loop, so that must not end yet.</summary>
+    /// <summary>
+    /// Whether the shards have yet to post a response to the event loop, which must keep running until then.
+    /// </summary>
     private bool _awaitsShards;
     private long _hardStopAt = long.MaxValue;
     private int _endedBy;
@@ -66,22 +72,25 @@ internal sealed class BalancerProcess : IDisposable
         state.Warnings = () => messages.Warnings;
         state.StandsBy = Environment.GetEnvironmentVariable("BUOY_STANDBY") == "1";
 
-        // Whoever reads the standard error slowly must hold up neither checks nor shards.
+        // A slow reader of standard error must not block checks or shards, so the main thread does the writing.
         state.Console = (severity, text) => _loop.Post(() => _messages.Log(severity, text));
     }
 
     /// <summary>
-    /// This process is a worker: the master's connections to the runtime API are taken, and its end is ours.
+    /// Makes this process a worker. It then accepts runtime API connections from the master, and exits when the master
+    /// does.
     /// </summary>
-    /// <param name="role">What the master said.</param>
-    /// <param name="nullDescriptor">/dev/null, where the role wants the standard streams detached.</param>
+    /// <param name="role">The settings that the master has passed.</param>
+    /// <param name="nullDescriptor">
+    /// An open /dev/null, if the role requires the standard streams to be detached.
+    /// </param>
     public void Work(WorkerRole role, int nullDescriptor)
     {
         _worker = role;
         _nullDescriptor = nullDescriptor;
     }
 
-    /// <summary>Starts everything and returns the exit code when it has ended.</summary>
+    /// <summary>Starts the balancer, runs until it stops, and returns the exit code.</summary>
     public int Run()
     {
         ProcessControl.Ignore(ProcessControl.SigPipe);
@@ -117,11 +126,11 @@ internal sealed class BalancerProcess : IDisposable
 
     public void Dispose()
     {
-        // Tables and logs are still handed on after this, and each further reload sends SIGUSR1 again.
+        // Stick tables and logs are still being sent after this, and each further reload sends SIGUSR1 again.
         ProcessControl.Ignore(ProcessControl.SigUsr1);
         _signals.Where(static s => s.Key != ProcessControl.SigUsr1).ToList().ForEach(static s => s.Value.Dispose());
 
-        // A registration that is collected would bring the default action back.
+        // If the registration were garbage-collected, the signal's default action would be restored.
         _ = GCHandle.Alloc(_signals);
         _loop.Dispose();
     }
@@ -177,7 +186,8 @@ internal sealed class BalancerProcess : IDisposable
         _stopping = true;
         _state.Stopping = true;
 
-        // A standby follows its files unasked. That must not cut a drain short, which has its own limit.
+        // A passive node reloads by itself when its files change. That must not cut a drain short, which has its own
+        // time limit.
         bool onlyDrains = _state.StandsBy && _supervisor.IsDraining;
         if (_isSuperseded || !onlyDrains)
         {
@@ -228,7 +238,7 @@ internal sealed class BalancerProcess : IDisposable
         {
             _plane.SetFrontend(p.Index, !paused);
 
-            // It is said when it is true of every shard.
+            // The message is written only when every shard has applied the change.
             string text = $"{(paused ? "Paused" : "Resumed")} proxy {p.Name}.";
             _plane.Ping(() => _loop.Post(() => _messages.Write(Severity.Warning, text)));
         }
@@ -239,12 +249,13 @@ internal sealed class BalancerProcess : IDisposable
         _supervisor.ReportStopped();
         if (_worker is not null)
         {
-            // A younger worker beats from now on.
+            // From here on the new worker sends the heartbeats.
             _heartbeat = -1;
             _supervisor.LeaveToNextWorker();
         }
 
-        // Nobody is told that it has stopped before every shard has: they take their mail in order.
+        // The "stopped" messages wait until every shard has stopped listening. Shards process their mailboxes in order,
+        // so a ping shows that.
         _plane.StopListening();
         _plane.Ping(() => _loop.Post(Stopped));
         if (_hardStopAt != long.MaxValue)
@@ -355,7 +366,7 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
-    /// <summary>Tells whoever waits that connections are accepted now.</summary>
+    /// <summary>Reports to the parent process, the master or systemd that connections are being accepted.</summary>
     private void Ready()
     {
         if (Descriptor("BUOY_READY_FD") is { } fd)
@@ -380,7 +391,8 @@ internal sealed class BalancerProcess : IDisposable
     {
         if (Descriptor("BUOY_HEARTBEAT_FD") is { } fd && ProcessControl.MakeNonBlocking(fd))
         {
-            // The daemon's watch begins with the first byte, and must also see shards that never respond.
+            // Send the first heartbeat at once. The daemon starts watching at the first byte, and must also detect
+            // shards that never respond.
             _heartbeat = fd;
             OnAllResponded();
         }
@@ -388,7 +400,7 @@ internal sealed class BalancerProcess : IDisposable
         Heartbeat();
     }
 
-    /// <summary>Asks all shards; while an answer is missing nothing new is asked, and no byte is written.</summary>
+    /// <summary>Pings all shards. While a response is missing, no new ping and no heartbeat is sent.</summary>
     private void Heartbeat()
     {
         if (_heartbeat < 0 && !_supervisor.IsListening)
@@ -406,7 +418,9 @@ internal sealed class BalancerProcess : IDisposable
         _loop.Schedule(HeartbeatInterval, Heartbeat);
     }
 
-    /// <summary>On the thread that answered last, which saves the main thread a wake-up.</summary>
+    /// <summary>
+    /// Sends the heartbeat. It runs on the thread that responded last, which saves the main thread a wake-up.
+    /// </summary>
     private void OnAllResponded()
     {
         const int Again = 11;

@@ -12,17 +12,19 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// The balancer as a program with HAProxy's command line. The long way through it: 1 command line, 2 files to
-/// configuration, 3 names to addresses, 4 state and parts, 5 listeners, 6 sockets of the control thread, 7 pid file and
-/// old processes, 8 chroot, group, user, 9 run until a signal says otherwise. A daemon is the same program started
-/// again in a session of its own (<see cref="Daemon"/>).
+/// The balancer as a program with HAProxy's command line. A full start has these steps: 1 parse the command line, 2
+/// load the configuration, 3 resolve names, 4 create the state, the shards and the control plane, 5 bind the listeners,
+/// 6 open the control thread's sockets, 7 write the pid file and signal the old processes, 8 chroot and change group
+/// and user, 9 run until a signal stops it. To run as a daemon, the program starts itself again in a new session
+/// (<see cref="Daemon"/>).
 /// </summary>
 public static class BalancerProgram
 {
     private const int NotStartable = 2;
 
     /// <summary>
-    /// Runs to the end; returns the exit code. A hard stop by signal ends the process by that signal instead.
+    /// Runs the program and returns its exit code. After a hard stop by a signal, the process dies by that signal
+    /// instead.
     /// </summary>
     /// <param name="args">Arguments after the program's (or the command's) name.</param>
     /// <param name="parts">Makes the data plane and the control thread.</param>
@@ -34,7 +36,7 @@ public static class BalancerProgram
     public static int Run(string[] args, IBalancerParts parts, IReadOnlyList<string> prefix) =>
         Run(args, parts, prefix, new DescriptorWriter(1), new DescriptorWriter(2));
 
-    /// <summary>As above, with the streams to write to.</summary>
+    /// <summary>Runs the program with the given streams for its output and errors.</summary>
     public static int Run(
         string[] args, IBalancerParts parts, IReadOnlyList<string> prefix, TextWriter output, TextWriter error)
     {
@@ -99,7 +101,7 @@ public static class BalancerProgram
         }
         catch (Exception e)
         {
-            // The last line of defence: whatever went wrong, whoever started this reads one line and sees exit code 1.
+            // Whatever went wrong, the caller gets a one-line message and exit code 1.
             messages.Write(Severity.Alert, $"[haproxy.main()] {e.GetType().Name}: {e.Message}");
             return 1;
         }
@@ -149,7 +151,8 @@ public static class BalancerProgram
                 OnlyIpv4 = line.OnlyIpv4, RefusesDamagedPem = DamagedPemPolicy.Refuses(line, role),
                 MasterWorker = line.MasterWorker || role is not null,
 
-                // A master's variables would be its workers' for ever.
+                // The master does not apply setenv: all later workers would inherit its variables, even after they are
+                // removed from the configuration.
                 Export = line.MasterWorker && role is null ? null : Environment.SetEnvironmentVariable,
             });
         if (loaded.Config is not { } config)
@@ -236,7 +239,10 @@ public static class BalancerProgram
         return 1;
     }
 
-    /// <summary>This process becomes the master; what it read so far is garbage by then.</summary>
+    /// <summary>
+    /// Runs this process as the master. It first frees the configuration that it has read, which a master does not
+    /// need.
+    /// </summary>
     private static int Manage(
         CommandLine line, string[] args, string? pidFile, IReadOnlyList<string> prefix, Messages messages)
     {
@@ -253,8 +259,9 @@ public static class BalancerProgram
         using var control = parts.CreateControl(state);
         using var plane = parts.CreateDataPlane(state, control.Logs, control.Local);
 
-        // Requests cause no collection, so what loading left behind would stay resident. It takes two to make the
-        // configuration old, or it would be moved once more while clients wait.
+        // Requests trigger no garbage collection, so the garbage from loading would stay resident. It takes two
+        // collections to promote the configuration to the oldest generation. Otherwise it would be moved once more
+        // while clients wait.
         GC.Collect(0);
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         Adopt(plane, config, line, role, messages);
@@ -292,7 +299,7 @@ public static class BalancerProgram
 
         if (role is null)
         {
-            // In the foreground the original writes none, so its folder need not exist.
+            // In the foreground HAProxy writes no pid file, so its directory need not exist.
             string? pidFile = Daemon.IsChild ? line.PidFile ?? config.Global.PidFile : null;
             RuntimeDirectories.MakeFor([pidFile], config.Global);
             if (!WritePid(pidFile, messages))
@@ -326,7 +333,9 @@ public static class BalancerProgram
         return process.Run();
     }
 
-    /// <summary>Listening sockets of the former worker, or of a process that the command line names.</summary>
+    /// <summary>
+    /// Takes over the listening sockets of the previous worker, or of the process that <c>-x</c> names.
+    /// </summary>
     private static void Adopt(
         IDataPlane plane, BalancerConfig config, CommandLine line, WorkerRole? role, Messages messages)
     {
@@ -336,7 +345,7 @@ public static class BalancerProgram
         {
             plane.Adopt(SocketTransfer.Fetch(from, messages));
 
-            // Clients' sessions go on: nobody shakes hands anew because of a reload.
+            // Take over the TLS ticket keys too, so that clients can resume their sessions after a reload.
             config.Tickets?.Import(SocketTransfer.FetchTickets(from));
         }
 
@@ -348,7 +357,9 @@ public static class BalancerProgram
         plane.Adopt([.. Given()]);
     }
 
-    /// <summary>Sockets on which somebody listens already for a balancer that died: the cluster's daemon.</summary>
+    /// <summary>
+    /// Returns the listening sockets that the cluster's daemon has kept open for a balancer that died.
+    /// </summary>
     private static IEnumerable<ListeningSocket> Given()
     {
         const string Variable = "BUOY_LISTENER_FDS";
@@ -365,8 +376,9 @@ public static class BalancerProgram
     }
 
     /// <summary>
-    /// Addresses that an older process cannot share (abstract names, ports with <c>noreuseport</c>) are taken while it
-    /// is paused; where that does not help it goes on as before.
+    /// Binds the listeners. Some addresses cannot be shared with an older process (abstract names, ports with
+    /// <c>noreuseport</c>), so after a failure that process is paused and the bind is retried. If that fails too, the
+    /// older process is resumed.
     /// </summary>
     private static IReadOnlyList<(ProxyConfig Proxy, BindConfig Bind, string Error)> Bind(
         IDataPlane plane, IReadOnlyList<int> older)
@@ -381,7 +393,7 @@ public static class BalancerProgram
         Tell(ProcessControl.SigTtou);
         for (int i = 0; i < Tries && failures.Count > 0; i++)
         {
-            // Nothing tells when another process has closed a socket.
+            // There is no notification when another process closes a socket, so poll.
             Thread.Sleep(PauseMs);
             failures = plane.Bind([.. failures.Select(static f => f.Bind)]);
         }
@@ -423,17 +435,20 @@ public static class BalancerProgram
         }
     }
 
-    /// <summary>chroot, then group, then user, in this order as each needs the rights that the next gives up.</summary>
+    /// <summary>
+    /// Changes the root, the group and the user, in this order, because each step needs privileges that the next gives
+    /// up.
+    /// </summary>
     private static bool DropPrivileges(GlobalConfig global, Messages messages, Action stopOlder)
     {
-        _ = LocalTime.Now; // reads its files while they can be seen
+        _ = LocalTime.Now; // loads the time zone files before the chroot
         _ = Environment.ProcessPath;
         string step = $"Cannot chroot({global.Chroot}).";
         try
         {
             if (global.Chroot is not null)
             {
-                // A build for tests loads its rooms when they are needed, and would not find this one from there.
+                // A test build loads its assemblies on demand, and would not find this one after the chroot.
                 GC.KeepAlive(typeof(Buoy.Splice.SpliceMessage));
                 _ = Pcre2Pattern.Load(); // the runtime API may add the first regular expression
                 ProcessControl.ChangeRoot(global.Chroot);
@@ -445,7 +460,8 @@ public static class BalancerProgram
                 ProcessControl.SetGroup(gid);
             }
 
-            // As late as the right to signal them lasts: if a step above fails, they must go on serving.
+            // Signal the old processes at the last moment that we have the privilege to. If a step above fails, they
+            // must go on serving.
             stopOlder();
             step = $"Cannot set uid {global.Uid}.";
             if (global.Uid is { } uid && (uid == 0 || global.Capabilities == 0))

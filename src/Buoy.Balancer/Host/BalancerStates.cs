@@ -10,8 +10,8 @@ namespace Buoy.Balancer.Host;
 public static class BalancerStates
 {
     /// <summary>
-    /// Counters at zero and server slots with their first addresses; servers that have one are eligible unless
-    /// disabled.
+    /// Creates zeroed counters, and the server table with the initial addresses. A server is eligible if it has an
+    /// address and is not disabled.
     /// </summary>
     public static BalancerState Create(BalancerConfig config, InitialAddresses addresses)
     {
@@ -46,17 +46,18 @@ public static class BalancerStates
 public static class Limits
 {
     /// <summary>
-    /// Descriptors beside connections: poller, wake-up and log sockets of each shard, standard streams.
+    /// The descriptors needed besides connections: each shard's poller, wake-up and log sockets, and the standard
+    /// streams.
     /// </summary>
     private const int PerShard = 4;
     private const int Spare = 32;
     private const long MaxFiles = 1 << 20;
 
     /// <summary>
-    /// Fills in maxconn of the process (each connection needs two descriptors) and of proxies that have none, and
-    /// raises the limit of open files. Where it may not be raised as far as maxconn needs, null follows an alert;
-    /// with <c>no strict-limits</c> the process takes only as many connections as have descriptors: what is left over
-    /// must do for health checks, or servers would count as down.
+    /// Fills in maxconn for the process (each connection needs two descriptors) and for proxies that have none, and
+    /// raises the limit of open files. If the limit cannot be raised as far as maxconn needs, it writes an alert and
+    /// returns null. With <c>no strict-limits</c> it lowers maxconn to fit instead, because enough descriptors must
+    /// remain for health checks, or servers would be marked down.
     /// </summary>
     internal static BalancerConfig? Apply(BalancerConfig config, int? maxConn, int? proxyMaxConn, Messages messages)
     {
@@ -81,14 +82,14 @@ public static class Limits
         long flows = udp.Sum(p => Flows(p) + ((long)shards * UdpConfig.SpareSockets(Flows(p), shards)));
         own += flows + udp.Sum(p => (long)shards * p.Udp!.Binds.Count);
 
-        // Each shard has its own socket for a port. Files are written for one socket, so the others come on top of
-        // ulimit-n, as far as the hard limit allows.
+        // Each shard has its own socket for a port. HAProxy configurations assume one socket, so the others come on top
+        // of ulimit-n, as far as the hard limit allows.
         long copies = (shards - 1L) * config.Binds.Count(b => b.Quic is not null
             || Engine.ListenerFactory.PerShard(config, b));
         long ceiling = Math.Min(ProcessControl.OpenFilesHardLimit(), most);
         long room = Math.Clamp(ceiling - copies, hard - copies, hard) - own;
 
-        // These come on top too, so that they keep no file from starting.
+        // The control thread's descriptors come on top too, so that they never keep a configuration from starting.
         long services = Math.Min(ServiceDescriptors(config), Math.Max(0, room / 4));
         int max = maxConn is > 0 ? maxConn.Value
             : config.Global.MaxConn is > 0 and var set ? set : (int)Math.Max(1, (room - services) / 2);
@@ -100,7 +101,7 @@ public static class Limits
             long min = needed > allowed ? wanted : Math.Min(wanted, allowed);
             if (config.Global.UlimitN is null)
             {
-                // What maxconn leaves over serves pipes, idle connections and the streams of HTTP/2.
+                // The descriptors that maxconn does not need are used for pipes, idle connections and HTTP/2 streams.
                 long inherited = config.Global.Tuning.Files > 0 ? 0 : ControlSocket.DescriptorLimit();
                 DescriptorBudget.RaiseTo(Math.Max(min, Math.Max(ceiling, inherited)), forChildren: min);
             }
@@ -129,7 +130,8 @@ public static class Limits
             max = possible;
         }
 
-        // Above the mark there is room for the control thread, and for what the shards open before they hear of it.
+        // Traffic may use the descriptors below the mark. Those above it are reserved for the control thread, and for
+        // what the shards open before they learn that the mark is reached.
         long files = Math.Min(ControlSocket.DescriptorLimit(), int.MaxValue);
         long control = Spare + checks + services;
         bool fits = files >= (2L * max) + own + copies;
@@ -150,7 +152,9 @@ public static class Limits
         };
     }
 
-    /// <summary>What the control thread opens beside health checks, and the sockets to log servers.</summary>
+    /// <summary>
+    /// Counts the descriptors that the control thread needs apart from health checks, and the sockets to log servers.
+    /// </summary>
     private static long ServiceDescriptors(BalancerConfig config)
     {
         int logTargets = config.Proxies.SelectMany(static p => p.Logs).Concat(config.Global.Logs)

@@ -6,10 +6,10 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// What a cluster gives the balancer that it starts, so that a changed configuration can be loaded without losing a
-/// connection: a socket of the runtime API from which the next balancer fetches the listening sockets (<c>-x</c>).
-/// A daemon up to 0.3.0, which starts this program during an upgrade, also gives descriptors for SIGUSR2 and for the
-/// runtime state. Later ones use the <see cref="SupervisorLink"/>.
+/// The sockets that a cluster gives the balancer that it starts. One is a runtime API socket from which the next
+/// balancer fetches the listening sockets (<c>-x</c>), so that a reload loses no connection. A daemon up to 0.3.0,
+/// which starts this program during an upgrade, also passes descriptors for SIGUSR2 and for the runtime state. Later
+/// daemons use the <see cref="SupervisorLink"/>.
 /// </summary>
 internal static class ClusterSocket
 {
@@ -19,7 +19,9 @@ internal static class ClusterSocket
     public static bool IsReplicated => Environment.GetEnvironmentVariable(SupervisorLink.Variable) is not null
         || Environment.GetEnvironmentVariable(Replica) is not null;
 
-    /// <summary>The configuration with the cluster's socket, where there is one.</summary>
+    /// <summary>
+    /// Returns the configuration with the cluster's stats socket added, if the cluster has named one.
+    /// </summary>
     public static BalancerConfig AddTo(BalancerConfig config)
     {
         if (Environment.GetEnvironmentVariable(Socket) is not { Length: > 0 } path)
@@ -45,7 +47,9 @@ internal static class ClusterSocket
         };
     }
 
-    /// <summary>The cluster's state for the statistics page; null without a cluster, or where it is off.</summary>
+    /// <summary>
+    /// Opens the cluster panel of the statistics page. Returns null without a cluster, or if the panel is turned off.
+    /// </summary>
     public static Stats.ClusterPanel? OpenPanel()
     {
         if (Environment.GetEnvironmentVariable("BUOY_STATS_CLUSTER") != "off"
@@ -57,7 +61,9 @@ internal static class ClusterSocket
         return null;
     }
 
-    /// <summary>The socket on which the daemon replicates the runtime state; null: there is none.</summary>
+    /// <summary>
+    /// Returns the socket on which the daemon replicates the runtime state, or null if there is none.
+    /// </summary>
     public static int? OpenReplica()
     {
         if (int.TryParse(Environment.GetEnvironmentVariable(Replica), CultureInfo.InvariantCulture, out int fd)
@@ -69,7 +75,9 @@ internal static class ClusterSocket
         return null;
     }
 
-    /// <summary>SIGUSR2 came to a process that is no master.</summary>
+    /// <summary>
+    /// Asks the cluster daemon for a reload. Called when a process that is not a master receives SIGUSR2.
+    /// </summary>
     public static void AskForReload(Messages messages)
     {
         if (!int.TryParse(Environment.GetEnvironmentVariable(Reload), CultureInfo.InvariantCulture, out int fd)

@@ -5,7 +5,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// HAProxy's command line (management manual, chapter 3). A wrong one is null, and usage is to be shown.
+/// HAProxy's command line (management manual, chapter 3). <see cref="Parse"/> returns null for an invalid one, and the
+/// caller then shows the usage.
 /// </summary>
 internal sealed class CommandLine
 {
@@ -39,7 +40,7 @@ internal sealed class CommandLine
     public string? Directory { get; private set; }
     public string? Condition { get; private set; }
 
-    /// <summary>The master's CLI, as on a bind line with commas for blanks.</summary>
+    /// <summary><c>-S</c>: the master CLI's address and options, as on a bind line but separated by commas.</summary>
     public string? MasterSocket { get; private set; }
 
     /// <summary>A stats socket to fetch listening sockets from.</summary>
@@ -48,7 +49,7 @@ internal sealed class CommandLine
     public int? MaxConn { get; private set; }
     public int? ProxyMaxConn { get; private set; }
 
-    /// <summary>An option that is understood and refused.</summary>
+    /// <summary>A known HAProxy option that was given but is not supported, or null.</summary>
     public string? Refused { get; private set; }
 
     /// <summary>Warnings about options that HAProxy acts on and Buoy does not.</summary>
@@ -81,7 +82,7 @@ internal sealed class CommandLine
 
     private bool Option(IReadOnlyList<string> args, ref int i)
     {
-        // These carry their argument.
+        // -dM, -dK and -dC have their argument attached, which is cut off here.
         string o = args[i] is ['-', 'd', 'M' or 'K' or 'C', ..] ? args[i][..3] : args[i];
         if (Equivalents.TryGetValue(o, out string? line))
         {

@@ -6,17 +6,17 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// Going to the background without fork(2), which a multithreaded program cannot use: this program is started again in
-/// a session of its own and told a descriptor. It writes its messages to the streams it inherits, then one byte when it
-/// listens; only then does the first process exit with 0.
+/// Runs the balancer in the background without fork(2), which a multithreaded program cannot use. The program starts
+/// itself again in a new session, and passes a pipe. The child writes its messages to the streams that it inherits, and
+/// one byte to the pipe once it listens. Only then does the parent exit with 0.
 /// </summary>
 internal static class Daemon
 {
-    /// <summary>The environment variable that tells the daemon its descriptor.</summary>
+    /// <summary>The environment variable that passes the pipe's descriptor to the child.</summary>
     public const string Variable = "BUOY_DAEMON_FD";
     private static int _null = -1;
 
-    /// <summary>Is this the process in the background?</summary>
+    /// <summary>Whether this is the background process.</summary>
     public static bool IsChild => Environment.GetEnvironmentVariable(Variable) is not null;
 
     /// <summary>Starts the daemon and waits until it is ready or has failed; returns the exit code.</summary>
@@ -59,7 +59,7 @@ internal static class Daemon
         return code == 0 ? 1 : code;
     }
 
-    /// <summary>In the daemon: opens what <see cref="ChildReady"/> needs, while it can be seen.</summary>
+    /// <summary>In the child, opens /dev/null for <see cref="ChildReady"/> before the chroot hides it.</summary>
     public static void BeforeChroot()
     {
         if (IsChild)
@@ -68,7 +68,7 @@ internal static class Daemon
         }
     }
 
-    /// <summary>In the daemon: lets go of the terminal, then tells the first process that it may exit.</summary>
+    /// <summary>In the child, detaches from the terminal and then signals the parent that it may exit.</summary>
     public static void ChildReady()
     {
         if (!int.TryParse(Environment.GetEnvironmentVariable(Variable), out int fd))

@@ -3,8 +3,9 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// A check and a reload refuse a damaged PEM file, and the previous process goes on serving. A start and an upgrade
-/// take it: releases have started with such files, and a refusal would end a site that serves.
+/// Decides whether a damaged PEM file is an error. A configuration check and a reload refuse it, and the previous
+/// process goes on serving. A start and an upgrade accept it, because earlier releases have started with such files,
+/// and a refusal would take a working site down.
 /// </summary>
 internal static class DamagedPemPolicy
 {
@@ -39,7 +40,10 @@ internal static class DamagedPemPolicy
 
     private static string? Variable(string name) => Environment.GetEnvironmentVariable(name);
 
-    /// <summary>If not, its reload is an upgrade. A master keeps its old program, so its workers count too.</summary>
+    /// <summary>
+    /// Returns true if the process runs the same executable as this one. If it does not, the reload is an upgrade. A
+    /// master keeps its old executable, so its workers are checked too.
+    /// </summary>
     private static bool RunsThisProgram(string pid) => FileIdentity.Of("/proc/self/exe") is { } own
         && ChildrenOf(pid).Prepend(pid).Except([$"{Environment.ProcessId}"])
             .Any(process => FileIdentity.Of($"/proc/{process}/exe") == own);

@@ -4,8 +4,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// Writes to a standard descriptor itself. <see cref="Console"/> would duplicate it, and a daemon would keep its
-/// starter's output open for ever.
+/// Writes directly to a standard descriptor. <see cref="Console"/> would duplicate it, and a daemon would then keep its
+/// parent's output open for ever.
 /// </summary>
 internal sealed class DescriptorWriter(int fd) : TextWriter
 {

@@ -3,7 +3,7 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Host;
 
-/// <summary>Loads a configuration, and leaves the list of its files for the cluster daemon if that asks.</summary>
+/// <summary>Loads a configuration, and writes the list of its files if the cluster daemon has asked for that.</summary>
 internal static class FileListingLoader
 {
     public static LoadResult Run(IReadOnlyList<string> paths, LoadOptions options)
@@ -17,7 +17,7 @@ internal static class FileListingLoader
         var loaded = ReferencedFiles.Record(list, Environment.GetEnvironmentVariable(ReferencedFiles.StagingVariable),
             () => ConfigurationLoader.Load(paths, options));
 
-        // ACME shares its certificates itself. A device has no content to follow.
+        // ACME replicates its certificates itself, and /dev/null has no content to watch.
         foreach (string path in (loaded.Config?.Acme ?? []).Select(static c => c.File).Append("/dev/null"))
         {
             list.Remove(Path.GetFullPath(path));

@@ -3,8 +3,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// Keeps garbage from becoming resident. The runtime collects only after about as many bytes as the processor's cache
-/// has, which health checks and scrapes reach in the end also on an idle balancer.
+/// Collects garbage early, so that it does not become resident. The runtime collects only after allocations of about
+/// the size of the processor's cache, which health checks and scrapes eventually reach even on an idle balancer.
 /// </summary>
 internal static class HeapTrimmer
 {
@@ -31,7 +31,10 @@ internal static class HeapTrimmer
         }
     }
 
-    /// <summary>A collection stops all shards, and for longer if the heap is large. So that gets fewer.</summary>
+    /// <summary>
+    /// Returns the heap size at which to collect next. A collection pauses all shards, and for longer if the heap is
+    /// large, so a large heap is collected less often.
+    /// </summary>
     private static long NextDue()
     {
         long heap = GC.GetTotalMemory(forceFullCollection: false);

@@ -9,16 +9,16 @@ public interface IControlPlane : IDisposable
     /// <summary>Where log lines go.</summary>
     ILogSink Logs { get; }
 
-    /// <summary>A soft stop waits for the connections of log-forward too.</summary>
+    /// <summary>Whether log-forward still has connections, for which a soft stop waits too.</summary>
     bool HasLogSenders => false;
 
-    /// <summary>Answers requests that go to no server.</summary>
+    /// <summary>The service that responds to requests that are not sent to a server.</summary>
     ILocalService Local { get; }
 
     /// <summary>
-    /// Before chroot and the change of user: opens log and stats sockets. What cannot be opened is an
-    /// <see cref="IOException"/>, <c>SocketException</c> or <see cref="Buoy.Linux.LinuxException"/>; its message
-    /// follows the alert's head.
+    /// Opens the log and stats sockets. Called before the chroot and the change of user. If a socket cannot be opened,
+    /// it throws <see cref="IOException"/>, <c>SocketException</c> or <see cref="Buoy.Linux.LinuxException"/>, whose
+    /// message is appended to the alert.
     /// </summary>
     void Prepare();
 
@@ -26,23 +26,23 @@ public interface IControlPlane : IDisposable
     void Start(IDataPlane dataPlane);
 
     /// <summary>
-    /// In a worker: takes connections of the runtime API from the master over <paramref name="channel"/>;
-    /// <paramref name="gone"/> is called, on any thread, when the master has ended.
+    /// In a worker, starts to accept runtime API connections from the master over <paramref name="channel"/>.
+    /// <paramref name="gone"/> is called, on any thread, when the master has exited.
     /// </summary>
     void AttachMaster(int channel, Action gone)
     {
     }
 
     /// <summary>
-    /// After <see cref="Start"/>: calls back, on any thread, when the servers that only a name is known of have their
-    /// first addresses, at the latest after <paramref name="limitMs"/>.
+    /// Calls back, on any thread, when all servers that are configured by name have their first addresses, or after
+    /// <paramref name="limitMs"/> at the latest. Call it after <see cref="Start"/>.
     /// </summary>
     void WhenNamed(int limitMs, Action done) => done();
 
     /// <summary>
-    /// A balancer that only waited on its node begins to serve. Where its checks left a backend without a server, they
-    /// may have told of the node, which had just booted, and not of the servers: these count as up until they are
-    /// checked again, as after a start.
+    /// Called when the balancer on a passive node begins to serve. If its checks have left a backend without any
+    /// server, the cause may have been this node, which had just booted. That backend's servers therefore count as up
+    /// until they are checked again, as after a start.
     /// </summary>
     void BeginServing()
     {
@@ -51,11 +51,13 @@ public interface IControlPlane : IDisposable
     /// <summary>Takes a socket on which a cluster daemon replicates the runtime state.</summary>
     void Replicate(int fd) => Linux.ProcessControl.Close(fd);
 
-    /// <summary>A soft stop began: checks may end, log and statistics go on until disposal.</summary>
+    /// <summary>
+    /// Called when a soft stop begins. Checks may stop, but logs and statistics continue until disposal.
+    /// </summary>
     void Stopping();
 }
 
-/// <summary>Makes the parts of a balancer; the program gives the real ones, tests give fakes.</summary>
+/// <summary>Creates the parts of a balancer. The program supplies the real ones, and tests supply fakes.</summary>
 public interface IBalancerParts
 {
     /// <summary>The shards.</summary>

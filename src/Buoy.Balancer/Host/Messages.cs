@@ -9,15 +9,15 @@ internal sealed class Messages(TextWriter output, bool quiet)
     private readonly System.Text.StringBuilder _written = new();
     private bool _headWritten;
 
-    /// <summary>All that was written.</summary>
+    /// <summary>All start-up messages written so far.</summary>
     public string Written => _written.ToString();
 
-    /// <summary>The process that speaks: a worker speaks for its master until it runs.</summary>
+    /// <summary>The PID shown in messages. A worker uses its master's PID until it has started.</summary>
     public int ProcessId { get; set; } = Environment.ProcessId;
 
     public int Warnings { get; private set; }
 
-    /// <summary>Were there warnings?</summary>
+    /// <summary>Whether there were warnings that count for <c>zero-warning</c>. Advisory ones do not.</summary>
     public bool HasWarnings { get; private set; }
 
     public void Write(IEnumerable<Diagnostic> diagnostics)
@@ -33,10 +33,15 @@ internal sealed class Messages(TextWriter output, bool quiet)
         }
     }
 
-    /// <summary>A new start begins: its first warning or alert is preceded by the version again.</summary>
+    /// <summary>
+    /// Called when a reload begins, so that its first warning or alert is preceded by the version again.
+    /// </summary>
     public void Begin() => _headWritten = false;
 
-    /// <summary>The start is over and this process speaks for itself; the version need not be said again.</summary>
+    /// <summary>
+    /// Called when the start is complete. Later messages show this process's own PID, and are not preceded by the
+    /// version.
+    /// </summary>
     public void Started()
     {
         _headWritten = true;
@@ -66,7 +71,7 @@ internal sealed class Messages(TextWriter output, bool quiet)
         Line(severity, text);
     }
 
-    /// <summary>A message of the running process, which is none of its start's.</summary>
+    /// <summary>Writes a message at run time. It is not recorded among the start-up messages.</summary>
     public void Log(Severity severity, string text)
     {
         if (severity == Severity.Warning)

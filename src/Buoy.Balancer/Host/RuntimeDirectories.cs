@@ -4,8 +4,9 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// Folders below /run, which is empty after each boot. Debian's haproxy package has /run/haproxy made at boot
-/// (tmpfiles.d); here the process that needs a folder makes it, as long as it is root, with the same owner and mode.
+/// Creates directories below /run, which is empty after each boot. Debian's haproxy package creates /run/haproxy at
+/// boot (tmpfiles.d). Here the process that needs a directory creates it while it is still root, with the same owner
+/// and mode.
 /// </summary>
 internal static class RuntimeDirectories
 {
@@ -13,11 +14,11 @@ internal static class RuntimeDirectories
     private const int Mode = 0x5FD;
     private const string Account = "haproxy";
 
-    /// <summary>The files and sockets that a configuration has this process make.</summary>
+    /// <summary>Returns the paths of the Unix sockets that the process creates for a configuration.</summary>
     public static IEnumerable<string?> FilesOf(BalancerConfig config) =>
         config.Global.StatsSockets.Concat(config.Binds).Select(static b => b.UnixPath);
 
-    /// <summary>The path in the address of a Unix socket; null: the address is of another kind.</summary>
+    /// <summary>Returns the path in a Unix socket's address, or null for any other kind of address.</summary>
     public static string? PathOf(string address)
     {
         if (address.StartsWith("unix@", StringComparison.Ordinal))
@@ -33,7 +34,7 @@ internal static class RuntimeDirectories
         return null;
     }
 
-    /// <summary>Would a start make this folder?</summary>
+    /// <summary>Returns true if the path is below /run, where a start creates missing directories.</summary>
     public static bool Covers(string path)
     {
         string full = Path.GetFullPath(path);
@@ -42,11 +43,11 @@ internal static class RuntimeDirectories
     }
 
     /// <summary>
-    /// Makes the missing folders of these files. Where that fails nothing is said: opening the file says it with its
-    /// place.
+    /// Creates the missing directories of these files. A failure is not reported here: opening the file fails later,
+    /// with a message that names the configuration line.
     /// </summary>
-    /// <param name="files">Paths; null and abstract names are left out.</param>
-    /// <param name="global">Its user and group own the folders on a machine that has no account haproxy.</param>
+    /// <param name="files">The paths. Nulls and abstract socket names are skipped.</param>
+    /// <param name="global">Its user and group own the directories if the machine has no haproxy account.</param>
     public static void MakeFor(IEnumerable<string?> files, GlobalConfig global)
     {
         foreach (string? file in files)
@@ -58,7 +59,9 @@ internal static class RuntimeDirectories
         }
     }
 
-    /// <summary>Makes a missing <c>chroot</c> folder below /run: root's, and nobody else writes there.</summary>
+    /// <summary>
+    /// Creates a missing <c>chroot</c> directory below /run, owned by root and writable by nobody else.
+    /// </summary>
     public static void MakeRoot(string? chroot)
     {
         const int OwnerWrites = 0x1ED;
@@ -73,11 +76,11 @@ internal static class RuntimeDirectories
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // chroot(2) says it.
+            // chroot(2) reports the error later.
             return;
         }
 
-        // A folder above it may have given it a group.
+        // It may have inherited its group from a setgid parent directory.
         _ = ControlSocket.ChangeOwner(chroot, 0, 0);
         _ = ControlSocket.ChangeMode(chroot, OwnerWrites);
     }

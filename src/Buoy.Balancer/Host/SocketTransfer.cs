@@ -7,13 +7,15 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// Fetches an older process's listening sockets (<c>-x</c>, management manual chapter 3), so that none is refused.
+/// Fetches an older process's listening sockets (<c>-x</c>, management manual chapter 3), so that no connection is
+/// refused during a reload.
 /// </summary>
 internal static class SocketTransfer
 {
     /// <summary>
-    /// From a stats socket with <c>expose-fd listeners</c> (a path), or over a master's socket pair
-    /// (<c>sockpair@N</c>). On failure there are messages and no sockets, and the start goes on, as in the original.
+    /// Fetches the sockets from a stats socket with <c>expose-fd listeners</c> (a path), or over a master's socket pair
+    /// (<c>sockpair@N</c>). On failure it writes messages and returns no sockets, and the start continues, as in
+    /// HAProxy.
     /// </summary>
     public static IReadOnlyList<ListeningSocket> Fetch(string from, Messages messages)
     {
@@ -37,7 +39,9 @@ internal static class SocketTransfer
         return [];
     }
 
-    /// <summary>What the older process seals session tickets with; empty where it does not tell.</summary>
+    /// <summary>
+    /// Fetches the older process's keys for TLS session tickets. Returns an empty array if it sends none.
+    /// </summary>
     public static byte[] FetchTickets(string from)
     {
         int fd = Connect(from);
@@ -68,7 +72,8 @@ internal static class SocketTransfer
     }
 
     /// <summary>
-    /// A connection over a master's end of a worker's pair: one end of a new pair goes there. -1: it is broken.
+    /// Opens a connection to a worker's runtime API, by sending one end of a new socket pair over the master's channel
+    /// to that worker. Returns -1 if the channel is broken.
     /// </summary>
     public static int Over(int channel)
     {

@@ -5,19 +5,20 @@ using Buoy.Balancer.Links;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// What besides the file would keep a balancer from starting on this machine: folders, ports. <c>-c</c> says it only
-/// where <see cref="Variable"/> asks for it, as a cluster does that must know before a failover: the original's
-/// <c>-c</c> looks at the file alone. Nothing is made and nothing accepts connections.
+/// Finds problems outside the configuration that would keep a balancer from starting on this machine, such as missing
+/// directories and busy ports. <c>-c</c> reports them only if <see cref="Variable"/> is set, because HAProxy's
+/// <c>-c</c> checks only the file. A cluster sets it, as it must know before a failover. The check creates nothing and
+/// accepts no connections.
 /// </summary>
 internal static class StartCheck
 {
-    /// <summary>The environment variable that asks for it.</summary>
+    /// <summary>The environment variable that enables this check.</summary>
     public const string Variable = "BUOY_CHECK_START";
 
-    /// <summary>Was it asked for?</summary>
+    /// <summary>Whether this check is enabled.</summary>
     public static bool Wanted => Environment.GetEnvironmentVariable(Variable) == "1";
 
-    /// <summary>One text for each reason, in the words of a start that fails.</summary>
+    /// <summary>Returns one message for each problem, worded as a failing start would word it.</summary>
     public static IEnumerable<string> Problems(BalancerConfig config)
     {
         foreach (var socket in config.Global.StatsSockets)
@@ -52,8 +53,9 @@ internal static class StartCheck
         directory is not null && !Directory.Exists(directory) && !RuntimeDirectories.Covers(directory + "/");
 
     /// <summary>
-    /// A balancer of the same user shares its ports, so the one that runs here is no obstacle. A missing address counts
-    /// only if the caller has said which ones a failover brings.
+    /// Tries to bind the address, and returns the error or null. A running balancer of the same user shares its ports,
+    /// so it causes no error. A missing address is an error only if the caller has listed the floating IPs that a
+    /// failover adds.
     /// </summary>
     private static string? BindError(BindConfig bind)
     {

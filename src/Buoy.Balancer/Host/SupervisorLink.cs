@@ -8,10 +8,11 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// The socket by which a cluster daemon supervises this balancer. Each daemon connects to it, also the one that started
-/// this process, and each gets the same. It runs on the main thread, so a busy control thread delays no heartbeat.
+/// The socket through which a cluster daemon supervises this balancer. Every daemon connects to it, including the one
+/// that started this process, and all get the same messages. It runs on the main thread, so a busy control thread
+/// delays no heartbeat.
 /// </summary>
-/// <param name="serves">Gets whether clients reach this node.</param>
+/// <param name="serves">Called with true when this node becomes active, and with false when it becomes passive.</param>
 internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlPlane control, Action<bool> serves)
 {
     public const string Variable = "BUOY_ATTACH_FD";
@@ -19,18 +20,22 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
     /// <summary>A daemon up to 0.3.0 starts this program during an upgrade, with a connected socket.</summary>
     private const string FormerVariable = "BUOY_SUPERVISOR_FD";
 
-    /// <summary>A daemon that only restarts is mostly back within this time.</summary>
+    /// <summary>
+    /// How long to wait for a daemon to reconnect. One that only restarts is usually back within this time.
+    /// </summary>
     private const int LeaveMs = 1000;
 
     private readonly byte[] _packet = new byte[64 << 10];
     private IPAddress[] _draining = [];
 
-    /// <summary>A shard may send the heartbeat, and must not meet a descriptor that was closed meanwhile.</summary>
+    /// <summary>
+    /// A shard may send the heartbeat, so this lock keeps the descriptor from being closed meanwhile.
+    /// </summary>
     private readonly Lock _sending = new();
     private int _listener = -1, _daemon = -1;
     private bool _isReady, _sharesListeners;
 
-    /// <summary>These wait for a daemon that is absent or does not read.</summary>
+    /// <summary>Messages that are still to be sent, because no daemon is connected or it is not reading.</summary>
     private bool _owesReload, _owesStopped;
 
     public bool IsListening => _listener >= 0;
@@ -41,7 +46,10 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
     /// <summary>See <see cref="SupervisorPacket.Superseded"/>.</summary>
     public required Action Superseded { get; init; }
 
-    /// <summary>Takes what the starting daemon has sent: the runtime state is needed before the first client.</summary>
+    /// <summary>
+    /// Opens the link and reads what the daemon has already sent, because the runtime state is needed before the first
+    /// client.
+    /// </summary>
     public void Open()
     {
         if (Inherited(Variable) is { } listener)
@@ -55,7 +63,10 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
         }
     }
 
-    /// <param name="sharesListeners">With the daemon's copies, clients wait if this process dies.</param>
+    /// <param name="sharesListeners">
+    /// Whether the daemon gets copies of the listening sockets, so that clients wait in the backlog if this process
+    /// dies.
+    /// </param>
     public void ReportReady(bool sharesListeners)
     {
         _isReady = true;
@@ -127,7 +138,7 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
             return;
         }
 
-        // The next process would not recognise those that are bound to an interface.
+        // Sockets that are bound to an interface are left out, because the next process would not recognise them.
         foreach (int[] part in plane.Listening.Where(s => _sharesListeners && s.Interface.Length == 0)
             .Select(static s => s.Fd).Chunk(DescriptorPassing.MaxPerMessage))
         {
@@ -173,7 +184,8 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
         {
             Close(ref _daemon);
 
-            // Without a daemon no new rule would reach this process.
+            // Without a daemon, no configuration change would reach this process, so it should not keep its draining
+            // clients.
             loop.Schedule(LeaveMs, () => CloseIdleClients(when: _daemon < 0));
         }
     }

@@ -5,18 +5,21 @@ using Buoy.Balancer.Configuration;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// What a worker tells its master once, when it accepts connections: the master reads no configuration of its own. A
-/// line with the numbers, then texts that each end with a zero byte. A master reads the line alone where it is older
-/// than its worker. The start-up messages come last and have no zero byte, so older masters skip them.
+/// The report that a worker sends to its master once, when it begins to accept connections. The master needs it because
+/// it reads no configuration itself. The format is a line of numbers, followed by texts that each end with a zero byte.
+/// A master that is older than its worker reads only the line. The start-up messages come last and have no zero byte,
+/// so older masters skip them.
 /// </summary>
-/// <param name="MaxReloads">mworker-max-reloads; null = any number.</param>
+/// <param name="MaxReloads"><c>mworker-max-reloads</c>, or null for no limit.</param>
 /// <param name="NoExitOnFailure">master-worker no-exit-on-failure.</param>
 /// <param name="Programs">The program sections.</param>
 /// <param name="Environment">Variables that programs get, as <c>NAME=value</c>; empty without programs.</param>
 internal sealed record WorkerReport(
     int? MaxReloads, bool NoExitOnFailure, IReadOnlyList<ProgramConfig> Programs, IReadOnlyList<string> Environment)
 {
-    /// <summary>What a worker sends instead when it cannot start. <see cref="Read"/> makes null of it.</summary>
+    /// <summary>
+    /// Encodes what a worker sends instead of a report when it cannot start. <see cref="Read"/> returns null for it.
+    /// </summary>
     public static byte[] Failure(string messages) => Encoding.UTF8.GetBytes("failed\n" + Plain(messages));
 
     /// <summary>The start-up messages in a report or a failure.</summary>
@@ -25,7 +28,7 @@ internal sealed record WorkerReport(
 
     private static string Plain(string messages) => messages.Replace('\0', ' ');
 
-    /// <summary>As it goes through the pipe.</summary>
+    /// <summary>Encodes the report for the pipe.</summary>
     public byte[] Write(string messages)
     {
         var s = new StringBuilder().Append(Number(MaxReloads)).Append(NoExitOnFailure ? " 1\n" : " 0\n");
@@ -43,7 +46,7 @@ internal sealed record WorkerReport(
         return Encoding.UTF8.GetBytes(s.Append(Plain(messages)).ToString());
     }
 
-    /// <summary>Null: the worker ended before it was ready.</summary>
+    /// <summary>Decodes a report. Returns null if the worker failed before it was ready.</summary>
     public static WorkerReport? Read(ReadOnlySpan<byte> bytes)
     {
         string all = Encoding.UTF8.GetString(bytes);

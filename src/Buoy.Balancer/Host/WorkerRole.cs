@@ -7,27 +7,29 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// How a worker knows that it is one: the master starts this program again with <see cref="Variable"/> in its
-/// environment (a process with threads cannot fork). The worker reports on a pipe when it listens, takes connections of
-/// the runtime API over a socket pair, and ends when that pair does.
+/// The settings that a master passes to a worker. A process with threads cannot fork, so the master starts this program
+/// again with <see cref="Variable"/> in its environment. The worker reports on a pipe when it listens, accepts runtime
+/// API connections over a socket pair, and exits when that pair closes.
 /// </summary>
 /// <param name="Master">
-/// The master's process id: start-up messages carry it, as the original parses before it forks.
+/// The master's process ID. Start-up messages show it, because HAProxy parses its configuration before it forks.
 /// </param>
 /// <param name="Channel">The worker's end of its socket pair.</param>
-/// <param name="Report">Where it writes one line when it accepts connections.</param>
+/// <param name="Report">The pipe to which the worker writes its <see cref="WorkerReport"/>.</param>
 /// <param name="Former">
 /// The master's end of the former worker's pair, to fetch its listening sockets; or <see cref="NoFormer"/>, or
 /// <see cref="FromCommandLine"/>.
 /// </param>
-/// <param name="Detach">Lets go of the standard streams once it runs (daemon).</param>
-/// <param name="MasterSocket">Inherited descriptor of the master CLI, not the worker's business; -1 = none.</param>
+/// <param name="Detach">Whether the worker detaches from the standard streams once it runs (daemon mode).</param>
+/// <param name="MasterSocket">The inherited descriptor of the master CLI, which the worker closes, or -1.</param>
 internal sealed record WorkerRole(int Master, int Channel, int Report, int Former, bool Detach, int MasterSocket)
 {
-    /// <summary>No worker is there whose sockets could be fetched.</summary>
+    /// <summary>There is no previous worker whose sockets could be fetched.</summary>
     public const int NoFormer = -1;
 
-    /// <summary>The first worker: it fetches sockets from where the command line says.</summary>
+    /// <summary>
+    /// This is the first worker, which fetches sockets from the process that <c>-x</c> names, if any.
+    /// </summary>
     public const int FromCommandLine = -2;
 
     /// <summary>The environment variable: the fields above as numbers, separated by commas.</summary>
@@ -35,7 +37,7 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
 
     private bool _reported;
 
-    /// <summary>This process's role; null: it is no worker.</summary>
+    /// <summary>Reads this process's role from the environment. Returns null if it is not a worker.</summary>
     public static WorkerRole? Read()
     {
         if (Environment.GetEnvironmentVariable(Variable) is not { } text)
@@ -65,7 +67,7 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
             CultureInfo.InvariantCulture, $"{Master},{Channel},{Report},{Former},{(Detach ? 1 : 0)},{MasterSocket}");
 
     /// <summary>
-    /// Tells the master that connections are accepted now, and what it must know of the configuration.
+    /// Reports to the master that connections are being accepted, with the settings that the master needs.
     /// </summary>
     public void ReportReady(BalancerConfig config, int nullDescriptor, string messages)
     {
@@ -94,7 +96,8 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
     }
 
     /// <summary>
-    /// Our environment, which the configuration's setenv and the like have changed, and where our sockets are.
+    /// Returns the environment for programs: this process's own, as changed by <c>setenv</c> and the like, and
+    /// HAPROXY_CLI with the stats sockets.
     /// </summary>
     private static List<string> ProgramVariables(GlobalConfig global)
     {

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 namespace Buoy.Balancer.Language;
 
 /// <summary>
-/// An address or a network as an option names it: ADDRESS[/MASK], the mask in bits or, with IPv4, in dots.
+/// An address or a network in the form ADDRESS[/MASK]. The mask is a prefix length or, for IPv4, in dotted notation.
 /// </summary>
 public sealed class AddressNetwork
 {
@@ -18,7 +18,9 @@ public sealed class AddressNetwork
         _address = Masked(address);
     }
 
-    /// <summary>Reads the text; a name is looked up. Null where it is none of both.</summary>
+    /// <summary>
+    /// Parses the text, and resolves a host name. Returns null if it is neither a valid address nor a known name.
+    /// </summary>
     public static AddressNetwork? Parse(string text)
     {
         string[] parts = text.Split('/');
@@ -36,7 +38,7 @@ public sealed class AddressNetwork
         return new AddressNetwork(bytes, mask);
     }
 
-    /// <summary>An IPv4 client of an IPv6 listener is in no network of IPv4, as in the original.</summary>
+    /// <summary>As in HAProxy, an IPv4 client of an IPv6 listener matches no IPv4 network.</summary>
     public bool Contains(ReadOnlySpan<byte> address)
     {
         bool inside = address.Length == _address.Length;

@@ -6,19 +6,19 @@ namespace Buoy.Balancer.Language;
 /// <summary>One address as the manual's chapter 4.2 "bind" and chapter 11 write them.</summary>
 /// <param name="Host">Host part: <c>*</c> or empty for any, an address, or a name.</param>
 /// <param name="Address">Null for names, Unix sockets and descriptors.</param>
-/// <param name="PortText">Empty where none was written.</param>
+/// <param name="PortText">The port as written, or empty if there is none.</param>
 internal sealed record ParsedAddress(string Host, IPAddress? Address, int Port, int LastPort, string PortText)
 {
     public string? UnixPath { get; init; }
     public int? Fd { get; init; }
 
-    /// <summary><c>sockpair@</c>: connections travel over <see cref="Fd"/> as descriptors.</summary>
+    /// <summary><c>sockpair@</c>: connections are passed as descriptors over <see cref="Fd"/>.</summary>
     public bool IsSocketPair { get; init; }
     public bool IsName => Address is null && UnixPath is null && Fd is null;
 }
 
 /// <summary>
-/// Reads addresses; what is wrong comes as <see cref="ConfigurationException"/> with HAProxy's words.
+/// Parses addresses. Errors are thrown as <see cref="ConfigurationException"/>, with HAProxy's messages.
 /// </summary>
 internal static class AddressParser
 {
@@ -26,7 +26,9 @@ internal static class AddressParser
     /// Reads one address. Variables in it, $NAME and ${NAME}, are replaced; those that are not set are empty.
     /// </summary>
     /// <param name="range">Is <c>80-90</c> allowed?</param>
-    /// <param name="names">Does a host name stay one, for who looks it up later? Else it is looked up at once.</param>
+    /// <param name="names">
+    /// If true, a host name is left for the caller to resolve later. Otherwise it is resolved at once.
+    /// </param>
     /// <param name="portNeeded">Must there be a port other than 0?</param>
     /// <param name="descriptors">Is <c>fd@N</c> allowed?</param>
     /// <param name="offsets">Is <c>+N</c> or <c>-N</c> allowed for a port?</param>
@@ -73,7 +75,7 @@ internal static class AddressParser
                 case "abns" or "stream+abns":
                     return new("", null, 0, 0, "") { UnixPath = "\0" + rest };
                 case "abnsz" when isOfProxy:
-                    // The NUL at its end says that the name is not padded.
+                    // The trailing NUL marks an abstract name that is not padded.
                     return new("", null, 0, 0, "") { UnixPath = $"\0{rest}\0" };
                 case "mptcp" or "mptcp4" or "mptcp6":
                     context.Ignored($"{prefix}@", "plain TCP is used");
@@ -137,7 +139,8 @@ internal static class AddressParser
     }
 
     /// <summary>
-    /// The first address of a name that the system knows, IPv4 before IPv6; null where there is none.
+    /// Resolves a name with the system's resolver, and returns its first address, preferring IPv4. Returns null if it
+    /// has none.
     /// </summary>
     public static IPAddress? Lookup(string host, AddressFamily family = AddressFamily.Unspecified)
     {
@@ -176,7 +179,7 @@ internal static class AddressParser
         return text[..dollar] + context.Variable(text[name..end]) + Expand(context, text[next..]);
     }
 
-    /// <summary>The descriptor, if it is an open socket.</summary>
+    /// <summary>Returns the descriptor if it is an open socket, and throws otherwise.</summary>
     private static int OpenSocket(int fd)
     {
         string? target = new FileInfo($"/proc/self/fd/{fd}").LinkTarget;

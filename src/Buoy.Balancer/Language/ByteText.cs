@@ -3,10 +3,10 @@ using System.Text;
 namespace Buoy.Balancer.Language;
 
 /// <summary>
-/// Text of configuration files, of the network and of the runtime API is kept byte for byte, one character for each
-/// byte (Latin-1), so that nothing is lost whatever its encoding. What the system is asked by name (paths, users,
-/// environment variables, the command line) is ordinary text, which .NET reads and writes as UTF-8. Both meet here and
-/// nowhere else.
+/// Converts between the two kinds of strings. Text from configuration files, the network and the runtime API has one
+/// character for each byte (Latin-1), so that nothing is lost, whatever its encoding. Strings that are exchanged with
+/// the operating system (paths, users, environment variables, the command line) are ordinary text, which .NET reads and
+/// writes as UTF-8. Only this class converts between them.
 /// </summary>
 public static class ByteText
 {
@@ -19,7 +19,7 @@ public static class ByteText
     /// <summary>Writes the bytes of a text; returns how many there are.</summary>
     public static int Bytes(ReadOnlySpan<char> text, Span<byte> into) => Encoding.Latin1.GetBytes(text, into);
 
-    /// <summary>The bytes of an ordinary text, one character each.</summary>
+    /// <summary>Converts ordinary text to a string with one character for each of its UTF-8 bytes.</summary>
     public static string FromSystem(string text)
     {
         if (Ascii.IsValid(text))
@@ -30,7 +30,7 @@ public static class ByteText
         return Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
     }
 
-    /// <summary>The ordinary text whose bytes these characters are.</summary>
+    /// <summary>Converts a string with one character for each byte to ordinary text, by decoding it as UTF-8.</summary>
     public static string ToSystem(string bytes)
     {
         if (Ascii.IsValid(bytes))
@@ -41,7 +41,9 @@ public static class ByteText
         return Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(bytes));
     }
 
-    /// <summary>Bytes of a string of hexadecimal digits; null with the reason where it is not one.</summary>
+    /// <summary>
+    /// Decodes hexadecimal digits. Returns null, with the reason in <paramref name="wrong"/>, if the text is invalid.
+    /// </summary>
     public static byte[]? Hex(string text, out string wrong)
     {
         wrong = "an even number of hex digit is expected";

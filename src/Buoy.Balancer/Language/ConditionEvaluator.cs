@@ -2,15 +2,18 @@ using System.Globalization;
 
 namespace Buoy.Balancer.Language;
 
-/// <summary>A condition that cannot be read; <see cref="Position"/> is the index of the trouble in its text.</summary>
+/// <summary>
+/// Thrown for a condition that cannot be parsed. <see cref="Position"/> is the index of the error in its text.
+/// </summary>
 internal sealed class ConditionException(string message, int position) : FormatException(message)
 {
     public int Position { get; } = position;
 }
 
 /// <summary>
-/// Conditions of <c>.if</c>, <c>.elif</c> and <c>-cc</c> (configuration manual 2.4): integers, predicates, <c>!</c>,
-/// <c>&amp;&amp;</c>, <c>||</c>, parentheses. All of the text is parsed, what does not matter is not evaluated.
+/// Evaluates the conditions of <c>.if</c>, <c>.elif</c> and <c>-cc</c> (configuration manual 2.4): integers,
+/// predicates, <c>!</c>, <c>&amp;&amp;</c>, <c>||</c> and parentheses. The whole text is parsed, even if its beginning
+/// decides the result.
 /// </summary>
 internal sealed class ConditionEvaluator
 {
@@ -35,7 +38,8 @@ internal sealed class ConditionEvaluator
         (_text, _variable, _options, _version) = (text, variable, options, Numbers(version));
 
     /// <summary>
-    /// Evaluates words as a line of a file has them, or one of the command line: see <see cref="Words"/>.
+    /// Evaluates a condition whose quotes and variables are already resolved. A condition from the command line must go
+    /// through <see cref="Words"/> first.
     /// </summary>
     /// <exception cref="ConditionException">The expression is wrong.</exception>
     public static bool Evaluate(
@@ -59,7 +63,7 @@ internal sealed class ConditionEvaluator
     }
 
     /// <summary>
-    /// The text of <c>-cc</c> as a line of a file would give it: quotes, escapes and variables resolved.
+    /// Resolves quotes, escapes and variables in the argument of <c>-cc</c>, as in a configuration line.
     /// </summary>
     public static string Words(string text, Func<string, string?> variable)
     {
@@ -97,7 +101,7 @@ internal sealed class ConditionEvaluator
         return value;
     }
 
-    /// <summary>Something must follow; the message shows the text from <paramref name="start"/>.</summary>
+    /// <summary>Throws if the text ends here. The message shows the text from <paramref name="start"/> on.</summary>
     private void Require(int start)
     {
         if (Skip() == _text.Length)
@@ -298,10 +302,13 @@ internal sealed class ConditionEvaluator
 
     private const string LibraryName = "OpenSSL";
 
-    /// <summary>Of the TLS library on this machine; null = there is none.</summary>
+    /// <summary>The version of the TLS library on this machine, or null if there is none.</summary>
     private static int[]? LibraryVersion => Tls.TlsLibrary.Version is { } version ? Numbers(version) : null;
 
-    /// <summary>What is no number counts as 0; a letter behind a number says nothing.</summary>
+    /// <summary>
+    /// Splits a version into three numbers. A missing or invalid part counts as 0, and letters after a number are
+    /// ignored.
+    /// </summary>
     private static int[] Numbers(string version)
     {
         string[] parts = version.Split('-')[0].Split('.');
@@ -310,7 +317,10 @@ internal sealed class ConditionEvaluator
             out int number) ? number : 0)];
     }
 
-    /// <summary>Order of the given version against one of ours.</summary>
+    /// <summary>
+    /// Returns a negative number if the given version is older than <paramref name="own"/>, 0 if it is equal, and a
+    /// positive one if it is newer.
+    /// </summary>
     private static int Compare(string version, int[] own)
     {
         int[] given = Numbers(version);

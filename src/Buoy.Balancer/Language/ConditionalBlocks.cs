@@ -3,8 +3,8 @@ using Buoy.Balancer.Expressions.Conditions;
 namespace Buoy.Balancer.Language;
 
 /// <summary>
-/// The directives that begin with a dot (configuration manual 2.4): <c>.if .elif .else .endif</c> take lines in or
-/// leave them out, <c>.notice .warning .alert .diag</c> tell something.
+/// Handles the directives that begin with a dot (configuration manual 2.4). <c>.if .elif .else .endif</c> include or
+/// skip lines, and <c>.notice .warning .alert .diag</c> print a message.
 /// </summary>
 internal sealed class ConditionalBlocks(ParseContext context)
 {
@@ -13,16 +13,21 @@ internal sealed class ConditionalBlocks(ParseContext context)
     private bool _broken;
 
     /// <summary>One open <c>.if</c>.</summary>
-    /// <param name="Outside">The block itself stands in lines that are left out: nothing in it is evaluated.</param>
+    /// <param name="Outside">
+    /// Whether the whole block lies within skipped lines, so that none of its conditions is evaluated.
+    /// </param>
     /// <param name="Active">Are its lines read now?</param>
     /// <param name="Taken">Was one of its branches read already?</param>
     /// <param name="Else">Was there an <c>.else</c>?</param>
     private readonly record struct Level(bool Outside, bool Active, bool Taken, bool Else, SourcePlace Place);
 
-    /// <summary>Are lines left out here?</summary>
+    /// <summary>Whether the current line is in a skipped branch.</summary>
     public bool Skipping => _levels.TryPeek(out var level) && !level.Active;
 
-    /// <summary>Handles the line; false where it is none of these directives, or one that is left out.</summary>
+    /// <summary>
+    /// Handles the current line if it is a directive. Returns false for other lines, and for a message directive in a
+    /// skipped branch.
+    /// </summary>
     public bool Directive(string k)
     {
         switch (k)
@@ -70,7 +75,7 @@ internal sealed class ConditionalBlocks(ParseContext context)
         return false;
     }
 
-    /// <summary>The end of a file: every block must be closed in it.</summary>
+    /// <summary>Called at the end of a file, where every block must have been closed.</summary>
     public void End()
     {
         if (_levels.Count > 0 && !_broken)
@@ -80,7 +85,10 @@ internal sealed class ConditionalBlocks(ParseContext context)
         }
     }
 
-    /// <summary>The current line was refused.</summary>
+    /// <summary>
+    /// Called when the current line has caused an alert. Records the innermost enclosing block whose condition depends
+    /// on the version (see <see cref="VersionBlocks"/>).
+    /// </summary>
     public void NoteRefusal() => context.VersionBlocks.Refused.UnionWith(
         _levels.Select(static l => l.Place).Where(context.VersionBlocks.Differing.Contains).Take(1));
 

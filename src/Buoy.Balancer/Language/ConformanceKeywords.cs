@@ -5,7 +5,9 @@ namespace Buoy.Balancer.Language;
 /// <summary>The keywords that tests/conformance/probes compares with HAProxy.</summary>
 public static partial class ConformanceKeywords
 {
-    /// <summary>Each has its place in front, as in "global log" and "server check", unless that is a proxy.</summary>
+    /// <summary>
+    /// The keywords. Each is prefixed by its context, as in "global log" and "server check", except for proxy keywords.
+    /// </summary>
     public static IEnumerable<string> All => """
         acl backlog bind cookie declare default-server default_backend dynamic-cookie-key errorfile fullconn hash-type
         http-reuse load-server-state-from-file log log-format maxconn mode monitor monitor-uri redirect retries retry-on
@@ -38,7 +40,10 @@ public static partial class ConformanceKeywords
             family[^1].Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries)
                 .Select(word => family.Length > 1 ? $"{family[0].Trim()} {word}" : word));
 
-    /// <summary>The keywords in a file's lines that have no probe, in all of its conditional blocks.</summary>
+    /// <summary>
+    /// Returns the keywords in a file's lines that no conformance test covers. All branches of conditional blocks are
+    /// included.
+    /// </summary>
     public static string[] MissingIn(IEnumerable<string> lines)
     {
         List<string> used = [];

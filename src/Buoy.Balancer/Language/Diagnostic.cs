@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Language;
 
-/// <summary>How grave a message is; the words are HAProxy's.</summary>
+/// <summary>The severity of a message, named as in HAProxy.</summary>
 public enum Severity { Diagnosis, Notice, Warning, Alert }
 
 /// <summary>
@@ -23,9 +23,9 @@ public sealed record Diagnostic(Severity Severity, string Text)
     };
 }
 
-/// <summary>Raised inside a directive's parser: the line is wrong, the next one is read all the same.</summary>
+/// <summary>Thrown by a directive's parser if the line is invalid. Parsing continues with the next line.</summary>
 internal sealed class ConfigurationException(string message) : Exception(message)
 {
-    /// <summary>A second message that the original adds; null = none.</summary>
+    /// <summary>A second message that HAProxy prints for this error, or null.</summary>
     public string? Also { get; init; }
 }

@@ -8,7 +8,10 @@ internal static class HttpDates
     private static readonly string[] DateForms =
         ["dd MMM yyyy HH:mm:ss 'GMT'", "dd-MMM-yy HH:mm:ss 'GMT'", "MMM d HH:mm:ss yyyy"];
 
-    /// <summary>A date in one of HTTP's three forms, whatever its day of the week; null where it is none.</summary>
+    /// <summary>
+    /// Parses a date in one of HTTP's three formats to seconds since 1970, ignoring the day of the week. Returns null
+    /// if it is invalid.
+    /// </summary>
     public static long? Read(string text)
     {
         text = text.Trim();

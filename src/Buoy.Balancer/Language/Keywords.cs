@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Language;
 
-/// <summary>What becomes of a keyword of the configuration manual.</summary>
+/// <summary>How Buoy treats a keyword of the configuration manual.</summary>
 public enum KeywordStatus
 {
     /// <summary>Read, checked and acted upon.</summary>

@@ -1,11 +1,11 @@
 namespace Buoy.Balancer.Language;
 
 /// <summary>
-/// A place outside of proxies that has <c>bind</c> or <c>server</c> lines, with the options that apply there. Any
-/// other option causes a message that names it.
+/// A kind of <c>bind</c> or <c>server</c> line outside of proxies, with the options that apply to it. Any other option
+/// causes a message that names it.
 /// </summary>
 /// <param name="Name">For messages and the manual.</param>
-/// <param name="Options">Divided by spaces. <c>ssl</c> stands for all options of TLS.</param>
+/// <param name="Options">The options, separated by spaces. <c>ssl</c> stands for all TLS options.</param>
 internal sealed record LineKind(string Name, string Options)
 {
     private const string Address = "name id interface namespace transparent v4v6 v6only";
@@ -26,10 +26,16 @@ internal sealed record LineKind(string Name, string Options)
         RingServer = new("a ring's server", $"{Connection} log-proto"),
         NameServer = new("a nameserver with TCP", $"{Connection} send-proxy send-proxy-v2 maxconn");
 
-    /// <summary>Other options are errors: a socket must not lack the protection that its line asks for.</summary>
+    /// <summary>
+    /// Whether other options are errors rather than warnings, because a socket must not run without a protection that
+    /// its line asks for.
+    /// </summary>
     public bool Refuses { get; init; }
 
-    /// <summary>Releases up to 0.4.0 did not read the values here, and their files must still start.</summary>
+    /// <summary>
+    /// Whether invalid option values are skipped. Releases up to 0.4.0 did not read the values here, and their files
+    /// must still start.
+    /// </summary>
     public bool SkipsBadValues { get; init; }
 
     public static bool IsTls(string option) => TlsPrefixes.Any(p => option.StartsWith(p, StringComparison.Ordinal));

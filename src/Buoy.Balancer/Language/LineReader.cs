@@ -8,11 +8,11 @@ namespace Buoy.Balancer.Language;
 /// </summary>
 internal static class LineReader
 {
-    /// <summary>Words of a line HAProxy reads at most.</summary>
+    /// <summary>The maximum number of words that HAProxy accepts on a line.</summary>
     public const int MaxWords = 64;
 
-    /// <summary>The words of <paramref name="line"/>; an error has its place as index into the line.</summary>
-    /// <param name="variable">Value of an environment variable, null = not set.</param>
+    /// <summary>Returns the words of <paramref name="line"/>, or an error message and its index in the line.</summary>
+    /// <param name="variable">Returns the value of an environment variable, or null if it is not set.</param>
     public static (List<string> Words, string? Error, int Position) Split(string line, Func<string, string?> variable)
     {
         if (!line.AsSpan().ContainsAny("\"'\\#"))
@@ -101,7 +101,7 @@ internal static class LineReader
         }
     }
 
-    /// <summary>Reads the escape at <paramref name="i"/>; returns the place of an error or -1.</summary>
+    /// <summary>Reads the escape sequence at <paramref name="i"/>. Returns the index of an error, or -1.</summary>
     private static int Escape(string line, ref int i, StringBuilder word, bool weak)
     {
         char next = i + 1 < line.Length ? line[i + 1] : '\0';
@@ -163,7 +163,7 @@ internal static class LineReader
         string? value = variable(line[start..at]);
         if (value is null && line[start] == '.')
         {
-            // None of those that tell where the line stands.
+            // Only the pseudo-variables .FILE, .LINE and .SECTION may begin with a dot.
             return ("forbidden first char in environment variable name", start);
         }
 

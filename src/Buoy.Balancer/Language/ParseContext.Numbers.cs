@@ -6,7 +6,10 @@ namespace Buoy.Balancer.Language;
 /// </content>
 internal partial class ParseContext
 {
-    /// <summary>The warnings. They wait until the file has loaded, since its line may yet be refused.</summary>
+    /// <summary>
+    /// The warnings about trailing characters. They are held back until the file has loaded, because their line may
+    /// still be refused.
+    /// </summary>
     public List<string> Misread { get; } = [];
 
     /// <summary>A number without a unit. As in HAProxy, <c>maxconn 1k</c> means 1.</summary>
@@ -28,7 +31,7 @@ internal partial class ParseContext
         return size;
     }
 
-    /// <summary>A time in ms; null if it is none.</summary>
+    /// <summary>Parses a time to milliseconds. Returns null if it is invalid.</summary>
     public int? Duration(string text, out string unexpected, int unit = 1)
     {
         if (Units.Time(text, out int ms, out unexpected, unit) != Units.TimeError.None)

@@ -6,7 +6,9 @@ internal partial class ParseContext
     private string _pathMode = "current";
     private string _pathOrigin = "";
 
-    /// <summary>The path, for the system, of a file that the configuration names.</summary>
+    /// <summary>
+    /// Converts a path from the configuration to one that can be opened, applying <c>default-path</c>.
+    /// </summary>
     public string FilePath(string path)
     {
         if (ByteText.ToSystem(path) is var name && (name.StartsWith('/') || name.Length == 0))
@@ -23,16 +25,19 @@ internal partial class ParseContext
         };
     }
 
-    /// <summary>ca-base; null = not set.</summary>
+    /// <summary><c>ca-base</c>, or null if it is not set.</summary>
     public string? AuthorityBase { get; set; }
 
-    /// <summary>crt-base; null = not set.</summary>
+    /// <summary><c>crt-base</c>, or null if it is not set.</summary>
     public string? CertificateBase { get; set; }
 
-    /// <summary>key-base; null = keys are where certificates are.</summary>
+    /// <summary><c>key-base</c>. If it is null, keys are in the same directory as certificates.</summary>
     public string? KeyBase { get; set; }
 
-    /// <summary>As above, where relative names begin at a folder of their own.</summary>
+    /// <summary>
+    /// Resolves a relative path against a base directory such as <c>crt-base</c>, or by <c>default-path</c> if that is
+    /// null.
+    /// </summary>
     public string FilePath(string path, string? directory)
     {
         if (directory is null || path.StartsWith('/'))
@@ -43,7 +48,7 @@ internal partial class ParseContext
         return $"{directory}/{path}";
     }
 
-    /// <summary>Reads the line (configuration manual 3.1).</summary>
+    /// <summary>Parses a <c>default-path</c> line (configuration manual 3.1).</summary>
     public void DefaultPath()
     {
         string mode = this[1];

@@ -1,14 +1,14 @@
 namespace Buoy.Balancer.Language;
 
-/// <summary>One line being parsed: its words, where it stands, and where messages go.</summary>
+/// <summary>The state of the parser: the current line's words and location, and the messages so far.</summary>
 internal partial class ParseContext(Func<string, string?> environment)
 {
     private const int MaxFatal = 50;
 
-    /// <summary>Number of a user by name, null = unknown.</summary>
+    /// <summary>Returns the ID of a user name, or null if it is unknown.</summary>
     public Func<string, int?> FindUser { get; init; } = Linux.ProcessAccounts.FindUser;
 
-    /// <summary>Number of a group by name, null = unknown.</summary>
+    /// <summary>Returns the ID of a group name, or null if it is unknown.</summary>
     public Func<string, int?> FindGroup { get; init; } = Linux.ProcessAccounts.FindGroup;
 
     /// <summary>Can encrypted passwords be compared on this machine?</summary>
@@ -28,25 +28,27 @@ internal partial class ParseContext(Func<string, string?> environment)
 
     public string Keyword => Words[0];
 
-    /// <summary>The word at <paramref name="index"/>, empty behind the last one: as HAProxy's argument array.</summary>
+    /// <summary>
+    /// The word at <paramref name="index"/>. It is empty past the last word, as in HAProxy's argument array.
+    /// </summary>
     public string this[int index] => index < Words.Count ? Words[index] : "";
 
-    /// <summary>What <c>unix-bind</c> says of Unix sockets from here on.</summary>
+    /// <summary>The <c>unix-bind</c> settings that apply to the following Unix sockets.</summary>
     public UnixBind UnixBind { get; set; } = new();
 
     /// <summary>Proxies read so far.</summary>
     public int ProxyCount { get; set; }
 
     /// <summary>
-    /// Proxies that were read before the first <c>stats</c> line of the global section, which makes the runtime API's
-    /// own one; null = there is none.
+    /// The number of proxies before the first <c>stats</c> line of the global section, at which HAProxy creates the
+    /// runtime API's internal proxy. Null if there is no such line.
     /// </summary>
     public int? RuntimeProxyAt { get; set; }
 
-    /// <summary>Name of the section being read, its kind where it has none.</summary>
+    /// <summary>The name of the current section, or its type if it has no name.</summary>
     public string Section { get; set; } = "";
 
-    /// <summary>An environment variable, or a pseudo-variable of manual 2.3; null = not set.</summary>
+    /// <summary>Returns an environment variable or a pseudo-variable of manual 2.3, or null if it is not set.</summary>
     public string? Variable(string name) => name switch
     {
         ".FILE" => Place.File,
@@ -56,7 +58,8 @@ internal partial class ParseContext(Func<string, string?> environment)
     };
 
     /// <summary>
-    /// Sets an environment variable, null = removes it: for what follows, and for the process where it is to be told.
+    /// Sets an environment variable for the following lines, or removes it if the value is null. With
+    /// <see cref="Export"/>, the process's environment changes too.
     /// </summary>
     public void SetVariable(string name, string? value)
     {
@@ -64,19 +67,21 @@ internal partial class ParseContext(Func<string, string?> environment)
         Export?.Invoke(name, value is null ? null : ByteText.ToSystem(value));
     }
 
-    /// <summary>Told of each variable that is set; null = it concerns this configuration only.</summary>
+    /// <summary>
+    /// Called for each variable that is set. If it is null, variables affect only this configuration.
+    /// </summary>
     public Action<string, string?>? Export { get; init; }
 
-    /// <summary><c>-L</c> named this peer, which <c>localpeer</c> does not change.</summary>
+    /// <summary>Whether <c>-L</c> has set the local peer's name, which <c>localpeer</c> then does not change.</summary>
     public bool PeerNamed { get; init; }
 
-    /// <summary>An alert with HAProxy's usual head.</summary>
+    /// <summary>Adds an alert with HAProxy's usual prefix.</summary>
     public void Alert(string text) => Add(Severity.Alert, $"config : parsing [{Place}] : {text}");
 
-    /// <summary>For a line that was read earlier.</summary>
+    /// <summary>Adds an alert for a line that was read earlier.</summary>
     public void AlertAt(SourcePlace place, string text) => Add(Severity.Alert, $"config : parsing [{place}] : {text}");
 
-    /// <summary>An alert with the head some directives have, without the space.</summary>
+    /// <summary>Adds an alert without the space before the colon, as HAProxy does for some directives.</summary>
     public void AlertTight(string text) => Add(Severity.Alert, $"config : parsing [{Place}]: {text}");
 
     public void Warning(string text) => Add(Severity.Warning, $"config : parsing [{Place}] : {text}");
@@ -92,43 +97,44 @@ internal partial class ParseContext(Func<string, string?> environment)
         }
     }
 
-    /// <summary>What was warned of makes the configuration wrong.</summary>
+    /// <summary>Makes the configuration invalid without adding an alert. It is used after a warning.</summary>
     public void Fail() => Alerts++;
 
-    /// <summary>An alert that, in the original too, does not stop anything.</summary>
+    /// <summary>Adds an alert that does not make the configuration invalid, as in HAProxy.</summary>
     public void AlertOnly(string text) =>
         Diagnostics.Add(new Diagnostic(Severity.Alert, $"config : parsing [{Place}] : {text}"));
 
     /// <summary>
-    /// The original gives up reading here: no further line is read, and it does not count the errors.
+    /// Whether there was an error at which HAProxy stops parsing. No further line is read, and the number of errors is
+    /// not reported.
     /// </summary>
     public bool Aborted { get; private set; }
 
-    /// <summary>An alert after which nothing more is read.</summary>
+    /// <summary>Adds an alert and stops parsing.</summary>
     public void Abort(string text)
     {
         Alert(text);
         Aborted = true;
     }
 
-    /// <summary>As <see cref="Abort"/>, with the head without the space.</summary>
+    /// <summary>Like <see cref="Abort"/>, without the space before the colon.</summary>
     public void AbortTight(string text)
     {
         AlertTight(text);
         Aborted = true;
     }
 
-    /// <summary>As <see cref="Abort"/>, with a head of its own.</summary>
+    /// <summary>Like <see cref="Abort"/>, without any prefix.</summary>
     public void AbortPlain(string text)
     {
         Add(Severity.Alert, text);
         Aborted = true;
     }
 
-    /// <summary><c>-dD</c>: are suspicious things told?</summary>
+    /// <summary><c>-dD</c>: whether diagnostic warnings are printed.</summary>
     public bool Diagnosing { get; init; }
 
-    /// <summary>As <see cref="Units.Time"/>, with a warning of what follows the unit.</summary>
+    /// <summary>Like <see cref="Units.Time"/>, and warns about characters after the unit.</summary>
     public Units.TimeError Time(string text, out int milliseconds, out string unexpected, int unit = 1)
     {
         var error = Units.Time(text, out milliseconds, out unexpected, unit);
@@ -146,7 +152,9 @@ internal partial class ParseContext(Func<string, string?> environment)
     public void Ignored(string what, string why, SourcePlace? place = null) =>
         Advise($"config : parsing [{place ?? Place}] : '{what}' is ignored: {why}.");
 
-    /// <summary>Warns once, without failing <c>zero-warning</c>: a release started with such a file.</summary>
+    /// <summary>
+    /// Warns once, without failing <c>zero-warning</c>, because an earlier release started with such a file.
+    /// </summary>
     public void Advise(string text)
     {
         if (!Diagnostics.Exists(d => d.Text == text))
@@ -156,7 +164,8 @@ internal partial class ParseContext(Func<string, string?> environment)
     }
 
     /// <summary>
-    /// Reads what a release skipped, and so must not fail a start. Returns the first error, which is not reported.
+    /// Parses something that an earlier release ignored, and that therefore must not make a start fail. Returns the
+    /// first error without reporting it, or null.
     /// </summary>
     public string? Attempt(Action read)
     {
@@ -182,7 +191,10 @@ internal partial class ParseContext(Func<string, string?> environment)
 
     public void NotSupported(string what) => Alert($"'{what}' is not supported yet");
 
-    /// <summary>Lines that end with options, and the word from which on an empty one cannot be a value.</summary>
+    /// <summary>
+    /// The keywords whose lines end with options, each with the index of the first word at which an empty word is not a
+    /// value.
+    /// </summary>
     private static readonly Dictionary<string, int> Options = new(StringComparer.Ordinal)
     {
         ["server"] = 3, ["default-server"] = 1, ["server-template"] = 4, ["bind"] = 2, ["peer"] = 3, ["option"] = 2,
@@ -192,7 +204,9 @@ internal partial class ParseContext(Func<string, string?> environment)
         ["compression"] = 3, ["source"] = 2, ["user"] = 2, ["tcp-check"] = 2, ["dgram-bind"] = 2, ["nameserver"] = 3,
     };
 
-    /// <summary>Options end at an empty word, as in the original; what stands behind it is told.</summary>
+    /// <summary>
+    /// Cuts the line at an empty word among its options, as HAProxy does, and warns that the rest is ignored.
+    /// </summary>
     public void EndAtEmptyWord()
     {
         int empty = Options.TryGetValue(Words[0], out int first) && first < Words.Count ? Words.IndexOf("", first) : -1;
@@ -210,7 +224,7 @@ internal partial class ParseContext(Func<string, string?> environment)
     public bool AtMostAfter(int count, string name) => AtMost(count, name);
 
     /// <summary>
-    /// False, with an alert, when the line has more than <paramref name="count"/> words after the keyword.
+    /// Adds an alert and returns false if the line has more than <paramref name="count"/> words after the keyword.
     /// </summary>
     public bool AtMost(int count, string? name = null)
     {

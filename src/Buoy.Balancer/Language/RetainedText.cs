@@ -6,7 +6,7 @@ public sealed class RetainedText
     private byte[] _bytes = [];
     private int _length = -1;
 
-    /// <summary>Itself, or null while it holds nothing. An empty text is something.</summary>
+    /// <summary>This object, or null if it is not set. An empty text counts as set.</summary>
     public RetainedText? IfSet => _length < 0 ? null : this;
 
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, Math.Max(0, _length));

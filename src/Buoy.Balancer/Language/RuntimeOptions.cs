@@ -1,14 +1,19 @@
 namespace Buoy.Balancer.Language;
 
-/// <summary>What <c>enabled()</c> asks about (configuration manual 2.4), as the lines so far have set it.</summary>
+/// <summary>
+/// The options that the <c>enabled()</c> predicate tests (configuration manual 2.4), as the lines so far have set them.
+/// </summary>
 internal sealed class RuntimeOptions
 {
     private readonly HashSet<string> _enabled = ["POLL", "EPOLL", "SPLICE", "GETADDRINFO", "REUSEPORT", "FAST-FORWARD"];
 
-    /// <summary>False also for a name that is no option.</summary>
+    /// <summary>Returns false for an unknown option too.</summary>
     public bool IsEnabled(string option) => _enabled.Contains(option);
 
-    /// <summary>Takes note of a line of the configuration. These keywords exist only in <c>global</c>.</summary>
+    /// <summary>
+    /// Updates the options from a configuration line. The section does not matter, since these keywords exist only in
+    /// <c>global</c>.
+    /// </summary>
     public void Note(IReadOnlyList<string> words) => _ = words switch
     {
         ["nopoll" or "noepoll" or "nosplice" or "nogetaddrinfo" or "noreuseport"] =>

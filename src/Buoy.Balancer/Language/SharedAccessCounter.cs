@@ -6,10 +6,12 @@ namespace Buoy.Balancer.Language;
 /// <summary>A use of memory that other threads write too. Each can move a cache line between cores.</summary>
 internal enum SharedAccess
 {
-    /// <summary>A read of one other thread's counter. Their number grows with the threads.</summary>
+    /// <summary>
+    /// A read of another thread's counter. The number of such reads grows with the number of threads.
+    /// </summary>
     ThreadRead,
 
-    /// <summary>A read of a cell of the process, a proxy or a bind.</summary>
+    /// <summary>A read of a shared value that belongs to the process, a proxy or a bind.</summary>
     CommonRead,
     CommonWrite,
     ServerRead,
@@ -22,8 +24,8 @@ internal enum SharedAccess
 
 /// <summary>
 /// Counts each thread's shared accesses in tests, since a test cannot measure contention on few cores. The native
-/// compiler removes the calls, as it does all that depends on <see cref="GuardPages.IsOn"/>. A call still counts
-/// towards the size up to which a method is inlined, so small callers ask for that.
+/// compiler removes the calls, like all code that depends on <see cref="GuardPages.IsOn"/>. A call still counts towards
+/// the size limit for inlining, so small callers must request inlining explicitly.
 /// </summary>
 internal static class SharedAccessCounter
 {

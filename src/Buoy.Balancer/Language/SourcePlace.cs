@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Buoy.Balancer.Language;
 
-/// <summary>Where in the configuration something stands, for messages.</summary>
+/// <summary>A location in the configuration, for messages.</summary>
 public readonly record struct SourcePlace(string File, int Line)
 {
     /// <inheritdoc/>

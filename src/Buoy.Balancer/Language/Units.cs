@@ -7,7 +7,7 @@ namespace Buoy.Balancer.Language;
 /// </summary>
 internal static class Units
 {
-    /// <summary>The number at the start of the text, 0 where there is none, as atoi(3).</summary>
+    /// <summary>Returns the number at the start of the text, or 0 if there is none, like atoi(3).</summary>
     public static int Atoi(string text) => (int)Math.Clamp(Atol(text, out _), int.MinValue, int.MaxValue);
 
     /// <summary>As strtol(3); <paramref name="rest"/> is what follows the number.</summary>
@@ -52,7 +52,10 @@ internal static class Units
         return long.MaxValue;
     }
 
-    /// <summary>A size in bytes, with <c>k</c>, <c>m</c> or <c>g</c>; null if it is none, or beyond 32 bits.</summary>
+    /// <summary>
+    /// Parses a size in bytes, with an optional <c>k</c>, <c>m</c> or <c>g</c>. Returns null if it is invalid or
+    /// exceeds 32 bits.
+    /// </summary>
     public static long? Size(string text)
     {
         if (text is [>= '0' and <= '9', ..] && Size(text, out string rest) is <= uint.MaxValue and var size
@@ -73,7 +76,7 @@ internal static class Units
         return number << (10 * power);
     }
 
-    /// <summary>Permission bits in octal digits; null where the text is not that.</summary>
+    /// <summary>Parses permission bits in octal. Returns null if the text is invalid.</summary>
     public static int? Octal(string text)
     {
         const int MaxCount = 0x10000;
@@ -91,7 +94,7 @@ internal static class Units
         return text.Length > 0 ? bits : null;
     }
 
-    /// <summary>What is wrong with a time.</summary>
+    /// <summary>The errors in parsing a time.</summary>
     public enum TimeError { None, Unexpected, Overflow, Underflow }
 
     /// <summary>
@@ -128,7 +131,8 @@ internal static class Units
             unexpected = suffix.Substring(Math.Min(unitLength, suffix.Length - 1), 1);
             if (unitLength > 0 && suffix.Length > unitLength)
             {
-                // What follows a unit is only warned of: the caller sees it in the unexpected character.
+                // Characters after a valid unit cause only a warning. The caller finds the first of them in
+                // "unexpected".
                 var error = Time(text[..(i + unitLength)], out milliseconds, out _, unit);
                 return error;
             }
@@ -151,7 +155,9 @@ internal static class Units
         return TimeError.None;
     }
 
-    /// <summary>Is every character one that names of sections and servers may have?</summary>
+    /// <summary>
+    /// Returns the first character that is not allowed in the name of a section or a server, or null.
+    /// </summary>
     public static char? BadNameCharacter(string name)
     {
         foreach (char c in name)

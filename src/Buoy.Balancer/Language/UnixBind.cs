@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Language;
 
-/// <summary><c>unix-bind</c>: what Unix sockets of bind lines start from (configuration manual 3.1).</summary>
+/// <summary><c>unix-bind</c>: the defaults for Unix sockets on bind lines (configuration manual 3.1).</summary>
 internal sealed record UnixBind
 {
     public string Prefix { get; init; } = "";
@@ -11,7 +11,7 @@ internal sealed record UnixBind
 
     public int? Group { get; init; }
 
-    /// <summary>The path with the prefix before it; abstract names have none.</summary>
+    /// <summary>Returns the path with the prefix prepended. Abstract names get no prefix.</summary>
     public string? Path(string? path)
     {
         if (path is null || path.StartsWith('\0'))
@@ -22,7 +22,7 @@ internal sealed record UnixBind
         return Prefix + path;
     }
 
-    /// <summary>Reads the line.</summary>
+    /// <summary>Parses a <c>unix-bind</c> line.</summary>
     public static void Parse(ParseContext context)
     {
         var bind = context.UnixBind;

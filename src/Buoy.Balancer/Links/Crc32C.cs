@@ -5,7 +5,7 @@ namespace Buoy.Balancer.Links;
 /// <summary>CRC-32C (Castagnoli), RFC 4960 appendix B.</summary>
 internal static class Crc32C
 {
-    /// <summary>The checksum of the parts with that many zero bytes between them.</summary>
+    /// <summary>Returns the checksum of the two parts with that many zero bytes between them.</summary>
     public static uint Of(ReadOnlySpan<byte> before, int zeros, ReadOnlySpan<byte> after)
     {
         uint crc = uint.MaxValue;

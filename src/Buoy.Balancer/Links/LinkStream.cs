@@ -18,7 +18,9 @@ internal sealed class LinkStream : IDisposable
     private readonly List<byte> _wire;
     private bool _expectsHeader;
 
-    /// <summary>Bytes of the caller that are encrypted, and still wait in <see cref="_wire"/>.</summary>
+    /// <summary>
+    /// The number of the caller's bytes that have been encrypted, but still wait in <see cref="_wire"/>.
+    /// </summary>
     private int _encrypted;
 
     public LinkStream(int fd, ListenerConfig? listener = null)
@@ -33,20 +35,25 @@ internal sealed class LinkStream : IDisposable
 
     public int Fd { get; }
 
-    /// <summary>The client that a PROXY header has named.</summary>
+    /// <summary>The client's address from a PROXY header, or null.</summary>
     public IPEndPoint? Client { get; private set; }
 
-    /// <summary>The other side has closed or failed. The call that finds this may still deliver data.</summary>
+    /// <summary>
+    /// Whether the other side has closed or the connection has failed. The call that detects this may still deliver
+    /// data.
+    /// </summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>It has ended by a reset or by a violation of the protocol.</summary>
+    /// <summary>Whether the connection was closed by a reset or a protocol error.</summary>
     public bool HasFailed { get; private set; }
 
     /// <summary>The events to wait for. During a handshake the caller's data cannot be written.</summary>
     public PollEvents Interest(bool hasData) =>
         PollEvents.Readable | (_wire.Count > 0 || (hasData && _tls is not { IsOpen: false }) ? PollEvents.Writable : 0);
 
-    /// <summary>Reads once, and adds the clear bytes. False: nothing had arrived.</summary>
+    /// <summary>
+    /// Reads from the socket once, and appends the plaintext to the list. Returns false if nothing had arrived.
+    /// </summary>
     public unsafe bool Receive(List<byte> clear)
     {
         Span<byte> buffer = stackalloc byte[Slice];
@@ -78,12 +85,16 @@ internal sealed class LinkStream : IDisposable
         HasEnded = !_tls.Receive(buffer[start..count], clear);
         HasFailed = HasEnded && !_tls.IsOpen;
 
-        // A sender may be gone before our tickets reach it. Its data still counts.
+        // Errors are ignored: the sender may have closed before our session tickets reach it, and its data is still
+        // valid.
         _ = Flush();
         return true;
     }
 
-    /// <summary>Bytes sent, or a negated errno. After <see cref="Again"/> the same data must come first.</summary>
+    /// <summary>
+    /// Returns the number of bytes sent, or a negated errno. After <see cref="Again"/>, the next call must begin with
+    /// the same data.
+    /// </summary>
     public int Send(ReadOnlySpan<byte> data)
     {
         if (_tls is { IsOpen: true } && _encrypted == 0 && !data.IsEmpty
@@ -116,7 +127,9 @@ internal sealed class LinkStream : IDisposable
         return Again;
     }
 
-    /// <summary>Sends what the socket takes, and removes it from the list. False: the connection is broken.</summary>
+    /// <summary>
+    /// Sends as much as the socket takes, and removes it from the list. Returns false if the connection is broken.
+    /// </summary>
     public bool SendFrom(List<byte> waiting)
     {
         int sent = 0, last = Flush();

@@ -2,7 +2,9 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Links;
 
-/// <summary>TLS of a <c>bind</c> or <c>server</c> line that the engine does not serve.</summary>
+/// <summary>
+/// The TLS settings of a <c>bind</c> or <c>server</c> line outside of proxies, such as for peers and logs.
+/// </summary>
 public sealed class LinkTls
 {
     /// <summary>Set once the whole configuration is read, since global defaults may come later.</summary>

@@ -6,20 +6,20 @@ namespace Buoy.Balancer.Links;
 /// <summary>One address of a <c>bind</c> line, with the options that every kind of section has.</summary>
 public record ListenerConfig
 {
-    /// <summary>As written, for messages: <c>*:6443</c>.</summary>
+    /// <summary>The address as written, such as <c>*:6443</c>, for messages.</summary>
     public required string Text { get; init; }
 
     /// <summary>Null for a Unix socket or an inherited descriptor.</summary>
     public IPEndPoint? EndPoint { get; init; }
     public string? UnixPath { get; init; }
 
-    /// <summary>Permission bits of the Unix socket, null = umask decides.</summary>
+    /// <summary>The permission bits of the Unix socket, or null to leave them to the umask.</summary>
     public int? UnixMode { get; init; }
 
-    /// <summary>Owner of the Unix socket, null = as created.</summary>
+    /// <summary>The owner of the Unix socket, or null to leave it unchanged.</summary>
     public int? UnixUser { get; init; }
 
-    /// <summary>Group of the Unix socket, null = as created.</summary>
+    /// <summary>The group of the Unix socket, or null to leave it unchanged.</summary>
     public int? UnixGroup { get; init; }
 
     /// <summary>Inherited listening descriptor of <c>fd@N</c>.</summary>
@@ -29,10 +29,12 @@ public record ListenerConfig
     public bool IsSocketPair { get; init; }
     public string? Interface { get; init; }
 
-    /// <summary>namespace; null = the process's own.</summary>
+    /// <summary><c>namespace</c>, or null for the process's own network namespace.</summary>
     public Linux.NetworkNamespace? Namespace { get; init; }
 
-    /// <summary>v6only or v4v6; null = as the system has it (net.ipv6.bindv6only).</summary>
+    /// <summary>
+    /// True for <c>v6only</c>, false for <c>v4v6</c>, and null for the system's default (net.ipv6.bindv6only).
+    /// </summary>
     public bool? V6Only { get; init; }
     public bool Transparent { get; init; }
     public int? Backlog { get; init; }
@@ -40,13 +42,13 @@ public record ListenerConfig
     public bool DeferAccept { get; init; }
     public bool AcceptProxy { get; init; }
 
-    /// <summary>mss; null = the system's.</summary>
+    /// <summary><c>mss</c>, or null for the system's default.</summary>
     public int? Mss { get; init; }
 
-    /// <summary>tcp-ut, ms; null = the system's.</summary>
+    /// <summary><c>tcp-ut</c> in milliseconds, or null for the system's default.</summary>
     public int? TcpUserTimeout { get; init; }
 
-    /// <summary>TLS outside of frontends.</summary>
+    /// <summary>The TLS settings, if the line is not in a frontend.</summary>
     public LinkTls? LinkTls { get; init; }
     public required SourcePlace Place { get; init; }
 }

@@ -6,22 +6,26 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Links;
 
-/// <summary>Opens the socket of a <c>bind</c> line, in whatever section. Errors are in HAProxy's words.</summary>
+/// <summary>Opens the socket of a <c>bind</c> line, in any kind of section. The error messages are HAProxy's.</summary>
 internal static unsafe class ListenerSocket
 {
-    /// <summary>Lists the addresses that may be bound before this node has them.</summary>
+    /// <summary>
+    /// The environment variable that lists the addresses that may be bound before this node has them.
+    /// </summary>
     public const string FloatingVariable = "BUOY_FLOATING_IPS";
 
     /// <summary>
-    /// A client that has sent nothing for so long is accepted all the same, seconds: it may wait for the server's first
-    /// word.
+    /// With <c>defer-accept</c>, a client that has sent nothing for this many seconds is accepted anyway, because it
+    /// may be waiting for the server's greeting.
     /// </summary>
     private const int DeferSeconds = 1;
     private const int AcceptsConnections = 30, FreeBind = 15;
 
-    /// <summary>A non-blocking descriptor, or -1 and the message.</summary>
+    /// <summary>Returns a non-blocking descriptor, or -1 with an error message.</summary>
     /// <param name="backlog">Used unless the line has its own; null opens a UDP socket.</param>
-    /// <param name="sharesPort">The next process can bind while this one still listens.</param>
+    /// <param name="sharesPort">
+    /// Whether to set SO_REUSEPORT, so that the next process can bind while this one still listens.
+    /// </param>
     /// <param name="tune">Sets the section's options before the socket listens.</param>
     public static int Open(
         ListenerConfig bind, int? backlog, out string error, bool sharesPort = true, Action<int>? tune = null)
@@ -58,7 +62,7 @@ internal static unsafe class ListenerSocket
             return Fail(-1, "cannot create receiving socket", name, out error);
         }
 
-        // With UDP it would let any other user take the port.
+        // SO_REUSEADDR is only for TCP. With UDP it would let any other user take the port.
         Set(fd, SOL_SOCKET, SO_REUSEADDR, backlog is null ? 0 : 1);
         Set(fd, SOL_SOCKET, SO_REUSEPORT, sharesPort ? 1 : 0);
         tune?.Invoke(fd);
@@ -82,7 +86,10 @@ internal static unsafe class ListenerSocket
 
     public static bool IsListening(int fd) => Get(fd, SOL_SOCKET, AcceptsConnections) != 0;
 
-    /// <summary>Clears what the line had before a reload, but not what a parent has set.</summary>
+    /// <summary>
+    /// Sets the line's TCP options. Options that the line does not have are cleared, in case it had them before a
+    /// reload. On an <c>fd@N</c> socket they are left as the parent process set them.
+    /// </summary>
     private static void SetLineOptions(int fd, ListenerConfig bind)
     {
         Put(TCP_DEFER_ACCEPT, bind.DeferAccept ? DeferSeconds : 0);
@@ -92,7 +99,7 @@ internal static unsafe class ListenerSocket
         void Put(int name, int value) => _ = value > 0 || bind.Fd is null ? Set(fd, IPPROTO_TCP, name, value) : 0;
     }
 
-    /// <summary>Sets the options that decide what a socket may bind to. Gives what has failed, or null.</summary>
+    /// <summary>Sets the options that decide what a socket may bind to. Returns an error message, or null.</summary>
     public static string? PrepareAddress(int fd, ListenerConfig bind, IPEndPoint end)
     {
         bool six = end.AddressFamily == AddressFamily.InterNetworkV6;
@@ -104,7 +111,7 @@ internal static unsafe class ListenerSocket
         int level = six ? IPPROTO_IPV6 : IPPROTO_IP;
         bool lacksPrivilege = bind.Transparent && Set(fd, level, six ? IPV6_TRANSPARENT : IP_TRANSPARENT, 1) < 0;
 
-        // A standby listens before its node has the floating IP.
+        // A passive node listens before it has the floating IP.
         if (lacksPrivilege
             || Environment.GetEnvironmentVariable(FloatingVariable)?.Split(',').Contains($"{end.Address}") == true)
         {
@@ -126,7 +133,9 @@ internal static unsafe class ListenerSocket
         return null;
     }
 
-    /// <summary>Bound under a temporary name and renamed, so that the path always leads to a listener.</summary>
+    /// <summary>
+    /// Binds the socket under a temporary name and then renames it, so that the path always leads to a listener.
+    /// </summary>
     private static int OpenUnix(string path, ListenerConfig bind, int backlog, out string error)
     {
         const int MaxPath = 107;

@@ -6,19 +6,19 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Links;
 
-/// <summary>What reading a PROXY header came to.</summary>
+/// <summary>The result of parsing a PROXY header.</summary>
 internal enum ProxyHeaderResult
 {
     /// <summary>A header with addresses.</summary>
     Addresses,
 
-    /// <summary>A header that leaves the connection's own addresses: LOCAL, UNKNOWN.</summary>
+    /// <summary>A LOCAL or UNKNOWN header, with which the connection keeps its own addresses.</summary>
     Own,
 
-    /// <summary>Not all of it is there: the sender must send it at once (PROXY protocol 2).</summary>
+    /// <summary>The header is incomplete. The sender must send it in one piece (PROXY protocol 2).</summary>
     Truncated,
 
-    /// <summary>It does not begin as one.</summary>
+    /// <summary>The data does not begin like a PROXY header.</summary>
     NotOne,
     Invalid,
 
@@ -27,12 +27,12 @@ internal enum ProxyHeaderResult
 }
 
 /// <summary>
-/// Reads the header of the PROXY protocol, versions 1 and 2, that stands before all else on a connection. Pure; bounded
-/// by what is given.
+/// Parses the PROXY protocol header, version 1 or 2, at the start of a connection. It does no I/O, and reads only the
+/// bytes that it is given.
 /// </summary>
 internal static unsafe class ProxyProtocol
 {
-    /// <summary>Longest header that is read: addresses of version 2 with any values behind them.</summary>
+    /// <summary>The maximum length of a header, which is a version 2 header with its addresses and TLVs.</summary>
     public const int MaxLength = 16 + 65535;
 
     /// <summary>Longest line of version 1.</summary>
@@ -41,13 +41,13 @@ internal static unsafe class ProxyProtocol
     private const int Fixed = 16;
     private const byte Crc = 3;
 
-    /// <summary>Types of values behind the addresses.</summary>
+    /// <summary>The types of TLVs, which follow the addresses.</summary>
     public const byte Authority = 2;
     public const byte UniqueId = 5;
 
     private static ReadOnlySpan<byte> Signature => "\r\n\r\n\0\r\nQUIT\n"u8;
 
-    /// <summary>Reads a header; <paramref name="length"/> is its length where it is good.</summary>
+    /// <summary>Parses a header. <paramref name="length"/> receives its length if it is valid.</summary>
     public static ProxyHeaderResult Read(
         ReadOnlySpan<byte> data, out int length, out SocketAddressBytes source, out SocketAddressBytes destination)
     {
@@ -77,8 +77,8 @@ internal static unsafe class ProxyProtocol
     }
 
     /// <summary>
-    /// As <see cref="Read"/>, with what is told of a bad one; addresses are all zero where the connection keeps its
-    /// own.
+    /// Like <see cref="Read"/>, but returns the connection error to log. The addresses are all zero if the connection
+    /// keeps its own.
     /// </summary>
     public static ConnectionError Check(
         ReadOnlySpan<byte> data, out int length, out SocketAddressBytes source, out SocketAddressBytes destination) =>
@@ -91,7 +91,9 @@ internal static unsafe class ProxyProtocol
             _ => ConnectionError.ProxyInvalid,
         };
 
-    /// <summary>A value of a good header of version 2; null where it has none of that type.</summary>
+    /// <summary>
+    /// Returns the value of a TLV in a valid version 2 header, or null if there is none of that type.
+    /// </summary>
     public static byte[]? Value(ReadOnlySpan<byte> header, byte type)
     {
         int at = header.Length - Values(header).Length;
@@ -109,7 +111,7 @@ internal static unsafe class ProxyProtocol
         return null;
     }
 
-    /// <summary>All values behind the addresses of a good header, each behind its type and length.</summary>
+    /// <summary>Returns all TLVs of a valid header, each with its type and length.</summary>
     public static ReadOnlySpan<byte> Values(ReadOnlySpan<byte> header)
     {
         if (!header.StartsWith(Signature) || header[12] == 0x20)
@@ -226,7 +228,7 @@ internal static unsafe class ProxyProtocol
             return IPAddress.TryParse(text, out address!);
         }
 
-        // As the original reads it: numbers that are missing at the end are 0.
+        // As in HAProxy, missing numbers at the end are 0.
         uint value = 0;
         int count = 0;
         foreach (var range in text.Split((byte)'.'))
@@ -246,7 +248,7 @@ internal static unsafe class ProxyProtocol
         return true;
     }
 
-    /// <summary>Digits; a number beyond 65535 is cut to 16 bits, as in the original.</summary>
+    /// <summary>Parses a port. A number above 65535 is truncated to 16 bits, as in HAProxy.</summary>
     private static bool Port(ReadOnlySpan<byte> text, out int port)
     {
         bool good = Utf8Parser.TryParse(text, out uint n, out int used) && used == text.Length;
@@ -297,7 +299,9 @@ internal static unsafe class ProxyProtocol
         return ProxyHeaderResult.Addresses;
     }
 
-    /// <summary>Type, length, value up to the end; a checksum must be right.</summary>
+    /// <summary>
+    /// Returns true if the TLVs fill the rest of the header exactly, and a CRC32C among them is correct.
+    /// </summary>
     private static bool Values(ReadOnlySpan<byte> header, int at)
     {
         while (at < header.Length)

@@ -14,10 +14,10 @@ public sealed record ServerLink(IPEndPoint? Address)
     public int? TcpUserTimeout { get; init; }
     public LinkTls? Tls { get; init; }
 
-    /// <summary>The version of the PROXY header that the server expects; 0 = none.</summary>
+    /// <summary>The version of the PROXY header to send to the server, or 0 for none.</summary>
     public int SendProxy { get; init; }
 
-    /// <summary>Begins to connect; null if that fails at once.</summary>
+    /// <summary>Begins to connect. Returns null if that fails at once.</summary>
     internal unsafe LinkStream? Connect()
     {
         int fd = Address is not null ? ControlSocket.ConnectTcp(Address, Namespace, Source, out _)

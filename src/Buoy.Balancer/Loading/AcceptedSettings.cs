@@ -4,8 +4,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// What the lines of accepted global settings must look like, although they have no effect here: a file that the
-/// original refuses must not be taken for a valid one.
+/// Checks the syntax of global settings that have no parser of their own. This includes those without effect in Buoy,
+/// because a file that HAProxy refuses must not pass as valid.
 /// </summary>
 internal static class AcceptedSettings
 {
@@ -20,7 +20,7 @@ internal static class AcceptedSettings
         + "tune.pipesize tune.rcvbuf.client tune.rcvbuf.server tune.recv_enough tune.runqueue-depth tune.sndbuf.client "
         + "tune.sndbuf.server tune.ssl.cachesize tune.ssl.capture-buffer-size tune.ssl.default-dh-param ";
 
-    /// <summary>Those of them that HAProxy 3.2 reads with a unit.</summary>
+    /// <summary>The integer settings for which HAProxy 3.2 accepts a size unit.</summary>
     private const string Sizes = " tune.pipesize tune.rcvbuf.client tune.rcvbuf.server tune.recv_enough "
         + "tune.sndbuf.client tune.sndbuf.server ";
 
@@ -39,13 +39,13 @@ internal static class AcceptedSettings
         + "ssl-default-server-client-sigalgs ssl-server-verify profiling.tasks "
         + "tune.h2.initial-window-size tune.h2.max-concurrent-streams tune.http.maxhdr ";
 
-    /// <summary>Other supported settings that are read from what is kept.</summary>
+    /// <summary>Other supported settings whose values are read from <see cref="GlobalConfig.Kept"/>.</summary>
     private const string Others = " ssl-default-server-options tune.idle-pool.shared tune.ssl.keylog "
         + "tune.ssl.capture-cipherlist-size httpclient.resolvers.prefer httpclient.resolvers.id httpclient.ssl.verify "
         + "httpclient.ssl.ca-file pp2-never-send-local ssl-skip-self-issued-ca "
         + "tune.disable-fast-forward tune.disable-zero-copy-forwarding tune.pattern.cache-size ";
 
-    /// <summary>Checks the line; false, with an alert, where it is not as it must be.</summary>
+    /// <summary>Checks the current line. Adds an alert and returns false if it is invalid.</summary>
     public static bool Check(LoadingContext context)
     {
         string k = context.Keyword;
@@ -116,7 +116,9 @@ internal static class AcceptedSettings
         return wrong is null;
     }
 
-    /// <summary>What is kept of a line that has passed the check. A number is kept as plain digits.</summary>
+    /// <summary>
+    /// Returns the value to store for a line that has passed the check. A number is stored as plain digits.
+    /// </summary>
     public static string Value(LoadingContext context) => context.Words switch
     {
         [var k, var size] when In(Sizes, k) => $"{context.Size(size)}",
@@ -124,7 +126,10 @@ internal static class AcceptedSettings
         _ => string.Join(' ', context.Words.Skip(1)),
     };
 
-    /// <summary>Is it read here, and its value taken from what is kept (<see cref="TuningConfig"/>)?</summary>
+    /// <summary>
+    /// Returns true if this class checks the keyword. Its value is stored as text and read later, for example by
+    /// <see cref="TuningConfig"/>.
+    /// </summary>
     public static bool Knows(string keyword) => In(Switches, keyword) || In(Integers, keyword) || In(OneWord, keyword)
         || In(Others, keyword) || TlsParsers.OcspUpdateParser.Knows(keyword) || keyword == "acme.scheduler"
         || TlsParsers.CertificateFiles.Knows(keyword) || keyword is "server-state-base" or "ssl-default-bind-options";

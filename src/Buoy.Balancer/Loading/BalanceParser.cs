@@ -75,8 +75,8 @@ internal static class BalanceParser
 
         if (context[2] == "wt6")
         {
-            // Its definition is published nowhere but in the original's source. What it is for, an even spread of
-            // numbers, this does as well.
+            // wt6 is defined only in HAProxy's source. Its purpose is to spread numbers evenly, which crc32 with
+            // avalanche does too.
             context.Warning(
                 "'hash-type' : wt6 is replaced by crc32 with avalanche here: keys go to other servers than HAProxy's.");
             settings.HashType = new HashTypeConfig(consistent, HashFunction.Crc32, Avalanche: true);
@@ -154,8 +154,8 @@ internal static class BalanceParser
     }
 
     /// <summary>
-    /// The expression of <c>balance hash</c>, once the section is read: of several lines the last one counts, and only
-    /// its expression must be right.
+    /// Parses the expression of <c>balance hash</c> after the whole section has been read. Only the last <c>balance</c>
+    /// line counts, so only its expression must be valid.
     /// </summary>
     public static void HashKey(LoadingContext context, ProxyBuilder proxy)
     {

@@ -96,7 +96,9 @@ internal static class BindParser
         proxy.QuicBinds.AddRange(quic.Select(b => (b, problem)));
     }
 
-    /// <summary>Reads the certificates of a line with TLS. False, with an alert, where one cannot be had.</summary>
+    /// <summary>
+    /// Loads the certificates of a line with TLS. Adds an alert and returns false if one cannot be loaded.
+    /// </summary>
     private static bool Certificates(LoadingContext context, List<BindConfig> found, string head)
     {
         if (found[0].Tls is not { IsOn: true })

@@ -5,15 +5,19 @@ using Buoy.Balancer.Rules;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// The lines of one extension, during one load. Each method is offered the current line, and returns false or null if
-/// that is not the extension's.
+/// Parses the configuration lines of one extension, such as Lua or SPOE, during one load. Each method is offered the
+/// current line, and returns false or null if it does not belong to the extension.
 /// </summary>
 internal abstract class ConfigurationExtension
 {
-    /// <summary>Makes all of them. The top layer sets it, since the loader must not know them.</summary>
+    /// <summary>
+    /// Creates the parsers of all extensions. The top layer sets it, because the loader must not depend on them.
+    /// </summary>
     public static Func<LoadingContext, ConfigurationExtension[]> Create { get; set; } = static _ => [];
 
-    /// <summary>What runs with the balancer; nothing if the files do not use the extension.</summary>
+    /// <summary>
+    /// The objects that run with the balancer. Empty if the configuration does not use the extension.
+    /// </summary>
     public virtual IEnumerable<IExtension> Parts => [];
 
     public virtual bool ParseGlobal() => false;
@@ -25,10 +29,10 @@ internal abstract class ConfigurationExtension
 
     public virtual Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) => null;
 
-    /// <summary>What <c>use-service</c> names.</summary>
+    /// <summary>Returns the service that <c>use-service</c> names, or null.</summary>
     public virtual IExtension? FindService(string name, bool http) => null;
 
-    /// <summary>All files are read. Rules and servers may still be changed.</summary>
+    /// <summary>Called when all files have been read. Rules and servers may still be changed.</summary>
     public virtual void Finish(IReadOnlyList<ProxyBuilder> proxies)
     {
     }

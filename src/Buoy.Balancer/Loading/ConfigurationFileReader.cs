@@ -98,7 +98,8 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
             }
         }
 
-        // An empty argument is as good as none: images leave a place for more options, which is empty mostly.
+        // Trailing empty arguments are dropped. Container images often end a line with a variable for extra options,
+        // which is usually empty.
         while (words.Count > 1 && words[^1].Length == 0)
         {
             words.RemoveAt(words.Count - 1);

@@ -10,8 +10,8 @@ using Buoy.Balancer.Rules.Actions;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// What can only be checked and numbered when all files are read: references between sections, mode against settings,
-/// time-outs, names, ids and indexes.
+/// Runs the checks and the numbering that need all files to have been read: references between sections, settings that
+/// do not fit the mode, timeouts, names, IDs and indexes.
 /// </summary>
 internal sealed class ConfigurationFinisher(
     LoadingContext context, List<ProxyBuilder> proxies, List<ResolversParser> resolvers, List<UserListParser> userLists)
@@ -56,7 +56,8 @@ internal sealed class ConfigurationFinisher(
             Number(proxy, servers, addresses);
         }
 
-        // Hidden servers come last, since use-server rules have counted the others already.
+        // Internal servers (for dispatch, transparent and services) come last, because use-server rules already refer
+        // to the others by index.
         foreach (var proxy in proxies)
         {
             int? backend = proxy.Settings.DefaultBackend is { } name && proxy.HasFrontend
@@ -97,7 +98,10 @@ internal sealed class ConfigurationFinisher(
         };
     }
 
-    /// <summary>The resolvers section of the system, unless one is called so (configuration manual 5.3.2).</summary>
+    /// <summary>
+    /// Returns the implicit "default" resolvers section, unless the configuration has one of that name (configuration
+    /// manual 5.3.2).
+    /// </summary>
     private ResolversConfig[] DefaultResolvers()
     {
         if (resolvers.TrueForAll(r => r.Name != "default") && ResolversParser.Default(context) is { } section)
@@ -109,7 +113,7 @@ internal sealed class ConfigurationFinisher(
     }
 
     /// <summary>
-    /// Numbers the sections as the original does: each one takes a number, also where it has an id of its own.
+    /// Assigns proxy IDs as HAProxy does: each section uses up a number, even if it has an explicit <c>id</c>.
     /// </summary>
     private Dictionary<ProxyBuilder, int> ProxyIds()
     {
@@ -135,7 +139,7 @@ internal sealed class ConfigurationFinisher(
         return ids;
     }
 
-    /// <summary>The sections that do-resolve names.</summary>
+    /// <summary>Finds the resolvers section of each do-resolve action, and sets the action's timeout from it.</summary>
     private void FindResolvers()
     {
         foreach (var proxy in proxies)
@@ -159,7 +163,10 @@ internal sealed class ConfigurationFinisher(
         }
     }
 
-    /// <summary>option transparent: the address the client connected to.</summary>
+    /// <summary>
+    /// Returns the internal server for <c>option transparent</c>, which stands for the address that the client
+    /// connected to.
+    /// </summary>
     private static ServerConfig Anywhere(ProxyBuilder proxy) => new()
     {
         Index = -1, Proxy = proxy.Index, Id = 0, Name = "", Host = "0.0.0.0", Port = 0, Place = proxy.Place,
@@ -291,7 +298,9 @@ internal sealed class ConfigurationFinisher(
         }
     }
 
-    /// <summary>proto and check-proto: each mode and kind of check has those that it can use.</summary>
+    /// <summary>
+    /// Checks that <c>proto</c> fits the proxy's mode, and that <c>check-proto</c> fits the kind of health check.
+    /// </summary>
     private void Protocols(ProxyBuilder proxy)
     {
         string[] usable = proxy.Settings.Mode == ProxyMode.Http ? ["h1", "h2", "fcgi"] : ["none"];

@@ -9,8 +9,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// Reads haproxy.cfg: files to lines, lines to words, words to sections, sections to one <see cref="BalancerConfig"/>.
-/// Never throws on what files hold; all that is wrong comes back as diagnostics with HAProxy's words.
+/// Reads haproxy.cfg into a <see cref="BalancerConfig"/>. It never throws because of a file's content: all errors are
+/// returned as diagnostics with HAProxy's messages.
 /// </summary>
 public sealed class ConfigurationLoader
 {
@@ -50,8 +50,8 @@ public sealed class ConfigurationLoader
     }
 
     /// <summary>
-    /// Loads files and folders (all <c>*.cfg</c> of a folder by name) in order, as repeated <c>-f</c> do.
-    /// Host names of servers are not looked up here: see <see cref="InitialAddresses"/>.
+    /// Loads files and directories in order, as repeated <c>-f</c> options do. A directory stands for its <c>*.cfg</c>
+    /// files, sorted by name. The servers' host names are not resolved here: see <see cref="InitialAddresses"/>.
     /// </summary>
     public static LoadResult Load(IReadOnlyList<string> paths, LoadOptions? options = null)
     {
@@ -71,7 +71,8 @@ public sealed class ConfigurationLoader
         var first = Attempt(paths, options, blocks);
         var result = first;
 
-        // As few blocks as possible are read as for 2.6: first those with a refused line, and only then all.
+        // After an error, retry with as few .if blocks as possible evaluated for HAProxy 2.6: first those with a
+        // refused line, and only then all whose result depends on the version.
         HashSet<SourcePlace> released = [];
         while (result.Config is null)
         {
@@ -85,7 +86,8 @@ public sealed class ConfigurationLoader
             result = Attempt(paths, options, blocks = new(released));
         }
 
-        // A pipe has nothing for a second attempt.
+        // A retry that saw no version-dependent block has read nothing, as happens with a pipe, so the first result
+        // stands.
         if (released.Count == 0 || blocks.Differing.Count == 0)
         {
             return first;
@@ -113,7 +115,7 @@ public sealed class ConfigurationLoader
         var result = loader.LoadAll(paths, options);
         LegacyPatterns.Warn = null;
 
-        // These would keep all of the parser alive.
+        // Drop the references that would keep the whole parser in memory.
         context.Patterns.Locate = static path => path;
         InternalSamples.RemoveFrom(context);
         while (result.Config is null && undo.TryPop(out var variable))
@@ -193,7 +195,7 @@ public sealed class ConfigurationLoader
         }
     }
 
-    /// <summary>Resolves what the sections say of each other.</summary>
+    /// <summary>Resolves the references between sections, and builds the configuration.</summary>
     private LoadResult Finish()
     {
         var proxies = _sections.Proxies.All;

@@ -135,7 +135,7 @@ internal static class CookieParser
             return null;
         }
 
-        // A number alone is seconds here.
+        // A number without a unit means seconds here.
         bool plain = char.IsAsciiDigit(text[^1]);
         if (context.Time(plain ? text + "s" : text, out int ms, out string bad) != Units.TimeError.None)
         {

@@ -6,7 +6,7 @@ using Buoy.Balancer.Rules.Actions;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>A <c>filter</c> line. Name: of the cache, else empty.</summary>
+/// <summary>A <c>filter</c> line. <c>Name</c> is the cache's name for a cache filter, and otherwise empty.</summary>
 internal sealed record FilterLine(string Kind, string Name);
 
 /// <summary>The <c>compression</c> and <c>filter</c> lines of a section (configuration manual 4.2, 9).</summary>
@@ -145,8 +145,8 @@ internal static class FilterParser
     }
 
     /// <summary>
-    /// trace: tells of the original's own steps, and has nothing to tell here. The first word that is not its own; -1 =
-    /// a name is missing.
+    /// Skips the options of <c>filter trace</c>, which traces HAProxy's internals and has no effect here. Returns the
+    /// index of the first word that is not such an option, or -1 if <c>name</c> has no value.
     /// </summary>
     private static int Trace(LoadingContext context)
     {
@@ -162,7 +162,9 @@ internal static class FilterParser
         return i;
     }
 
-    /// <summary>All sections are read: finds the caches, and looks at the order of filters.</summary>
+    /// <summary>
+    /// Called when all sections have been read. Resolves the cache names, and checks the order of the filters.
+    /// </summary>
     public static void Finish(
         LoadingContext context, IReadOnlyList<ProxyBuilder> proxies, IReadOnlyList<HttpCache> caches)
     {

@@ -94,7 +94,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         }
     }
 
-    /// <summary>Only the first is taken.</summary>
+    /// <summary>Sets <c>maxconnrate</c> or <c>maxsessrate</c>. If one is repeated, the first value stays.</summary>
     private void Rate(string k, int perSecond)
     {
         if ((k == "maxconnrate" ? _global.ConnectionRate : _global.SessionRate) > 0)
@@ -567,14 +567,14 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
 
     private void StatsSocket()
     {
-        // HAProxy 3.2 serves this socket without TLS too, and to everybody.
+        // HAProxy 3.2 accepts such a line, but also serves the socket without TLS, and so to everybody.
         if (context.Words.Contains("verify") && context.Words.Contains("required"))
         {
             context.Alert("'stats socket' : 'verify required' is not supported yet: this socket has no TLS. "
                 + "Put a 'listen' section with 'ssl' in front of a Unix socket.");
         }
 
-        // As in HAProxy, unix-bind is for other sockets only.
+        // As in HAProxy, unix-bind does not apply to stats sockets.
         (var unixBind, context.UnixBind) = (context.UnixBind, new());
         try
         {
@@ -596,7 +596,9 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         context.UnixBind = unixBind;
     }
 
-    /// <summary>Programs get the address in HAPROXY_CLI, so it must have no variable or host name.</summary>
+    /// <summary>
+    /// Returns the address with variables and host names resolved, because programs get it in HAPROXY_CLI.
+    /// </summary>
     private static string Resolved(BindConfig bind)
     {
         if (bind.Text.Split('@')[^1] is var text && bind.EndPoint is { } end)

@@ -21,7 +21,10 @@ internal sealed class HeaderCaseParser(LoadingContext context)
         }
     }
 
-    /// <summary>The last file counts; it is read at the end.</summary>
+    /// <summary>
+    /// Records the path of <c>h1-case-adjust-file</c>. Only the last one is used, and it is read by
+    /// <see cref="Build"/>.
+    /// </summary>
     public void File(string path)
     {
         if (path.Length == 0)

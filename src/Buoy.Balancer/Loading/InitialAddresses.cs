@@ -10,16 +10,23 @@ namespace Buoy.Balancer.Loading;
 /// The addresses servers start with (<c>init-addr</c>, configuration manual 5.2). Names are looked up in parallel, as
 /// each may take the C library's whole time-out.
 /// </summary>
-/// <param name="Addresses">By <see cref="ServerConfig.Index"/>; null = none yet, the server starts without one.</param>
+/// <param name="Addresses">
+/// The addresses by <see cref="ServerConfig.Index"/>. An element is null if the server starts without an address.
+/// </param>
 public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IReadOnlyList<Diagnostic> Diagnostics)
 {
-    /// <summary>More at once, with two queries each, would overflow a nameserver's socket.</summary>
+    /// <summary>
+    /// The maximum number of parallel lookups. More, with two queries each, would overflow a nameserver's socket
+    /// buffer.
+    /// </summary>
     private const int MaxLookups = 100;
 
     /// <summary>Did a server that must have an address get none?</summary>
     public bool Failed => Diagnostics.Any(d => d.Severity == Severity.Alert);
 
-    /// <summary>Resolves by <paramref name="lookup"/>, which returns nothing for a name it does not know.</summary>
+    /// <summary>
+    /// Resolves the names with <paramref name="lookup"/>, which returns an empty list for an unknown name.
+    /// </summary>
     public static InitialAddresses Resolve(BalancerConfig config, Func<string, IReadOnlyList<IPAddress>>? lookup = null)
     {
         lookup ??= Lookup;
@@ -47,8 +54,8 @@ public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IRead
         var diagnostics = new List<Diagnostic>();
         foreach (var server in config.Servers)
         {
-            // An address that the file names is the one that counts: it may have been changed since the state was
-            // saved.
+            // A literal address in the configuration overrides the state file, because it may have been changed since
+            // the state was saved.
             addresses[server.Index] = server.IsName ? First(config, server, found, diagnostics) : server.Address;
         }
 
@@ -114,7 +121,9 @@ public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IRead
         return null;
     }
 
-    /// <summary>The address that a state file remembers, if it is one of the name that the server has.</summary>
+    /// <summary>
+    /// Returns the server's address from the state file, unless it was saved for a different host name.
+    /// </summary>
     private static IPAddress? Last(BalancerConfig config, ServerConfig server)
     {
         if (config.SavedServers.TryGetValue((config.Proxies[server.Proxy].Name, server.Name), out var saved)

@@ -9,18 +9,20 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// Global settings that a release accepted with any value. Such a file must still start, so a value that cannot be
-/// used causes a warning and leaves the default.
+/// Global settings that an earlier release accepted with any value. Such a file must still start, so an unusable value
+/// causes a warning and leaves the default.
 /// </summary>
 internal static class LenientSettings
 {
-    /// <summary>Their numbers in capabilities(7).</summary>
+    /// <summary>The capabilities that <c>setcap</c> accepts, with their numbers from capabilities(7).</summary>
     private static readonly Dictionary<string, int> Capabilities = new(StringComparer.Ordinal)
     {
         ["cap_net_bind_service"] = 10, ["cap_net_admin"] = 12, ["cap_net_raw"] = 13, ["cap_sys_admin"] = 21,
     };
 
-    /// <summary>The settings with the line applied; null = it is none of these.</summary>
+    /// <summary>
+    /// Returns the settings with the current line applied, or null if its keyword is not one of these.
+    /// </summary>
     public static GlobalConfig? Parse(LoadingContext context, GlobalConfig global)
     {
         string a = context[1];

@@ -8,27 +8,33 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>The lines of a configuration, and what all its sections share while it is read.</summary>
+/// <summary>
+/// The parser's state, extended by everything that the sections of a configuration share while it is loaded.
+/// </summary>
 internal sealed class LoadingContext(Func<string, string?> environment, CertificateStore? certificates = null)
     : ParseContext(
         name => Linux.ReferencedFiles.Variable(name, environment(name)) ?? Logging.SessionLine.Variable(name))
 {
-    /// <summary>tune.stick-counters, as far as the files are read.</summary>
+    /// <summary>The value of <c>tune.stick-counters</c> so far.</summary>
     public int StickCounters { get; set; } = StickTables.TrackedCounters.Size;
 
-    /// <summary>Bytes of a response's file at most: tune.bufsize, but never less than its default.</summary>
+    /// <summary>
+    /// The maximum size of a response file such as an errorfile. It is tune.bufsize, but never less than its default.
+    /// </summary>
     public int MaxPageSize { get; set; } = new Configuration.GlobalConfig().BufferSize;
 
     /// <summary>Maps and lists of patterns.</summary>
     public PatternStore Patterns { get; } = new();
 
-    /// <summary>Certificates and authorities, by their files.</summary>
+    /// <summary>The certificates and CAs, by file name.</summary>
     public CertificateStore Certificates { get; } = certificates ?? new();
 
-    /// <summary>Those that an authority gives (acme), and where that is said.</summary>
+    /// <summary>The certificates that are ordered with ACME, and the lines that request them.</summary>
     public List<(Acme.AcmeCertificate Certificate, SourcePlace Place)> Ordered { get; } = [];
 
-    /// <summary>The name among <see cref="Certificates"/> of what a line calls so: an alias, or a file.</summary>
+    /// <summary>
+    /// Returns the name in <see cref="Certificates"/> for a certificate that a line names by alias or by file.
+    /// </summary>
     public string CertificateName(string text)
     {
         if (Certificates.Aliases.TryGetValue(text, out string? name))
@@ -39,10 +45,12 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
         return FilePath(text, CertificateBase);
     }
 
-    /// <summary>What session tickets of clients are sealed with; made when the first bind line asks for TLS.</summary>
+    /// <summary>
+    /// The keys that encrypt and authenticate TLS session tickets. They are created for the first bind line with TLS.
+    /// </summary>
     public TicketKeys? Tickets { get; set; }
 
-    /// <summary>Keys for them that several balancers share.</summary>
+    /// <summary>The files with ticket keys that several balancers share (<c>tls-ticket-keys</c>).</summary>
     public TicketFiles TicketFiles { get; } = new();
 
     /// <summary>The healthcheck sections by name.</summary>
@@ -73,13 +81,13 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <summary>The global section's log targets so far.</summary>
     public IReadOnlyList<LogTargetConfig> GlobalLogs { get; set; } = [];
 
-    /// <summary>The targets of sections that are no proxies, such as a FastCGI application.</summary>
+    /// <summary>The log targets of sections that are not proxies, such as a FastCGI application.</summary>
     public List<IReadOnlyList<LogTargetConfig>> OtherLogs { get; } = [];
 
-    /// <summary>What the first extension that knows it gives.</summary>
+    /// <summary>Asks each extension in turn, and returns the first result that is not null.</summary>
     public T? FromExtensions<T>(Func<ConfigurationExtension, T?> find)
         where T : class => Extensions.Select(find).FirstOrDefault(static found => found is not null);
 
-    /// <summary>What rules of all sections share.</summary>
+    /// <summary>The state that the rules of all sections share.</summary>
     public RuleState Rules { get; } = new();
 }

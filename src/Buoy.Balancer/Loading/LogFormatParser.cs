@@ -102,7 +102,7 @@ internal static class LogFormatParser
             kind = LogFormatKind.HttpClf;
         }
 
-        // The original calls httpslog by the other's name here.
+        // HAProxy calls "option httpslog" "option httplog" in this warning.
         string name = kind switch
         {
             LogFormatKind.Tcp => "option tcplog", LogFormatKind.HttpClf => "option httplog clf", _ => "option httplog",
@@ -119,7 +119,7 @@ internal static class LogFormatParser
         }
     }
 
-    /// <summary>The formats of a section, read; what is wrong is told where the format stands.</summary>
+    /// <summary>Parses the log formats of a section. An error is reported at the line that has the format.</summary>
     public static ProxyFormats? Compile(LoadingContext context, ProxyBuilder proxy)
     {
         var s = proxy.Settings;

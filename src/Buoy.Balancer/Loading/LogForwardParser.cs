@@ -19,7 +19,7 @@ internal sealed class LogForwardParser(
 
     public LogForwardConfig Build() => _section with { Datagrams = _datagrams, Streams = _streams, Logs = _logs };
 
-    /// <summary>What can only be said when all is read.</summary>
+    /// <summary>Runs the checks that need the whole section.</summary>
     public void End()
     {
         if (_datagrams.Count + _streams.Count == 0)

@@ -24,7 +24,9 @@ internal sealed class LogProfileParser
         }
     }
 
-    /// <summary>All sections are read: the profiles that targets name must be among them.</summary>
+    /// <summary>
+    /// Checks that every profile named on a <c>log</c> line exists. Called when all sections have been read.
+    /// </summary>
     public static void Finish(LoadingContext context, BalancerConfig config)
     {
         var targets = config.Global.Logs.Concat(config.Proxies.SelectMany(static p => p.Logs))

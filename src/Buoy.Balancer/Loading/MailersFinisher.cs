@@ -3,10 +3,12 @@ using Buoy.Balancer.Mailers;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>Which mailers section each email-alert means.</summary>
+/// <summary>Checks the references from <c>email-alert</c> to mailers sections.</summary>
 internal static class MailersFinisher
 {
-    /// <summary>All sections are read: finds the mailers of each alert.</summary>
+    /// <summary>
+    /// Finds the mailers section of each <c>email-alert</c>. Called when all sections have been read.
+    /// </summary>
     public static void Finish(
         LoadingContext context, IEnumerable<ProxyBuilder> proxies, IReadOnlyList<MailersParser> mailers)
     {

@@ -57,7 +57,7 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
         {
             IgnoredKeywords.Warn(context, IgnoredKeywords.Options, o);
 
-            // Since 3.1 two options have other names.
+            // HAProxy 3.1 renamed two options. Map them to their old names.
             Set(o.Replace("unsafe-violations-in", "invalid", StringComparison.Ordinal));
         }
     }
@@ -158,7 +158,9 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
         return true;
     }
 
-    /// <summary>forwardfor and originalto: what is told of an address; null after an alert.</summary>
+    /// <summary>
+    /// Parses the arguments of <c>option forwardfor</c> or <c>option originalto</c>. Returns null after an alert.
+    /// </summary>
     private ForwardForConfig? Address(string option, string header)
     {
         bool ifNone = false;

@@ -22,7 +22,9 @@ internal sealed class PeersParser(LoadingContext context, string name)
     private bool _hasBind;
     private bool _hasPeer;
 
-    /// <summary>The local peer's own line has its address.</summary>
+    /// <summary>
+    /// The listener from the local peer's own line, if that has the address rather than a <c>bind</c> line.
+    /// </summary>
     private List<ListenerConfig>? _own;
 
     public string Name => name;
@@ -90,7 +92,7 @@ internal sealed class PeersParser(LoadingContext context, string name)
                 _serverDefaults.AddRange(context.Words.Skip(1));
                 break;
             case "log":
-                // Of the listener, which has nothing to tell here.
+                // The line is only checked. It applies to the section's listener, which logs nothing in Buoy.
                 _ = LogParser.Parse(context, [], static () => []);
                 break;
             default:
@@ -116,7 +118,7 @@ internal sealed class PeersParser(LoadingContext context, string name)
         var binds = context.Lines.Bind(LineKind.PeersBind, name, address, _bindDefaults.Concat(options), Head);
         if (binds[0] is { Interface: { } device, Namespace: null } && !UdpInterfaces.Exists(device))
         {
-            // HAProxy starts too.
+            // This is not an error, because HAProxy also starts with such a line.
             context.Ignored($"interface {device}", "there is no such interface, so the port is open on all of them");
             return [.. binds.Select(static b => b with { Interface = null })];
         }
@@ -151,7 +153,7 @@ internal sealed class PeersParser(LoadingContext context, string name)
 
         if (context[2].Length == 0)
         {
-            // As in the original, which takes the section for incomplete then.
+            // As in HAProxy, a peer without an address is skipped, which may leave the section incomplete.
             return;
         }
 
@@ -160,7 +162,7 @@ internal sealed class PeersParser(LoadingContext context, string name)
         var address = new IPEndPoint(a.Address
             ?? throw new ConfigurationException($"the address '{context[2]}' is not supported yet here"), a.Port);
 
-        // Unlike a bind line, this one starts without a port.
+        // Unlike on a bind line, a missing port is not an error here. Port 1 only stands in for parsing.
         if (self)
         {
             _own = [Listeners(a.Port > 0 ? context[2] : ":1", [])[0] with { EndPoint = address }];
@@ -169,7 +171,10 @@ internal sealed class PeersParser(LoadingContext context, string name)
         Add(peer, address, 3);
     }
 
-    /// <summary>The local peer's options are for the connection to its successor, which gets all keys.</summary>
+    /// <summary>
+    /// Adds a peer. The local peer's options apply to the connection to the next process after a reload, which gets all
+    /// keys regardless of shards.
+    /// </summary>
     private void Add(string peer, IPEndPoint? address, int first)
     {
         var options = _serverDefaults.Concat(context.Words.Skip(first));
@@ -177,7 +182,7 @@ internal sealed class PeersParser(LoadingContext context, string name)
         _peers.Add(new PeerConfig(peer, context.Lines.Link(name, line, address), peer == Local ? 0 : line.Shard));
     }
 
-    /// <summary>The section, null where it has no place for this process: then it is left out, which is told.</summary>
+    /// <summary>Builds the section. If it does not list the local peer, it is disabled with a warning.</summary>
     public PeersConfig Build()
     {
         bool complete = _peers.Exists(p => p.Name == Local);

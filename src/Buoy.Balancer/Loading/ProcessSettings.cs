@@ -3,7 +3,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>Settings of the global section about master, workers and their end (configuration manual 3.1).</summary>
+/// <summary>The global settings for the master, its workers and how they stop (configuration manual 3.1).</summary>
 internal static class ProcessSettings
 {
     /// <summary>Reads <c>grace</c>, <c>master-worker</c> or <c>mworker-max-reloads</c>.</summary>
@@ -26,7 +26,7 @@ internal static class ProcessSettings
             case "mworker-max-reloads" when context.AtMost(1):
                 if (a.Length == 0)
                 {
-                    // The original warns here and goes on as if the line was not there.
+                    // HAProxy warns here and ignores the line.
                     context.Warning("'mworker-max-reloads' expects an integer argument.");
                     return global;
                 }

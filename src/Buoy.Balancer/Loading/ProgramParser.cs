@@ -12,7 +12,7 @@ internal sealed class ProgramParser(LoadingContext context, string name)
 
     public ProgramConfig Build() => _program;
 
-    /// <summary>At the end of all files.</summary>
+    /// <summary>Called when all files have been read.</summary>
     public void End()
     {
         if (_program.Command.Count == 0)

@@ -6,7 +6,7 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>What a defaults section can set and the sections after it start from.</summary>
+/// <summary>The settings that a defaults section can set, and that later proxies inherit.</summary>
 internal sealed class ProxySettings : ICheckedSection
 {
     public ProxyMode Mode { get; set; } = ProxyMode.Tcp;
@@ -36,7 +36,7 @@ internal sealed class ProxySettings : ICheckedSection
     public LogStep[]? LogSteps { get; set; }
     public Balancer.Rules.RuleAction? Forwarded { get; set; }
 
-    /// <summary>A log format may ask for what only rules keep of a stream.</summary>
+    /// <summary>Whether logging may need data that is kept only for streams that run rules.</summary>
     public bool IsFollowed { get; set; }
     public Dictionary<string, bool> Switches { get; set; } = [];
     public CheckKind Check { get; set; } = CheckKind.Tcp;
@@ -46,7 +46,7 @@ internal sealed class ProxySettings : ICheckedSection
     public StateSource StateSource { get; set; }
     public string? StateFileName { get; set; }
 
-    /// <summary>The check rules are those of the defaults section.</summary>
+    /// <summary>Whether the check rules are still those inherited from the defaults section.</summary>
     public bool InheritedTcpRules { get; set; }
 
     /// <inheritdoc cref="InheritedTcpRules"/>
@@ -54,7 +54,9 @@ internal sealed class ProxySettings : ICheckedSection
     public Dictionary<int, byte[]> ErrorFiles { get; set; } = [];
     public StatsConfig? Stats { get; set; }
 
-    /// <summary>The section has statistics settings of its own: of those that it inherits, none counts then.</summary>
+    /// <summary>
+    /// Whether the section has <c>stats</c> lines of its own, in which case all inherited ones are discarded.
+    /// </summary>
     public bool OwnStats { get; set; }
 
     /// <summary>The section itself, and not its defaults, has a page for 503 or a service.</summary>
@@ -74,7 +76,9 @@ internal sealed class ProxySettings : ICheckedSection
     public string? DynamicCookieKey { get; set; }
     public string? PersistRdpCookie { get; set; }
 
-    /// <summary>dispatch; option transparent stands for any address.</summary>
+    /// <summary>
+    /// The target of <c>dispatch</c>, or null. <c>option transparent</c> is like a dispatch to any address.
+    /// </summary>
     public ServerConfig? Dispatch { get; set; }
 
     public string? Guid { get; set; }
@@ -94,7 +98,7 @@ internal sealed class ProxySettings : ICheckedSection
         Index = -1, Proxy = -1, Id = 0, Name = "", Host = "", Port = 0, Place = default,
     };
 
-    /// <summary>A copy that shares nothing that changes.</summary>
+    /// <summary>Returns a copy for an inheriting section, which shares no mutable state with this one.</summary>
     public ProxySettings Copy()
     {
         var copy = (ProxySettings)MemberwiseClone();
@@ -123,25 +127,27 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
     public int? Id { get; set; }
     public UdpConfig? Udp { get; set; }
 
-    /// <summary>A default_backend of a section without frontend: checked, and never used.</summary>
+    /// <summary>The <c>default_backend</c> of a backend section. It must exist, but is never used.</summary>
     public string? StrayBackend { get; set; }
     public List<BindConfig> Binds { get; } = [];
 
-    /// <summary>Those that can work join <see cref="Binds"/> when all files are read.</summary>
+    /// <summary>
+    /// The QUIC binds. Those that can work are added to <see cref="Binds"/> when all files have been read.
+    /// </summary>
     public List<(BindConfig Bind, string? Problem)> QuicBinds { get; } = [];
 
-    /// <summary>ssl-f-use: for all binds with TLS.</summary>
+    /// <summary>The <c>ssl-f-use</c> certificates, which apply to all binds with TLS.</summary>
     public List<NamedCertificates> Certificates { get; } = [];
     public List<ServerConfig> Servers { get; } = [];
 
-    /// <summary>Its formats, once they are read.</summary>
+    /// <summary>The section's log formats, once they have been parsed.</summary>
     public ProxyFormats? Formats { get; set; }
     public StickTables.StickTableConfig? StickTable { get; set; }
     public SourcePlace StickPlace { get; set; }
     public bool HasFrontend => Kind != ProxyKind.Backend;
     public bool HasBackend => Kind != ProxyKind.Frontend;
 
-    /// <summary>The word messages use for it; a listen section is a "proxy".</summary>
+    /// <summary>The section's type as messages name it. A listen section is called "proxy".</summary>
     public string TypeName =>
         Kind switch { ProxyKind.Frontend => "frontend", ProxyKind.Backend => "backend", _ => "proxy" };
 

@@ -32,7 +32,10 @@ internal sealed class ProxyIndex
         var (f, b) => f.Index < b.Index ? f : b,
     };
 
-    /// <summary>A TCP frontend's HTTP rules apply once a rule or the backend has changed the mode.</summary>
+    /// <summary>
+    /// Returns true if the proxy may handle HTTP. A TCP frontend's HTTP rules apply once a rule or the backend has
+    /// changed the mode.
+    /// </summary>
     public bool MaySeeHttp(ProxyBuilder proxy)
     {
         var s = proxy.Settings;
@@ -42,7 +45,7 @@ internal sealed class ProxyIndex
         bool IsHttp(string? name) => name is not null && Backend(name)?.Settings.Mode == ProxyMode.Http;
     }
 
-    /// <summary>Of several of the same name the first counts.</summary>
+    /// <summary>Adds a section. If several have the same name, the first is kept.</summary>
     public void Add(ProxyBuilder proxy)
     {
         if (proxy.HasFrontend)

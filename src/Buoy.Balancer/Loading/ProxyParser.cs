@@ -19,7 +19,7 @@ internal sealed class ProxyParser(
     /// <summary>All sections so far, to find ids used twice.</summary>
     public IReadOnlyList<ProxyBuilder> Others { get; init; } = [];
 
-    /// <summary>defaults with a name may have rules.</summary>
+    /// <summary>Whether this is a named defaults section. Only those may have rules.</summary>
     public bool NamedDefaults { get; init; }
 
     public void Parse()
@@ -153,7 +153,7 @@ internal sealed class ProxyParser(
                 DefaultBackend(a);
                 break;
             case "balance":
-                // The original tells what is wrong with it also where it is ignored.
+                // HAProxy reports errors in the line even where it is ignored.
                 _ = Misplaced(k, frontend: false);
                 BalanceParser.Parse(context, settings);
                 break;
@@ -388,7 +388,9 @@ internal sealed class ProxyParser(
         return proxy is null;
     }
 
-    /// <summary>Warns and says true where the section has not the side the keyword is for.</summary>
+    /// <summary>
+    /// Warns and returns true if the section lacks the frontend or backend capability that the keyword needs.
+    /// </summary>
     private bool Misplaced(string k, bool frontend)
     {
         if (proxy is null || (frontend ? proxy.HasFrontend : proxy.HasBackend))
@@ -506,7 +508,7 @@ internal sealed class ProxyParser(
 
     private void DefaultBackend(string a)
     {
-        // Ignored in a backend, but what it names is looked for all the same.
+        // In a backend the line is ignored, but the backend that it names must still exist.
         bool stray = Misplaced("default_backend", frontend: true);
         if (a.Length == 0)
         {

@@ -3,20 +3,22 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>The headers of defaults and proxy sections: their names, and what inherits from what.</summary>
+/// <summary>
+/// Parses the first lines of defaults and proxy sections: their names, and the defaults that they inherit.
+/// </summary>
 internal sealed class ProxySections(LoadingContext context, GlobalParser global)
 {
     private readonly Dictionary<string, ProxySettings> _namedDefaults = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SourcePlace> _defaultsPlaces = new(StringComparer.Ordinal);
     private readonly ProxyIndex _byName = new();
 
-    /// <summary>Where a defaults section stands, and whether a frontend and a backend inherit from it.</summary>
+    /// <summary>For each defaults section, its location and whether a frontend and a backend inherit from it.</summary>
     private readonly Dictionary<ProxySettings, (SourcePlace Place, bool Frontend, bool Backend)> _defaultsUse = [];
     private ProxySettings _defaults = new();
 
     public List<ProxyBuilder> All { get; } = [];
 
-    /// <summary>Begins a defaults section; gives what parses its lines.</summary>
+    /// <summary>Begins a defaults section, and returns the parser for its lines.</summary>
     public Action Defaults(string name)
     {
         var settings = new ProxySettings();
@@ -60,7 +62,9 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         return parser.Parse;
     }
 
-    /// <summary>Begins a proxy; gives what parses its lines, or null where the header is wrong.</summary>
+    /// <summary>
+    /// Begins a proxy section. Returns the parser for its lines, or null if its first line is invalid.
+    /// </summary>
     public Action? Proxy(string k, string name)
     {
         var kind = k switch { "frontend" => ProxyKind.Frontend, "backend" => ProxyKind.Backend, _ => ProxyKind.Listen };
@@ -75,7 +79,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
             context.Alert($"character '{bad}' is not permitted in '{k}' name '{name}'.");
         }
 
-        // The settings of a defaults section are for TCP and HTTP.
+        // A udp-lb section inherits nothing, because the settings of a defaults section are for TCP and HTTP.
         bool isUdp = k == "udp-lb";
         if (isUdp && !context.AtMost(1))
         {
@@ -107,7 +111,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
 
         if (!linked)
         {
-            // Each line, as the section does not exist.
+            // The section was not created, so each of its lines gets this alert.
             return () => context.Alert("'listen' or 'defaults' expected.");
         }
 
@@ -136,7 +140,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         return parser.Parse;
     }
 
-    /// <summary>Rules of a defaults section are for one side only.</summary>
+    /// <summary>Checks that a defaults section with rules is inherited only by frontends or only by backends.</summary>
     private void CheckInheritance(ProxyKind kind, ProxySettings defaults)
     {
         if (!defaults.Rules.HasRules || !_defaultsUse.TryGetValue(defaults, out var use))

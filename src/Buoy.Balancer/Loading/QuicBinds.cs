@@ -5,8 +5,8 @@ using Buoy.Balancer.Loading.TlsParsers;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// <c>bind quic4@…</c> and <c>quic6@…</c>. Releases started without them, and HTTP/3 clients fall back to TCP. So one
-/// that cannot work is left out with a warning, unless nothing else would listen.
+/// <c>bind quic4@…</c> and <c>quic6@…</c>. Earlier releases started without these binds, and HTTP/3 clients fall back
+/// to TCP. So one that cannot work is skipped with a warning, unless nothing else would listen.
 /// </summary>
 internal sealed class QuicBinds(LoadingContext context)
 {
@@ -15,14 +15,17 @@ internal sealed class QuicBinds(LoadingContext context)
     /// <summary>no-quic.</summary>
     public bool IsOff { get; set; }
 
-    /// <summary>At least one of them is to listen. Known after <see cref="Finish"/>.</summary>
+    /// <summary>Whether at least one QUIC bind will listen. Valid after <see cref="Finish"/>.</summary>
     public bool Any { get; private set; }
 
     public IReadOnlyList<string> Skipped => _skipped.ConvertAll(static s => $"bind {s.Bind.Text}: {s.Why}");
 
     public Dictionary<SourcePlace, QuicInitialRule> Rules { get; } = [];
 
-    /// <summary>Works on the line at a place. If that is a <c>quic-initial</c> rule, an error only marks it.</summary>
+    /// <summary>
+    /// Runs parsing work for the line at a place. If that line is a <c>quic-initial</c> rule, an error causes only a
+    /// warning and marks the rule as invalid.
+    /// </summary>
     public void Resolve(SourcePlace place, Action work)
     {
         if (!Rules.TryGetValue(place, out var rule))
@@ -42,7 +45,9 @@ internal sealed class QuicBinds(LoadingContext context)
     /// <summary>The same address for TCP, which the address parser knows.</summary>
     public static string AsTcp(string address) => "ipv" + address["quic".Length..];
 
-    /// <summary>The words of the option at <paramref name="i"/>, if only QUIC has it; else 0.</summary>
+    /// <summary>
+    /// Returns the number of words of the QUIC-only option at <paramref name="i"/>, or 0 if it is another option.
+    /// </summary>
     public int OptionLength(int i) => context[i] switch
     {
         "quic-force-retry" => 1,
@@ -51,7 +56,7 @@ internal sealed class QuicBinds(LoadingContext context)
         _ => 0,
     };
 
-    /// <summary>Applies such an option.</summary>
+    /// <summary>Applies the QUIC-only option at <paramref name="i"/>.</summary>
     public BindConfig Option(BindConfig bind, int i)
     {
         string value = context[i + 1];
@@ -82,7 +87,7 @@ internal sealed class QuicBinds(LoadingContext context)
         return quic;
     }
 
-    /// <summary>Null unless it is a size from 10k to 4g.</summary>
+    /// <summary>Parses a size from 10k to 4g. Returns null for anything else.</summary>
     public static long? SendWindow(string text)
     {
         if (text == "4g")
@@ -98,7 +103,9 @@ internal sealed class QuicBinds(LoadingContext context)
         return null;
     }
 
-    /// <summary>Adds them behind the other binds, whose numbers in logs and statistics so stay as they were.</summary>
+    /// <summary>
+    /// Adds the usable QUIC binds after the other binds, so that those keep their numbers in logs and statistics.
+    /// </summary>
     public void Finish(List<ProxyBuilder> proxies, BindTlsFinisher tls)
     {
         var enabled = proxies.FindAll(static p => !p.Settings.Disabled);
@@ -137,7 +144,7 @@ internal sealed class QuicBinds(LoadingContext context)
         { Id: > 0 } when proxy.Binds.Exists(b => b.Id == bind.Id && b.Place != bind.Place) =>
             $"another bind has the id {bind.Id}",
 
-        // Without the rule it would serve clients that are to be kept out.
+        // Without the invalid rule, the bind would serve clients that the rule is meant to keep out.
         _ when proxy.Settings.InitialRules.FirstOrDefault(static r => r.Action is null) is { } bad =>
             $"the 'quic-initial' rule at {bad.Place} is wrong",
         _ => context.QuicProblem(),

@@ -64,7 +64,7 @@ internal static class RetryParser
         }
     }
 
-    /// <summary>The bit of a status, None = it is never retried.</summary>
+    /// <summary>Returns the flag for an HTTP status, or None if that status is never retried.</summary>
     public static RetryOn OfStatus(int status) => status switch
     {
         401 => RetryOn.Status401, 403 => RetryOn.Status403, 404 => RetryOn.Status404, 408 => RetryOn.Status408,

@@ -62,7 +62,7 @@ internal sealed class RingParser(LoadingContext context, string name)
         }
     }
 
-    /// <summary>What can only be said at the end of the section.</summary>
+    /// <summary>Runs the checks that need the whole section.</summary>
     public void End()
     {
         if (_ring.MaxLength > _ring.Size)
@@ -86,7 +86,7 @@ internal sealed class RingParser(LoadingContext context, string name)
     {
         if (which is not ("connect" or "server"))
         {
-            return; // as in the original
+            return; // HAProxy silently ignores other timeouts too
         }
 
         if (context[2].Length == 0)

@@ -2,7 +2,9 @@ using Buoy.Balancer.Engine;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>A function that runs by itself on a shard, and may wait: <c>core.register_task</c>.</summary>
+/// <summary>
+/// A Lua function from <c>core.register_task</c>. It runs on a shard, outside any request, and may yield.
+/// </summary>
 internal class LuaTask : SideLink
 {
     private readonly int _function;

@@ -7,7 +7,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>
-/// The TLS of scripts' sockets. As in HAProxy, <c>httpclient</c> verifies and <c>connect_ssl</c> does not.
+/// The TLS client contexts for the sockets of Lua scripts. As in HAProxy, <c>httpclient</c> verifies the server and
+/// <c>connect_ssl</c> does not.
 /// </summary>
 internal sealed class LuaTls
 {
@@ -23,13 +24,13 @@ internal sealed class LuaTls
             : new(() => Trusting(settings.GetValueOrDefault("httpclient.ssl.ca-file", PemFiles.SystemAuthorities)));
         if (config.Global.Chroot is not null && TlsLibrary.Problem is null)
         {
-            // Neither OpenSSL nor the authorities can be read later.
+            // Create the context at once: after the chroot, neither OpenSSL nor the CA file can be loaded.
             _ = _verified.Value;
         }
     }
 
-    /// <summary>What makes a connection's channel.</summary>
-    /// <param name="host">The name that the server must have; null = it is not verified.</param>
+    /// <summary>Returns a function that creates the TLS channel for a connection.</summary>
+    /// <param name="host">The name that the server's certificate must have, or null to skip verification.</param>
     public Func<IUnderlyingSocket, IChannel?> For(string? host)
     {
         var context = TlsLibrary.Problem is { } problem ? throw new LuaFaultException(problem)
@@ -40,7 +41,7 @@ internal sealed class LuaTls
             new TlsChannel(TlsConnection.Connect(context, buffers, serverName, host, default, null), buffers, below);
     }
 
-    /// <summary>Without any authority, each handshake fails.</summary>
+    /// <summary>Creates a context that trusts the CAs in the file. If there are none, every handshake fails.</summary>
     private static TlsClientContext Trusting(string file)
     {
         var context = new TlsClientContext();

@@ -4,7 +4,7 @@ using Buoy.Balancer.Rules;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>
-/// What one state keeps of a request: the action that runs or waits, and the value of <c>set_priv</c>.
+/// The data that one Lua state keeps for a request: the running or waiting action, and the value of <c>set_priv</c>.
 /// </summary>
 internal sealed class LuaTransaction : StreamAttachment, IPendingAction
 {
@@ -35,7 +35,7 @@ internal sealed class LuaTransaction : StreamAttachment, IPendingAction
 
     public void Cancel() => _call.Cancel();
 
-    /// <summary>A copy that stays in its place until the request ends.</summary>
+    /// <summary>Returns the address of a pinned copy of the bytes, which is valid until the request ends.</summary>
     public nint Keep(ReadOnlySpan<byte> bytes)
     {
         byte[] copy = GC.AllocateUninitializedArray<byte>(bytes.Length, pinned: true);

@@ -10,7 +10,10 @@ using static Buoy.Linux.LuaLibrary;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>What api/txn.lua does to messages and buffers. Most take, first, whether they mean the response.</summary>
+/// <summary>
+/// The native functions with which api/txn.lua reads and changes HTTP messages and buffers. For most, the first
+/// argument is true for the response and false for the request.
+/// </summary>
 internal static unsafe class MessageNatives
 {
     private const string BadLine = "a line break or a NUL is not allowed in HTTP headers";
@@ -57,7 +60,10 @@ internal static unsafe class MessageNatives
         throw new LuaFaultException(BadLine);
     }
 
-    /// <summary>What a fetch takes of the scope's memory lasts only as long as its expression.</summary>
+    /// <summary>
+    /// Copies the bytes to memory that lasts for the request. The scope's memory does not do for a Lua fetch: it is
+    /// released when the expression has been evaluated.
+    /// </summary>
     private static byte* Keep(LuaCall call, ReadOnlySpan<byte> bytes)
     {
         byte* copy = call.Run is { } run ? run.Keep(bytes) : (byte*)SampleNatives.TransactionOf(call).Keep(bytes);
@@ -69,7 +75,7 @@ internal static unsafe class MessageNatives
         return copy;
     }
 
-    /// <summary>A table by name, of tables whose values count from 0.</summary>
+    /// <summary>Pushes a table that maps each header name to a table of its values, indexed from 0.</summary>
     private static int Headers(LuaCall call, LuaStack s)
     {
         var message = MessageOf(call, s);
@@ -94,7 +100,9 @@ internal static unsafe class MessageNatives
         return 1;
     }
 
-    /// <summary>Then: name, value, and whether it replaces those of its name.</summary>
+    /// <summary>
+    /// Arguments after the first: the name, the value, and whether it replaces headers of the same name.
+    /// </summary>
     private static int AddHeader(LuaCall call, LuaStack s)
     {
         var message = MessageOf(call, s);
@@ -167,7 +175,10 @@ internal static unsafe class MessageNatives
         }
     }
 
-    /// <summary>Then: what is rewritten, its new text, and a status or a header's name and pattern.</summary>
+    /// <summary>
+    /// Arguments after the first: the part to rewrite, its new text, and then either a status code or a header's name
+    /// and a regular expression.
+    /// </summary>
     private static int Rewrite(LuaCall call, LuaStack s)
     {
         _ = MessageOf(call, s);
@@ -222,7 +233,7 @@ internal static unsafe class MessageNatives
         return 0;
     }
 
-    /// <summary>Arguments: a setting of the stream, and its number.</summary>
+    /// <summary>Arguments: the name of a stream setting, and its new numeric value.</summary>
     private static int Adjust(LuaCall call, LuaStack s)
     {
         const int Class = PriorityAction.MaxClass, Offset = PriorityAction.MaxOffset;
@@ -240,10 +251,13 @@ internal static unsafe class MessageNatives
         return 0;
     }
 
-    /// <summary>Gives how many bytes a channel holds, and the buffer's size. It works in both modes.</summary>
+    /// <summary>
+    /// Pushes the number of bytes in a channel, and the buffer size. Works in both TCP and HTTP mode.
+    /// </summary>
     private static int MeasureInput(LuaCall call, LuaStack s)
     {
-        // HAProxy counts its own form of a message: a fixed part of the start line, and no separators.
+        // HAProxy reports the size of its internal form of a message, which has a fixed overhead for the start line and
+        // no separators between headers.
         const int StartLine = 28, Separators = 4;
         var scope = SampleNatives.StreamOf(call);
         var (m, bytes) = s.IsTrue(1) ? (scope.Response, scope.ResponseLength) : (scope.Request, scope.RequestLength);
@@ -262,7 +276,9 @@ internal static unsafe class MessageNatives
         return scope;
     }
 
-    /// <summary>Gives the bytes, and for how many ms more may come (or false).</summary>
+    /// <summary>
+    /// Pushes the buffered bytes, and then the milliseconds left to wait for more, or false if no more can be awaited.
+    /// </summary>
     private static int ReadBuffer(LuaCall call, LuaStack s)
     {
         var scope = TcpOf(call);

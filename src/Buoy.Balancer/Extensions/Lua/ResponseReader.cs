@@ -8,10 +8,15 @@ using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>Reads a response for <c>core.httpclient</c>, with the parsers that servers' responses pass.</summary>
+/// <summary>
+/// Reads a response for <c>core.httpclient</c>, with the same parsers as for responses from backend servers.
+/// </summary>
 internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
 {
-    /// <summary>The script gets the body as one string. Interim responses count too.</summary>
+    /// <summary>
+    /// The size limit of a response, including interim responses. It is needed because the script gets the body as one
+    /// string.
+    /// </summary>
     private const int MaxBytes = 256 << 20;
 
     [ThreadStatic]
@@ -22,12 +27,14 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
     private bool _hasHeaders;
     private long _bytes;
 
-    /// <summary>So many bytes must fit the socket's input.</summary>
+    /// <summary>
+    /// Returns the maximum size of the response headers. The socket's input buffer must hold that many bytes.
+    /// </summary>
     public static int LongestHeaders(BalancerConfig config) => Math.Max(65536, config.Global.BufferSize);
 
     /// <summary>
-    /// Pushes the next part: first the status and the headers as lines, then pieces of the body, then true. False: the
-    /// response is malformed or cut short. Nil: more bytes are needed.
+    /// Pushes the next part: first the status and the headers as lines, then pieces of the body, then true. Pushes
+    /// false if the response is malformed or truncated, and nil if more bytes are needed.
     /// </summary>
     public int Read(LuaStack s, ByteQueue input, bool hasEnded)
     {

@@ -3,7 +3,9 @@ using Buoy.Balancer.Rules;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>Fetches, converters, variables and the private value of a transaction.</summary>
+/// <summary>
+/// The native functions that give Lua scripts fetches, converters, variables and a transaction's private value.
+/// </summary>
 internal static unsafe class SampleNatives
 {
     public static readonly (string, LuaNative)[] All =
@@ -19,7 +21,9 @@ internal static unsafe class SampleNatives
         ("set_priv", SetPrivate),
     ];
 
-    /// <summary>Arguments: a method's name, and whether it is a converter's.</summary>
+    /// <summary>
+    /// Arguments: the name of a Lua method, and whether it stands for a converter rather than a fetch.
+    /// </summary>
     private static int SampleName(LuaCall call, LuaStack s)
     {
         string? name = call.State.Samples.NameOf(s.Text(1), s.IsTrue(2));
@@ -49,7 +53,9 @@ internal static unsafe class SampleNatives
         return bare;
     }
 
-    /// <summary>Arguments: name, whether the result is a string, and those of the fetch.</summary>
+    /// <summary>
+    /// Arguments: the fetch's name, whether the result must be a string, and then the fetch's own arguments.
+    /// </summary>
     private static int Fetch(LuaCall call, LuaStack s)
     {
         var scope = StreamOf(call);
@@ -60,7 +66,10 @@ internal static unsafe class SampleNatives
         return 1;
     }
 
-    /// <summary>Likewise, with the input before the converter's arguments.</summary>
+    /// <summary>
+    /// Arguments: the converter's name, whether the result must be a string, the input, and then the converter's own
+    /// arguments.
+    /// </summary>
     private static int Convert(LuaCall call, LuaStack s)
     {
         var (entry, arguments) = call.State.Samples.Find(call, s, 4, isConverter: true).Converters[0];
@@ -68,7 +77,8 @@ internal static unsafe class SampleNatives
         var sample = s.SampleAt(3);
         var mark = scope.Temporary.Mark;
 
-        // Lua's strings must not be changed in place, and may be larger than the memory of rules.
+        // The input is copied, because Lua strings must not be changed in place. A large one is copied to the heap,
+        // because it may not fit into the scope's memory.
         fixed (byte* large = sample.IsText && sample.Length > scope.BufferSize ? sample.Bytes.ToArray() : null)
         {
             if (large != null)
@@ -120,7 +130,7 @@ internal static unsafe class SampleNatives
     }
 
     /// <summary>
-    /// As in HAProxy, an invalid name gives false, and <c>ifexist</c> matters only for the process's scope.
+    /// As in HAProxy, an invalid name returns false, and <c>ifexist</c> matters only for <c>proc.</c> variables.
     /// </summary>
     private static int SetVariable(LuaCall call, LuaStack s)
     {

@@ -5,7 +5,8 @@ using Buoy.Balancer.Health;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>
-/// Finds the events of <c>event_sub</c> on the control thread, and queues them for each state that subscribes.
+/// Detects the server events for <c>event_sub</c> on the control thread, and queues them for each Lua state that has
+/// subscribed.
 /// </summary>
 internal sealed class ServerEvents
 {
@@ -19,7 +20,9 @@ internal sealed class ServerEvents
         public volatile LuaCall? Reader;
     }
 
-    /// <summary>True the first time: the state is to start a task that reads them.</summary>
+    /// <summary>
+    /// Returns true for a state's first subscription. The state must then start a task that reads the events.
+    /// </summary>
     public bool Subscribe(LuaState state) => _subscribers.TryAdd(state, new());
 
     public (string, object?)[]? Next(LuaCall call)

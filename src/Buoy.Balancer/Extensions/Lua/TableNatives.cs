@@ -44,7 +44,10 @@ internal static class TableNatives
         return exists ? s.Push(reader.Fields) : s.PushNil();
     }
 
-    /// <summary>Then: the filters of <c>show table</c>. Gives the entries by key, or nil and an error.</summary>
+    /// <summary>
+    /// The arguments after the table's name are filters, as for <c>show table</c>. Pushes the entries by key, or nil
+    /// and an error message.
+    /// </summary>
     private static int Dump(LuaCall call, LuaStack s)
     {
         var table = TableOf(call, s);

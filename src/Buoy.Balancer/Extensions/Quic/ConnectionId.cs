@@ -6,8 +6,9 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
-/// A connection ID as a value. Ours have 18 bytes: 0xB0 0x79, the node (4), the process (2), the shard (2) and 8 random
-/// ones. All is in clear and big-endian, because the kernel forwards a draining node's packets by the first six.
+/// A QUIC connection ID as a value type. Buoy's IDs have 18 bytes: 0xB0 0x79, the node (4), the process (2), the shard
+/// (2) and 8 random bytes. The fields are unencrypted and big-endian, because the kernel forwards a draining node's
+/// packets by the first six bytes.
 /// </summary>
 [StructLayout(LayoutKind.Sequential)]
 internal readonly unsafe record struct ConnectionId
@@ -35,10 +36,12 @@ internal readonly unsafe record struct ConnectionId
     [System.Diagnostics.CodeAnalysis.UnscopedRef]
     public ReadOnlySpan<byte> Bytes => MemoryMarshal.AsBytes(new ReadOnlySpan<ConnectionId>(in this))[.._length];
 
-    /// <summary>Some Buoy made it. A client's first ID is random.</summary>
+    /// <summary>
+    /// Whether a Buoy process, on any node, made this ID. The first ID that a client sends is random.
+    /// </summary>
     public bool IsOfBuoy => _length == OwnLength && Owner >> 48 == Magic;
 
-    /// <summary>Mark, node and process.</summary>
+    /// <summary>The first 8 bytes: the magic number, the node and the process.</summary>
     public ulong Owner => BinaryPrimitives.ReverseEndianness(_first);
 
     public int Shard => BinaryPrimitives.ReverseEndianness((ushort)_second);
@@ -63,7 +66,9 @@ internal readonly unsafe record struct ConnectionId
         return id;
     }
 
-    /// <summary>Seeded, and of every bit: clients choose some of the IDs in our tables.</summary>
+    /// <summary>
+    /// The hash is randomly seeded and covers every bit, because clients choose some of the IDs in our tables.
+    /// </summary>
     public override int GetHashCode() =>
         HashCode.Combine((int)_first, (int)(_first >> 32), (int)_second, (int)(_second >> 32), _third);
 

@@ -9,19 +9,21 @@ using Stream = Buoy.Balancer.Engine.Stream;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
-/// HTTP/3 on a QUIC connection. The engine learns of it after the handshake, when the client's address is proved: it
-/// then is the channel of a carrier, and each request is a stream of that.
+/// HTTP/3 on a QUIC connection. The engine sees the connection only after the handshake, when the client's address is
+/// validated. This object is then the channel of a multiplexed connection, and each request is a stream on it.
 /// </summary>
 internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener listener, long number)
     : QuicConnection(shard, listener, number), IChannel
 {
-    /// <summary>For each step of <see cref="ShutdownPhase"/>, if the client is silent.</summary>
+    /// <summary>How long each <see cref="ShutdownPhase"/> lasts if the client sends nothing.</summary>
     private const long StepTime = 1000 * QuicShard.Millisecond, DeliveryTime = 4 * StepTime;
 
-    /// <summary>For a client that does not take the end of a response, unless there is a 'timeout client'.</summary>
+    /// <summary>
+    /// How long to wait for a client that does not acknowledge the end of a response, if 'timeout client' is not set.
+    /// </summary>
     private const int LingerMs = 30_000;
 
-    /// <summary>What a connection may buffer even when the process is at its limit.</summary>
+    /// <summary>The bytes that a connection may buffer even when the process has reached its memory limit.</summary>
     private const int MinWindow = 4096;
 
     private const int MaxFreeStreams = 1024;
@@ -35,16 +37,18 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     private long _stepEnds, _nextRequest, _requests, _progressAt;
     private int _turn;
 
-    /// <summary>How a connection ends without failing a request (RFC 9114, 5.2).</summary>
+    /// <summary>The phases of a graceful shutdown, which fails no request (RFC 9114, 5.2).</summary>
     private enum ShutdownPhase
     {
         None,
 
-        /// <summary>The client is to open no more requests. Those that still come are served.</summary>
+        /// <summary>
+        /// A first GOAWAY has asked the client to open no more requests. Requests that still arrive are served.
+        /// </summary>
         Announced,
 
         /// <summary>
-        /// It was told which request is the last. The connection ends when all responses have arrived.
+        /// A second GOAWAY has named the last request. The connection closes when all responses have been delivered.
         /// </summary>
         Final,
     }
@@ -52,10 +56,13 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     /// <summary>Requests that ngtcp2 has not closed.</summary>
     public Dictionary<long, Http3Stream> Streams { get; } = [];
 
-    /// <summary>Null until its rules have accepted it, and after the engine has closed it.</summary>
+    /// <summary>
+    /// The engine's stream for the connection. Null until the session rules have accepted the connection, and after the
+    /// engine has closed it.
+    /// </summary>
     public Stream* MuxStream { get; private set; }
 
-    /// <summary>Requests that the engine works on.</summary>
+    /// <summary>The number of requests that the engine is working on.</summary>
     public int Live { get; private set; }
 
     public int Glitches { get; private set; }
@@ -68,7 +75,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     public bool IsLeaving => _farewell != ShutdownPhase.None;
 
-    /// <summary>Bytes of responses that it can still buffer.</summary>
+    /// <summary>The number of response bytes that the connection can still buffer.</summary>
     public long Room
     {
         get
@@ -96,14 +103,14 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     private void Admit()
     {
-        // Before the call too, since the session's rules may end it at once.
+        // The flag is also set before the call, because the session rules may close the connection during the call.
         _isAdmitted = true;
         _isAdmitted = Shard.Host.Admit(Listener.Bind, ProvedPath, this, NowMs - BegunAt);
     }
 
     private void Refuse() => End(new CloseReason { Code = StatelessPackets.ConnectionRefused });
 
-    /// <summary>The session's rules have accepted it.</summary>
+    /// <summary>Starts HTTP/3. Called when the session rules have accepted the connection.</summary>
     public void Carry(Stream* carrier)
     {
         MuxStream = carrier;
@@ -175,7 +182,9 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         return stream;
     }
 
-    /// <summary>Gives a request to the engine once its headers are here, and wakes it for what follows.</summary>
+    /// <summary>
+    /// Passes a request to the engine once its headers have arrived, and wakes the engine for later data.
+    /// </summary>
     private void Offer(Http3Stream stream)
     {
         if (stream.AwaitsEngine && MuxStream != null)
@@ -204,8 +213,8 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         }
     }
 
-    /// <summary>The client may send so many more bytes.</summary>
-    /// <param name="id">On this stream too; -1 = it needs no more.</param>
+    /// <summary>Gives the client flow control credit for that many more bytes on the connection.</summary>
+    /// <param name="id">The stream that also gets the credit, or -1 if the stream needs no more.</param>
     public void Grant(long id, long bytes)
     {
         if (Native != 0 && bytes > 0)
@@ -232,7 +241,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         return error == Http3Error.None;
     }
 
-    /// <summary>False at the threshold.</summary>
+    /// <summary>Returns false when the number of glitches reaches the threshold.</summary>
     private bool CountGlitch()
     {
         Shard.Count(QuicCount.ProtocolErrors);
@@ -244,7 +253,9 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         return ++Glitches != Shard.Service.Settings.MaxGlitches || Overload();
     }
 
-    /// <summary>HTTP/2's budget for frames and resets that make work and bring none.</summary>
+    /// <summary>
+    /// Charges useless frames and resets to the same flood budget that HTTP/2 uses. Returns false if it is exhausted.
+    /// </summary>
     private bool Spend(int frames)
     {
         while (frames > 0 && _idle.Take(Shard.Tools.Limits, NowMs))
@@ -324,8 +335,8 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     }
 
     /// <summary>
-    /// Both ngtcp2 and the engine are done with it. Only now may the client open another, so resets cannot raise the
-    /// number of requests at work.
+    /// Called when both ngtcp2 and the engine are done with the stream. Only then may the client open another, so that
+    /// resets cannot raise the number of requests in progress.
     /// </summary>
     private void Recycle(Http3Stream stream)
     {
@@ -341,7 +352,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         }
     }
 
-    /// <summary>The engine has closed the stream's link.</summary>
+    /// <summary>Called when the engine has closed the stream's link.</summary>
     public void Leave(Http3Stream stream)
     {
         _ = _waiting.Remove(stream);
@@ -414,7 +425,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         }
     }
 
-    /// <summary>The stream is woken when it has room again.</summary>
+    /// <summary>Registers the stream to be woken when it has buffer space again.</summary>
     public void AwaitRoom(Http3Stream stream)
     {
         if (!_waiting.Contains(stream))
@@ -423,7 +434,9 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         }
     }
 
-    /// <summary>The first may take all the room, so another one is first each time.</summary>
+    /// <summary>
+    /// Wakes the streams that wait for buffer space. The first may take all of it, so the order rotates.
+    /// </summary>
     protected override void AfterWrite()
     {
         if (_waiting.Count == 0)
@@ -434,11 +447,11 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         _turn = (_turn + 1) % _waiting.Count;
         for (int i = 0; i < _waiting.Count; i++)
         {
-            // One that the client has stopped learns that when it tries to send.
+            // A stream that the client has stopped is woken too, and finds that out when it tries to send.
             var stream = _waiting[(_turn + i) % _waiting.Count];
             if (stream.IsShut || (Room > 0 && stream.Room > 0))
             {
-                // It waits for its turn, and not for a client that does not read.
+                // The stream was waiting for its turn, not for a client that does not read, so it must not time out.
                 stream.Link->LastActivity = Math.Max(stream.Link->LastActivity, _progressAt);
                 Wake(stream, LinkFlags.WriteReady);
             }
@@ -447,7 +460,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         _ = _waiting.RemoveAll(static s => s.Link->OutLength == 0);
     }
 
-    /// <param name="hurries">The client gets no time beyond its acknowledgement of the first GOAWAY.</param>
+    /// <param name="hurries">If true, the client gets no more time once it has acknowledged the first GOAWAY.</param>
     public void BeginLeaving(bool hurries)
     {
         _hurries |= hurries;
@@ -500,7 +513,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         return due;
     }
 
-    /// <summary>Ends the connection and its requests now.</summary>
+    /// <summary>Closes the connection at once, and aborts its requests.</summary>
     public void Close(Http3Error error) => End(new CloseReason { IsOfApplication = 1, Code = (long)error });
 
     protected override void OnEnded(int error)
@@ -545,7 +558,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         }
     }
 
-    // The carrier's channel. It has no bytes of its own.
+    // IChannel for the multiplexed connection. No bytes pass through it: they go through the requests' channels.
 
     public TlsConnection? Tls => Handshake.Tls;
 

@@ -13,34 +13,43 @@ namespace Buoy.Balancer.Extensions.Quic;
 /// </summary>
 internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMessageChannel
 {
-    /// <summary>Two batches of packets. More would only wait here, and take room from other streams.</summary>
+    /// <summary>
+    /// Enough for two batches of packets. More would only wait here, and take buffer space from other streams.
+    /// </summary>
     private const int MaxUnsent = 128 << 10;
 
     private readonly RequestReader _request = new(tools);
     private Http3Connection _connection = null!;
     private MessageWriter _writer;
 
-    /// <summary>The errno for reads; 0 = none.</summary>
+    /// <summary>The errno that reads return, or 0 if there is no error.</summary>
     private int _error;
 
-    /// <summary>Bytes of the body for which the client has not got new credit.</summary>
+    /// <summary>
+    /// The number of request body bytes for which the client has not yet been given new flow control credit.
+    /// </summary>
     private long _untaken;
 
-    /// <summary>The engine is done with it, or is never to see it.</summary>
+    /// <summary>Whether the engine is done with the request, or will never get it.</summary>
     private bool _isAbandoned;
 
     private bool _hasLastByte;
     private ErrorCode? _serverReason;
 
-    /// <summary>Null before its headers, and after the engine has closed it.</summary>
+    /// <summary>
+    /// The engine's link. Null until the headers have arrived, and after the engine has closed the link.
+    /// </summary>
     public Link* Link { get; set; }
 
     public long OpenedAt { get; set; }
 
-    /// <summary>ngtcp2 has forgotten it.</summary>
+    /// <summary>Whether ngtcp2 has closed the stream and no longer knows its ID.</summary>
     public bool IsClosed { get; private set; }
 
-    /// <summary>A bad request goes to the engine too, to be counted and logged.</summary>
+    /// <summary>
+    /// Whether the request is ready to be passed to the engine. A bad request is passed too, so that it is counted and
+    /// logged.
+    /// </summary>
     public bool AwaitsEngine => Link == null && !_isAbandoned && (_request.HasHeaders || _error != 0);
 
     /// <summary>What its link can do after news from the client.</summary>
@@ -53,7 +62,8 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
         new((int)Id, _connection.Live, _connection.Shard.Service.Settings.Streams, _connection.Glitches);
 
     /// <summary>
-    /// Bytes beyond the client's credit would fill the connection's buffer while it pauses this stream.
+    /// The number of response bytes that the stream can still buffer. It stays within the client's flow control credit,
+    /// because a paused stream would otherwise fill the connection's buffer.
     /// </summary>
     public int Room
     {
@@ -78,8 +88,9 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
     public bool IsRefused => false;
 
     /// <summary>
-    /// Chromium reads no response before its upload is done, and waits for ever after STOP_SENDING. So the rest is
-    /// discarded, even if the server has asked to stop, and only a silent client gets that frame.
+    /// Whether the response is complete while the client is still sending its request. Chromium reads no response
+    /// before its upload is done, and waits for ever after STOP_SENDING. So the rest of the upload is discarded, even
+    /// if the server has asked to stop, and only a client that sends nothing more gets that frame.
     /// </summary>
     public bool IsUploading => IsFinished && !_hasLastByte && !_request.IsConnect && _error is 0 or EMSGSIZE;
 
@@ -111,7 +122,7 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
     }
 
     /// <summary>
-    /// Bytes from the client. It gets credit for those of the body only when the server has taken them.
+    /// Processes bytes from the client. The client gets new credit for body bytes only when the server has taken them.
     /// </summary>
     public Http3Error Take(ReadOnlySpan<byte> bytes, bool last, ref int idle)
     {
@@ -141,7 +152,9 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
         return error;
     }
 
-    /// <summary>The client has reset its side. That is also how it obeys our STOP_SENDING.</summary>
+    /// <summary>
+    /// Called when the client has reset its side of the stream, which is also its response to our STOP_SENDING.
+    /// </summary>
     public void TakeReset(long code)
     {
         Break(code);
@@ -151,7 +164,7 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
         }
     }
 
-    /// <param name="code">Null if both sides have ended it in order.</param>
+    /// <param name="code">The error code, or null if both sides have finished the stream normally.</param>
     public void TakeClose(long? code)
     {
         IsClosed = true;
@@ -167,7 +180,7 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
         ResetCode ??= (uint)((Http3Error)code == Http3Error.Internal ? ErrorCode.InternalError : ErrorCode.Cancel);
     }
 
-    /// <summary>Resets it, and discards whatever still comes.</summary>
+    /// <summary>Resets the stream, and discards any data that still arrives.</summary>
     public void Cancel(Http3Error error)
     {
         _isAbandoned = true;

@@ -5,12 +5,18 @@ using static Buoy.Linux.Ngtcp2;
 
 namespace Buoy.Balancer.Extensions.Quic;
 
-/// <summary>What ngtcp2 calls. Arguments at the end that are not needed are left out. No exception may leave.</summary>
+/// <summary>
+/// The callbacks for ngtcp2. Trailing arguments that are not needed are not declared. No exception may escape from a
+/// callback.
+/// </summary>
 internal static unsafe class QuicCallbacks
 {
     public static readonly void** Table = Make();
 
-    /// <summary>A packet was authentic. ngtcp2 also reports success for one that it has discarded.</summary>
+    /// <summary>
+    /// Set when a packet has been decrypted and authenticated. ngtcp2's result is not enough, because it also reports
+    /// success for a packet that it has discarded.
+    /// </summary>
     [ThreadStatic]
     public static bool HasDecrypted;
 

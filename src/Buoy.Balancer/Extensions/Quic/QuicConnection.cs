@@ -6,24 +6,24 @@ using static Buoy.Linux.Ngtcp2;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
-/// A connection in ngtcp2: datagrams go in, stream data comes out, and the reverse. It must not be closed from one of
-/// ngtcp2's callbacks, nor may those write packets.
+/// A QUIC connection in ngtcp2, which turns datagrams into stream data and back. Code that runs in one of ngtcp2's
+/// callbacks must neither close the connection nor write packets.
 /// </summary>
-/// <param name="number">Unique in the process.</param>
+/// <param name="number">Identifies the connection within the process.</param>
 internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener listener, long number)
 {
-    /// <summary>ngtcp2's largest, after it has probed the path.</summary>
+    /// <summary>The largest packet that ngtcp2 sends, after path MTU discovery.</summary>
     private const int MaxSent = 1452;
 
-    /// <summary>Every path that QUIC may use carries this (RFC 9000, 14).</summary>
+    /// <summary>The packet size that every path must support for QUIC (RFC 9000, 14).</summary>
     private const int SafeLength = 1200;
 
     /// <summary>See <see cref="DetectBlackHole"/>.</summary>
     private const int StallMs = 1000, StallCheckMs = 250;
 
     /// <summary>
-    /// What clients may send. It still fits a tunnel, which a draining node's packets may take. A client would not
-    /// notice in time that its path has become narrower.
+    /// The largest datagram that clients may send. It is small enough for a tunnel, through which a draining node's
+    /// packets may be forwarded. A client would not notice in time that its path MTU has become smaller.
     /// </summary>
     private const int MaxReceived = 1350;
 
@@ -45,39 +45,43 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
 
     public long Number => number;
 
-    /// <summary>ngtcp2's object; 0 once it has ended.</summary>
+    /// <summary>The handle of ngtcp2's connection object, or 0 after the connection has closed.</summary>
     public nint Native { get; private set; }
 
     public QuicHandshake Handshake { get; private set; } = null!;
 
     public DatagramAddress Local { get; private set; }
 
-    /// <summary>Where the client is now.</summary>
+    /// <summary>The client's current address.</summary>
     public DatagramAddress Remote => AddressAt(ngtcp2_conn_get_path(Native)->Remote);
 
-    /// <summary>The one of our IDs that the client uses.</summary>
+    /// <summary>The connection ID, among those that we issued, that the client uses.</summary>
     public ConnectionId UsedId { get; private set; }
 
-    /// <summary>On the shard's clock, in ms.</summary>
+    /// <summary>When the connection began, in milliseconds on the shard's clock.</summary>
     public long BegunAt { get; } = shard.Host.Shard.Now;
 
     public bool IsEstablished { get; private set; }
 
-    /// <summary>Bytes of all streams that are not acknowledged.</summary>
+    /// <summary>The number of unacknowledged bytes in all streams.</summary>
     public long Buffered { get; private set; }
 
-    /// <summary>The shard's timer for it.</summary>
+    /// <summary>When the shard's timer for this connection expires, or <c>long.MaxValue</c> if none is set.</summary>
     public long Due { get; set; } = long.MaxValue;
 
     public bool IsTouched { get; set; }
 
-    /// <summary>What it is closed with when a callback has failed; 0 = it was our fault.</summary>
+    /// <summary>
+    /// The error code with which the connection is closed after a callback has failed. 0 means an internal error.
+    /// </summary>
     protected long ApplicationError { get; set; }
 
-    /// <summary>The client's address is not forged.</summary>
+    /// <summary>Whether the client's address is validated, and so cannot be spoofed.</summary>
     protected bool IsProved => _hasToken || Handshake.ProvesAddress;
 
-    /// <param name="original">From a valid Retry token.</param>
+    /// <param name="original">
+    /// The client's original connection ID from a valid Retry token, or null if there was no Retry.
+    /// </param>
     public void Start(in IncomingDatagram first, Header* header, ConnectionId? original)
     {
         var path = first.Path;
@@ -145,7 +149,9 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         Remote = &path->Remote, RemoteLength = path->Remote.Length,
     };
 
-    /// <summary>ngtcp2 leaves the bytes behind an IPv4 address undefined.</summary>
+    /// <summary>
+    /// Copies only the address's own length, because ngtcp2 leaves the bytes after an IPv4 address undefined.
+    /// </summary>
     private static DatagramAddress AddressAt(DatagramAddress* native)
     {
         DatagramAddress copy = default;
@@ -161,13 +167,13 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
 
     public void RemoveId(in ConnectionId id) => _ = _ids.Remove(id) && shard.ById.Remove(id);
 
-    /// <summary>Returns ngtcp2's error, by which the connection has ended, or 0.</summary>
+    /// <summary>Processes a datagram. Returns 0, or the ngtcp2 error that has closed the connection.</summary>
     public int Read(in IncomingDatagram arrival)
     {
         var path = arrival.Path;
         if (path.Local != Local)
         {
-            // A server does not migrate, and the reset tokens hold for one address.
+            // A server does not migrate, and the reset tokens are valid for only one local address.
             shard.Count(QuicCount.Dropped);
             return 0;
         }
@@ -190,7 +196,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         shard.Touch(this);
         if (!IsEstablished && Handshake.IsDone)
         {
-            // In this order, or a process that stops would seem to have no connection for a moment.
+            // The half-open count drops last. Otherwise a stopping process would seem to have no connection for a
+            // moment.
             IsEstablished = true;
             OnEstablished();
             shard.AddHalfOpen(-1);
@@ -204,7 +211,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         return 0;
     }
 
-    /// <summary>The client has responded from that address.</summary>
+    /// <summary>Called when path validation has succeeded: the client has responded from that address.</summary>
     public void OnPathProved(Route* route)
     {
         if (AddressAt(route->Remote) is var address && address != _proved)
@@ -218,7 +225,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     {
         var remote = Remote;
 
-        // A probe of another path has an ID of its own.
+        // A packet that probes another path uses a different connection ID, which is ignored here.
         if (arrival.Kind == PacketKind.Short && arrival.Path.Remote == remote)
         {
             UsedId = arrival.Id;
@@ -245,7 +252,10 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         }
     }
 
-    /// <summary>A client that waits for a slow server must not run into QUIC's idle time-out.</summary>
+    /// <summary>
+    /// Turns keep-alive packets on or off, so that a client that waits for a slow server does not hit QUIC's idle
+    /// timeout.
+    /// </summary>
     protected void KeepAlive(bool on)
     {
         int idle = shard.Service.Settings.IdleMs;
@@ -253,7 +263,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         ngtcp2_conn_set_keep_alive_timeout(Native, on ? every : -1);
     }
 
-    /// <summary>Adds bytes to a stream. They leave at the end of the turn.</summary>
+    /// <summary>Adds bytes to a stream. They are sent at the end of the event loop's turn.</summary>
     public void Append(QuicStream stream, ReadOnlySpan<byte> bytes)
     {
         stream.Output.Append(bytes, shard.Blocks);
@@ -261,7 +271,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         Queue(stream);
     }
 
-    /// <summary>The stream may have something to send.</summary>
+    /// <summary>Queues the stream for sending, if it has anything to send.</summary>
     public void Queue(QuicStream stream)
     {
         if (stream is { IsQueued: false, IsShut: false } && (stream.Output.Unsent > 0 || stream.IsFinished))
@@ -279,7 +289,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         Buffered -= bytes;
     }
 
-    /// <summary>ngtcp2 no longer points into the stream's bytes.</summary>
+    /// <summary>Frees the stream's output. Called when ngtcp2 no longer points into it.</summary>
     protected void Release(QuicStream stream)
     {
         Buffered -= stream.Output.Length;
@@ -316,9 +326,9 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     }
 
     /// <summary>
-    /// ngtcp2 never lowers the MTU that it has found. On a path that has become narrower it would repeat its long
-    /// packets for ever, while short ones keep the connection alive (RFC 8899, 4.3). An outage looks the same, and
-    /// then only costs a fifth more packets.
+    /// Falls back to the safe packet size when a stream stalls. ngtcp2 never lowers the MTU that it has discovered. If
+    /// the path MTU shrinks, it would retransmit its large packets for ever, while small ones keep the connection alive
+    /// (RFC 8899, 4.3). An outage looks the same, and the fallback then only costs a fifth more packets.
     /// </summary>
     private void DetectBlackHole(long nowMs)
     {
@@ -337,7 +347,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     }
 
     /// <summary>
-    /// Packets of one size leave in one system call. Returns an error, or 1 if there may be more, or 0.
+    /// Sends packets, batching those of equal size into one system call. Returns a negative error, 1 if there may be
+    /// more to send, or 0.
     /// </summary>
     private int WritePackets(long now)
     {
@@ -352,7 +363,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
                 break;
             }
 
-            // Only the last of a batch may be shorter.
+            // Only the last packet of a batch may be shorter than the others.
             if (end == start || length > segment || (end - start) % segment != 0 || path != batchPath
                 || !shard.Service.Settings.Segments)
             {
@@ -384,7 +395,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         }
     }
 
-    /// <summary>Fills one datagram from the streams that wait. Returns its length, or an error.</summary>
+    /// <summary>Fills one datagram from the queued streams. Returns its length, or a negative error.</summary>
     private int WritePacket(Route* route, byte* into, long now)
     {
         const uint MayAddMore = 1, Last = 2;
@@ -431,7 +442,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         }
     }
 
-    /// <summary>Ends the connection after an error of ngtcp2.</summary>
+    /// <summary>Closes the connection after an ngtcp2 error.</summary>
     public void Abort(int error)
     {
         const int FirstAlert = 0x100, BadParameters = 8;
@@ -446,9 +457,10 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     }
 
     /// <summary>
-    /// Sends CONNECTION_CLOSE once, and keeps nothing. If that is lost, the next packet gets a stateless reset.
+    /// Sends CONNECTION_CLOSE once, and frees the connection. If that packet is lost, the client's next packet gets a
+    /// stateless reset.
     /// </summary>
-    /// <param name="reason">Null = nothing is sent.</param>
+    /// <param name="reason">The error to send, or null to close without sending anything.</param>
     protected void End(CloseReason? reason, int error = 0)
     {
         if (Native == 0)
@@ -477,32 +489,34 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         }
     }
 
-    /// <summary>The path of the handshake, or the last one that was proved.</summary>
+    /// <summary>The most recently validated path. At first that is the path of the handshake.</summary>
     protected DatagramPath ProvedPath => new() { Local = Local, Remote = _proved };
 
     protected abstract void OnEstablished();
 
-    /// <summary>It may close the connection. Returns when it wants the next call at the latest.</summary>
+    /// <summary>
+    /// Called before packets are written, and may close the connection. Returns the latest time for the next call.
+    /// </summary>
     protected abstract long BeforeWrite(long now);
 
     protected abstract void AfterWrite();
 
-    /// <summary>A stream has had bytes in flight since then, and no acknowledgement.</summary>
+    /// <summary>Returns true if a stream has had bytes in flight since that time without any acknowledgement.</summary>
     protected abstract bool HasStreamWaitingSince(long time);
 
     protected abstract void OnEnded(int error);
 
-    // These come from ngtcp2's callbacks. False ends the connection with ApplicationError.
+    // Called from ngtcp2's callbacks. Returning false closes the connection with ApplicationError.
 
     public abstract bool OnData(long id, ReadOnlySpan<byte> bytes, bool last);
 
     public abstract bool OnReset(long id, long code);
 
-    /// <param name="code">Null if both sides have ended it in order.</param>
+    /// <param name="code">The error code, or null if both sides have finished the stream normally.</param>
     public abstract bool OnStreamClosed(long id, long? code);
 
     public abstract void OnAcknowledged(long id, int bytes);
 
-    /// <summary>The client takes more of a stream.</summary>
+    /// <summary>Called when the client has given a stream more flow control credit.</summary>
     public abstract void OnCredit(long id);
 }

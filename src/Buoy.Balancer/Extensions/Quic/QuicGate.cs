@@ -8,7 +8,7 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Extensions.Quic;
 
-/// <summary>A datagram, and what its header says.</summary>
+/// <summary>A received datagram, with the packet type and the connection ID from its header.</summary>
 internal readonly ref struct IncomingDatagram(
     QuicListener listener, DatagramPath path, ReadOnlySpan<byte> bytes, PacketKind kind, ConnectionId id)
 {
@@ -20,14 +20,20 @@ internal readonly ref struct IncomingDatagram(
 }
 
 /// <summary>
-/// Decides on datagrams that belong to no connection. Their source may be forged, so this bounds what they can cost.
+/// Handles datagrams that belong to no connection. Their source address may be spoofed, so this class limits the work
+/// and traffic that they can cause.
 /// </summary>
 internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : IDisposable
 {
-    /// <summary>Resets, refusals and version lists. After a crash every client needs a reset.</summary>
+    /// <summary>
+    /// The rate limit for stateless resets, refusals and Version Negotiation packets. After a crash every client needs
+    /// a reset.
+    /// </summary>
     private const int RepliesPerSecond = 20_000;
 
-    /// <summary>Handshakes beyond the Retry threshold. Their clients have proved their addresses.</summary>
+    /// <summary>
+    /// The maximum number of handshakes above the Retry threshold. Their clients have validated addresses.
+    /// </summary>
     private const int MaxProved = 1000;
 
     private readonly PerSecondCounter _replies = new();
@@ -40,7 +46,10 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
 
     private static long WallTime => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    /// <summary>No living process owns its ID. A reset would otherwise end a healthy connection.</summary>
+    /// <summary>
+    /// Handles a datagram whose connection ID belongs to no running process. The caller must make sure of that, or a
+    /// stateless reset would close a healthy connection.
+    /// </summary>
     public void Take(in IncomingDatagram arrival, bool isLastHop)
     {
         Ngtcp2.Header header;
@@ -87,7 +96,8 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
                 Refuse(arrival, client, StatelessPackets.ConnectionRefused, QuicCount.Refused);
                 break;
 
-            // At a limit the client tries again by itself, as if it waited in a TCP backlog.
+            // At a connection limit the packet is dropped. The client retransmits it, as it would with a full TCP
+            // backlog.
             case QuicInitialAction.Drop:
             case var _ when !shard.Host.HasCapacity(bind):
                 shard.Count(QuicCount.Dropped);
@@ -105,7 +115,8 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
                 Retry(arrival, client);
                 break;
             default:
-                // ngtcp2 keeps the second half of a ClientHello only for a proved address.
+                // ngtcp2 buffers the second half of a ClientHello only for a validated address, and otherwise asks for
+                // a Retry.
                 if (shard.Accept(arrival, header, original) == Ngtcp2.NeedsRetry)
                 {
                     Retry(arrival, client);
@@ -141,7 +152,7 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         return QuicInitialAction.Accept;
     }
 
-    /// <summary>Null if it could not be evaluated.</summary>
+    /// <summary>Returns null if the condition could not be evaluated.</summary>
     private bool? Holds(Condition condition, in IncomingDatagram arrival)
     {
         var context = shard.Host.Shard;
@@ -160,7 +171,10 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         return scope.Failure is null ? verdict == AclResult.True : null;
     }
 
-    /// <summary>It has no rate limit: during a flood it is the only way in.</summary>
+    /// <summary>
+    /// Sends a Retry packet. These are not rate-limited, because during a flood they are the only way for a real client
+    /// to connect.
+    /// </summary>
     private void Retry(in IncomingDatagram arrival, ConnectionId client)
     {
         var next = shard.NewId();

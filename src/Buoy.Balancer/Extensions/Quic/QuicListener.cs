@@ -19,19 +19,21 @@ internal sealed unsafe class QuicListener(BindConfig bind)
 
     public DatagramAddress Address { get; } = DatagramAddress.Of(bind.Quic!.EndPoint);
 
-    /// <summary>Binds of two processes with the same name can use the same sockets.</summary>
+    /// <summary>Identifies the bind across processes: binds with the same name can share their sockets.</summary>
     public string Name { get; } =
         $"{bind.Quic!.EndPoint} {bind.Interface} {bind.Namespace?.Name} {bind.V6Only} {bind.Transparent}";
 
     public int[] Sockets { get; private set; } = [];
 
-    /// <summary>An older process has the sockets too.</summary>
+    /// <summary>Whether the sockets came from an older process, which has them open too.</summary>
     public bool IsInherited { get; private set; }
 
     public bool IsWildcardFor(in DatagramAddress local) => local.Port == Address.Port
         && bind.Quic!.EndPoint.Address.Equals(local.IsV6 ? IPAddress.IPv6Any : IPAddress.Any);
 
-    /// <summary>Takes an older process's socket, unless another has given us the same.</summary>
+    /// <summary>
+    /// Adds a socket from an older process. Returns false if another process has already passed us the same socket.
+    /// </summary>
     public bool Adopt(int fd)
     {
         const int Cookie = 57;
@@ -46,10 +48,13 @@ internal sealed unsafe class QuicListener(BindConfig bind)
         return isNew;
     }
 
-    /// <summary>Adds to the inherited sockets until each shard has one. Returns an error if there is none.</summary>
+    /// <summary>
+    /// Opens sockets in addition to the inherited ones, until each shard has one. Returns an error message if there is
+    /// no socket at all, otherwise null.
+    /// </summary>
     public string? Open(BalancerConfig config, int shards, InheritedListeners? inherited)
     {
-        // After a crash only the cluster's daemon still has them.
+        // After a crash, only the cluster's daemon still has the old sockets open.
         if (Sockets.Length <= 0)
         {
             Sockets = inherited?.TakeDatagrams(bind.Quic!.EndPoint, bind.Interface) ?? [];
@@ -79,7 +84,9 @@ internal sealed unsafe class QuicListener(BindConfig bind)
         Enlarge(fd);
     }
 
-    /// <summary>Without root's rights, as far as the machine's limits allow.</summary>
+    /// <summary>
+    /// Enlarges the socket's buffers. Without root privileges they grow only as far as the system's limits allow.
+    /// </summary>
     public static void Enlarge(int fd)
     {
         const int ForceSend = 32, ForceReceive = 33;

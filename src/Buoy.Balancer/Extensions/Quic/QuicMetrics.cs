@@ -2,7 +2,7 @@ using Buoy.Metrics;
 
 namespace Buoy.Balancer.Extensions.Quic;
 
-/// <summary>What each shard counts of QUIC.</summary>
+/// <summary>The QUIC counters that each shard keeps.</summary>
 internal enum QuicCount
 {
     Received,

@@ -8,8 +8,8 @@ using Buoy.Balancer.Loading.RuleParsers;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
-/// QUIC's global settings, by their names in HAProxy 3.2 and later, and <c>quic-initial</c>. Releases accepted these
-/// lines with any arguments, so a wrong one is a warning.
+/// Parses QUIC's global settings, by their names in HAProxy 3.2 and later, and <c>quic-initial</c>. Earlier releases of
+/// Buoy accepted these lines with any arguments, so a wrong argument is only a warning.
 /// </summary>
 internal sealed class QuicParser(LoadingContext context) : ConfigurationExtension
 {

@@ -5,10 +5,12 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Extensions.Quic;
 
-/// <summary><c>show quic [FORMAT] [all | CONNECTION]</c>. What ngtcp2 does not report is a dash.</summary>
+/// <summary>
+/// <c>show quic [FORMAT] [all | CONNECTION]</c>. Values that ngtcp2 does not report are shown as a dash.
+/// </summary>
 internal static unsafe class QuicReport
 {
-    /// <summary>Shards respond within a turn.</summary>
+    /// <summary>How long to wait for the shards, which normally respond within one turn of their event loop.</summary>
     private const int TimeoutMs = 1000;
 
     private const string Usage = """

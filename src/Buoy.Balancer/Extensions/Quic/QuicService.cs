@@ -11,14 +11,17 @@ using Buoy.Metrics;
 
 namespace Buoy.Balancer.Extensions.Quic;
 
-/// <summary>What the shards of a process share of QUIC: settings, sockets, keys and the way to each other.</summary>
-/// <param name="rules">By proxy.</param>
+/// <summary>
+/// The QUIC state that all shards of a process share: settings, sockets and keys. It also passes datagrams between the
+/// shards.
+/// </summary>
+/// <param name="rules">The <c>quic-initial</c> rules, indexed by proxy.</param>
 internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rules)
     : ITransport, IControlExtension, IMetricSource
 {
     private const string NodeVariable = "BUOY_NODE_ID", KeyVariable = "BUOY_QUIC_KEY_FILE";
 
-    /// <summary>Datagrams that may wait in mailboxes.</summary>
+    /// <summary>The maximum number of datagrams that may wait in the shards' mailboxes.</summary>
     private const int MaxPosted = 8192;
 
     private const int MinKey = 16;
@@ -32,14 +35,14 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
 
     public QuicSettings Settings => settings;
 
-    /// <summary>Those that have sockets.</summary>
+    /// <summary>The listeners that have at least one socket.</summary>
     public List<QuicListener> Listeners { get; private set; } = [];
 
     public SiblingProcesses Siblings { get; private set; } = null!;
 
     public QuicTokens Tokens { get; private set; } = null!;
 
-    /// <summary>Each is null until its thread runs.</summary>
+    /// <summary>An element is null until that shard's thread has started.</summary>
     public QuicShard?[] Shards { get; private set; } = [];
 
     public bool IsBound => _isBound;
@@ -62,7 +65,8 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
         var failed = new List<(BindConfig, string)>();
         foreach (var listener in wanted)
         {
-            // The next process takes sockets by their name, and would leave a twin's unread.
+            // Two binds must not have the same name. After a reload the new process finds the sockets by name, and
+            // would leave those of the second bind unread.
             var first = wanted.Find(l => l.Name == listener.Name)!;
             if ((first != listener ? $"the bind at {first.Bind.Place} has the same address"
                 : problem ?? listener.Open(config, Shards.Length, inherited)) is { } error)
@@ -79,7 +83,8 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
     }
 
     /// <summary>
-    /// Returns an error, or null. With another key or node than its cluster's, a failover would hang.
+    /// Reads the node ID and the token key. Returns an error message, or null. There is no fallback after an error,
+    /// because clients would hang at a failover if the key or the node ID were not the cluster's.
     /// </summary>
     private string? ReadEnvironment(out uint node, out byte[]? key)
     {
@@ -134,12 +139,14 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
     private void OnShard(int shard, Action<QuicShard> work) =>
         _plane.Mailboxes[shard].Post(new Command(CommandKind.Ping, Payload: () => work(Shards[shard]!)));
 
-    /// <summary>The shard for an ID. For a client's own it is any, but always the same.</summary>
+    /// <summary>
+    /// Returns the shard for a connection ID. An ID that a client chose is hashed, so it always maps to the same shard.
+    /// </summary>
     public int ShardOf(in ConnectionId id) =>
         (id.IsOfBuoy ? id.Shard : id.GetHashCode() & int.MaxValue) % Shards.Length;
 
     /// <summary>Gives a datagram to the shard of its ID.</summary>
-    /// <param name="isLastHop">It must not go to another process again.</param>
+    /// <param name="isLastHop">True if the datagram must not be forwarded to another process again.</param>
     public void Post(QuicListener listener, DatagramPath path, ReadOnlySpan<byte> datagram, bool isLastHop)
     {
         var kind = StatelessPackets.Classify(datagram, out var id);
@@ -155,10 +162,10 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
         }
     }
 
-    /// <summary>Another process has read a datagram for this one.</summary>
+    /// <summary>Called when another process has received a datagram and forwarded it to this one.</summary>
     public void TakeForwarded(DatagramPath path, ReadOnlySpan<byte> datagram, bool isLastHop)
     {
-        // As the kernel chooses: the address itself before a wildcard.
+        // Like the kernel, prefer a listener on the exact address to one on a wildcard.
         if ((Listeners.Find(l => l.Address == path.Local)
             ?? Listeners.Find(l => l.IsWildcardFor(path.Local))) is { } to)
         {

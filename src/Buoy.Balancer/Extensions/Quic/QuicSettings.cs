@@ -9,32 +9,36 @@ internal sealed record QuicSettings
 
     public bool Paces { get; init; } = true;
 
-    /// <summary>UDP GSO.</summary>
+    /// <summary>Whether packets are sent in batches with UDP GSO.</summary>
     public bool Segments { get; init; } = true;
 
-    /// <summary>0 = no limit.</summary>
+    /// <summary>The number of glitches at which a connection is closed. 0 means no limit.</summary>
     public int MaxGlitches { get; init; }
 
     public int IdleMs { get; init; } = 30_000;
 
-    /// <summary>Requests at once on a connection.</summary>
+    /// <summary>The maximum number of concurrent requests on a connection.</summary>
     public int Streams { get; init; } = 100;
 
-    /// <summary>Requests after which a connection gets GOAWAY; 0 = no limit.</summary>
+    /// <summary>The number of requests after which a connection gets GOAWAY. 0 means no limit.</summary>
     public int TotalStreams { get; init; }
 
-    /// <summary>Bytes that a client may send ahead; 0 = a buffer for each stream.</summary>
+    /// <summary>
+    /// The flow control window of a connection, in bytes. 0 means one buffer for each allowed stream.
+    /// </summary>
     public long ReceiveWindow { get; init; }
 
-    /// <summary>One stream's part of that.</summary>
+    /// <summary>The percentage of <see cref="ReceiveWindow"/> that one stream may use.</summary>
     public int StreamPercent { get; init; } = 90;
 
-    /// <summary>Bytes that a connection keeps until they are acknowledged.</summary>
+    /// <summary>The maximum number of unacknowledged bytes that a connection buffers.</summary>
     public long SendWindow { get; init; } = 480 << 10;
 
-    /// <summary>The same for the process; 0 = no limit.</summary>
+    /// <summary>The maximum number of unacknowledged bytes that the whole process buffers. 0 means no limit.</summary>
     public long SendMemory { get; init; }
 
-    /// <summary>Unfinished handshakes from which on clients must prove their address first.</summary>
+    /// <summary>
+    /// The number of unfinished handshakes at which new clients must first validate their address with a Retry.
+    /// </summary>
     public int RetryThreshold { get; init; } = 100;
 }

@@ -28,7 +28,7 @@ internal sealed unsafe class QuicShard : IShardTransport
     private readonly Queue<QuicConnection> _touched = new();
     private readonly QuicGate _gate;
 
-    /// <summary>The engine's wheel is too coarse for pacing.</summary>
+    /// <summary>The connections' timers. The engine's timer wheel is too coarse for pacing.</summary>
     private readonly SortedSet<QuicConnection> _timers = new(Comparer<QuicConnection>.Create(
         static (a, b) => a.Due != b.Due ? a.Due.CompareTo(b.Due) : a.Number.CompareTo(b.Number)));
 
@@ -49,7 +49,10 @@ internal sealed unsafe class QuicShard : IShardTransport
         }
     }
 
-    /// <summary>Monotonic, in nanoseconds. A turn's own time would distort the measured round trips.</summary>
+    /// <summary>
+    /// The monotonic time in nanoseconds. The time that the event loop caches for a turn would distort the measured
+    /// round trips.
+    /// </summary>
     public static long Now => Stopwatch.GetTimestamp();
 
     public QuicService Service { get; }
@@ -62,7 +65,7 @@ internal sealed unsafe class QuicShard : IShardTransport
 
     public SendBlocks Blocks { get; } = new();
 
-    /// <summary>Where a connection writes its packets.</summary>
+    /// <summary>The buffer in which a connection builds its packets.</summary>
     public byte* Packets { get; } = (byte*)NativeMemory.Alloc(DatagramIo.MaxBytes);
 
     public Stack<Http3Stream> FreeStreams { get; } = new();
@@ -99,7 +102,9 @@ internal sealed unsafe class QuicShard : IShardTransport
 
     public ConnectionId NewId() => ConnectionId.Make(Service.Siblings.Owner, Host.Shard.Id);
 
-    /// <summary>A process that stops reads on, unless a younger one does that for it.</summary>
+    /// <summary>
+    /// Starts or stops polling each socket. A stopping process keeps reading a socket unless a newer process reads it.
+    /// </summary>
     public void WatchSockets()
     {
         foreach (var (fd, listener) in _sockets)
@@ -142,12 +147,12 @@ internal sealed unsafe class QuicShard : IShardTransport
         }
         else
         {
-            // A new client stays where the kernel has put it: its later datagrams will arrive here too.
+            // A new client stays on the shard that the kernel chose, because its later datagrams will arrive here too.
             Deliver(arrival, isLastHop: false);
         }
     }
 
-    /// <summary>The datagram is for this shard.</summary>
+    /// <summary>Passes a datagram for this shard to its connection, or to the gate if it has none.</summary>
     public void Deliver(in IncomingDatagram arrival, bool isLastHop)
     {
         if (arrival.Kind != PacketKind.OtherVersion && ById.TryGetValue(arrival.Id, out var connection))
@@ -160,8 +165,10 @@ internal sealed unsafe class QuicShard : IShardTransport
         }
     }
 
-    /// <summary>Begins a connection. Returns what ngtcp2 says to its first packet.</summary>
-    /// <param name="original">From a valid Retry token.</param>
+    /// <summary>Creates a connection. Returns ngtcp2's result for its first packet.</summary>
+    /// <param name="original">
+    /// The client's original connection ID from a valid Retry token, or null if there was no Retry.
+    /// </param>
     public int Accept(in IncomingDatagram arrival, Ngtcp2.Header* header, ConnectionId? original)
     {
         var connection = new Http3Connection(this, arrival.Listener, (++_accepted << 16) + Host.Shard.Id);
@@ -170,7 +177,7 @@ internal sealed unsafe class QuicShard : IShardTransport
         return connection.Read(arrival);
     }
 
-    /// <summary>A handshake begins or ends.</summary>
+    /// <summary>Changes the count of unfinished handshakes. Called when a handshake begins or ends.</summary>
     public void AddHalfOpen(int change)
     {
         _halfOpen += change;
@@ -178,12 +185,15 @@ internal sealed unsafe class QuicShard : IShardTransport
         HoldProcess(_gate.IsStopped ? change : 0);
     }
 
-    /// <summary>A process that stops must wait for handshakes too: their clients may have sent a request.</summary>
+    /// <summary>
+    /// Counts handshakes as client connections. A stopping process must wait for them too, because their clients may
+    /// have sent a request.
+    /// </summary>
     private void HoldProcess(int change) => Host.Shard.Plane.Clients.AddToTotal(change);
 
     public void Send(QuicListener listener, in DatagramPath path, ReadOnlySpan<byte> packets, int segment)
     {
-        // What the kernel refuses is lost as on a network, and sent again.
+        // A packet that the kernel refuses is treated as lost on the network, and is retransmitted later.
         int error = DatagramIo.Send(listener.Sockets[Host.Shard.Id % listener.Sockets.Length], path, packets, segment);
         Counts[(int)QuicCount.Sent] += error == 0 ? (packets.Length + segment - 1) / segment : 0;
 
@@ -191,7 +201,7 @@ internal sealed unsafe class QuicShard : IShardTransport
         Counts[(int)QuicCount.SendErrors] += error is 0 or -DataSyscalls.EMSGSIZE ? 0 : 1;
     }
 
-    /// <summary>The connection writes at the end of this turn.</summary>
+    /// <summary>Schedules the connection to write its packets at the end of this turn of the event loop.</summary>
     public void Touch(QuicConnection connection)
     {
         if (!connection.IsTouched)
@@ -202,7 +212,8 @@ internal sealed unsafe class QuicShard : IShardTransport
     }
 
     /// <summary>
-    /// An earlier timer stands. It fires for nothing, which is cheaper than moving it with each packet.
+    /// Sets the connection's timer, unless an earlier one is set. That one then fires needlessly, which is cheaper than
+    /// moving it with each packet.
     /// </summary>
     public void WakeNoLaterThan(QuicConnection connection, long due)
     {
@@ -300,7 +311,9 @@ internal sealed unsafe class QuicShard : IShardTransport
 
     public bool IsOver(Link* c) => Of(c).IsOver;
 
-    /// <summary>The engine then reads the end from its channel.</summary>
+    /// <summary>
+    /// Makes the link an ordinary readable one, so that the engine reads the end of input from its channel.
+    /// </summary>
     public void Forget(Link* c) => c->Flags = (c->Flags & ~LinkFlags.Carrier) | LinkFlags.ReadReady;
 
     /// <summary>The engine has closed its links, so only handshakes are left.</summary>

@@ -10,15 +10,17 @@ internal class QuicStream
     /// <summary>The stream ends after the bytes in <see cref="Output"/>.</summary>
     public bool IsFinished { get; set; }
 
-    /// <summary>Nothing more can be sent: its end has left, or it was reset.</summary>
+    /// <summary>
+    /// Whether nothing more can be sent, because the stream's FIN has been sent or the stream was reset.
+    /// </summary>
     public bool IsShut { get; set; }
 
-    /// <summary>It waits for its turn to send.</summary>
+    /// <summary>Whether the stream is in its connection's queue for sending.</summary>
     public bool IsQueued { get; set; }
 
-    /// <summary>Bytes have left that are not acknowledged.</summary>
+    /// <summary>Whether some bytes have been sent but not acknowledged.</summary>
     public bool IsInFlight => Output.Length > Output.Unsent;
 
-    /// <summary>Since when none of those was acknowledged, on the shard's clock.</summary>
+    /// <summary>Since when the bytes in flight have waited without any acknowledgement, on the shard's clock.</summary>
     public long WaitsSince { get; set; }
 }

@@ -6,29 +6,35 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
-/// Tokens of stateless resets and of Retry. Every process with the same key makes and accepts the same.
+/// Makes and verifies the tokens for stateless resets and Retry packets. All processes with the same key make and
+/// accept the same tokens.
 /// </summary>
 internal sealed class QuicTokens(byte[] key)
 {
     public const int Length = 16;
 
-    /// <summary>Either way, since the clock of another node may be ahead.</summary>
+    /// <summary>
+    /// The maximum age of a Retry token. It also applies to times in the future, because another node's clock may be
+    /// ahead.
+    /// </summary>
     public const int RetryLifetimeMs = 30_000;
 
     private const int IdAt = 12;
 
-    /// <summary>Tells ours from a token that an earlier server at this address gave out for later use.</summary>
+    /// <summary>
+    /// Distinguishes our Retry tokens from those that an earlier server at this address issued for later connections.
+    /// </summary>
     private static ReadOnlySpan<byte> RetryMagic => "BRt1"u8;
 
     /// <summary>
-    /// It depends on the local address. Otherwise anybody could fetch the token of a connection to the floating IP from
-    /// the standby's own address (RFC 9000, 21.11).
+    /// The token depends on the local address. Otherwise anybody could fetch the token of a connection to the floating
+    /// IP from the passive node's own address (RFC 9000, 21.11).
     /// </summary>
     public void WriteResetToken(in DatagramAddress local, in ConnectionId id, Span<byte> into) =>
         Sign(new DatagramPath { Local = local }, id, [], into);
 
     /// <param name="original">The ID that the client chose.</param>
-    /// <param name="next">The ID that Retry gives it.</param>
+    /// <param name="next">The ID that the Retry packet gives the client.</param>
     /// <param name="now">Wall time in ms.</param>
     public byte[] RetryToken(in DatagramPath path, in ConnectionId original, in ConnectionId next, long now)
     {
@@ -40,7 +46,9 @@ internal sealed class QuicTokens(byte[] key)
 
     public static bool IsOfRetry(ReadOnlySpan<byte> token) => token.StartsWith(RetryMagic);
 
-    /// <summary>The client's original ID; null if the token is forged, too old or another client's.</summary>
+    /// <summary>
+    /// Returns the client's original connection ID, or null if the token is forged, too old or another client's.
+    /// </summary>
     public ConnectionId? Verify(ReadOnlySpan<byte> token, in DatagramPath path, in ConnectionId id, long now)
     {
         if (token.Length - IdAt - Length is < 0 or > ConnectionId.MaxLength)
@@ -61,7 +69,7 @@ internal sealed class QuicTokens(byte[] key)
 
     private void Sign(in DatagramPath path, in ConnectionId id, ReadOnlySpan<byte> rest, Span<byte> into)
     {
-        // The scope at an address's end is an interface's number, which differs between nodes.
+        // The scope ID at the end of an address is left out. It is an interface index, which differs between nodes.
         const int Address = 24, Fixed = 3 * Address;
         Span<byte> text = stackalloc byte[Fixed + rest.Length];
         MemoryMarshal.Write(text, path.Local.Unmapped());

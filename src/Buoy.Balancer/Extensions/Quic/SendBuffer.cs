@@ -4,7 +4,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
-/// A stream's bytes until they are acknowledged. ngtcp2 copies none and retransmits from here, so they never move.
+/// Holds a stream's bytes until they are acknowledged. ngtcp2 does not copy them and retransmits from here, so they
+/// must never move.
 /// </summary>
 internal unsafe struct SendBuffer
 {
@@ -39,7 +40,7 @@ internal unsafe struct SendBuffer
         }
     }
 
-    /// <summary>Describes the first unsent bytes. Returns the number of vectors.</summary>
+    /// <summary>Fills the vectors with the first unsent bytes. Returns the number of vectors used.</summary>
     public readonly int Peek(Span<Ngtcp2.Vector> into, out bool isAll)
     {
         int count = 0, from = _sent;
@@ -65,7 +66,7 @@ internal unsafe struct SendBuffer
         }
     }
 
-    /// <summary>The oldest bytes have arrived.</summary>
+    /// <summary>Drops the oldest bytes, which the client has acknowledged.</summary>
     public void Acknowledge(int bytes, SendBlocks blocks)
     {
         Length -= bytes;
@@ -93,14 +94,17 @@ internal unsafe struct SendBuffer
     }
 }
 
-/// <summary>The bytes follow it in memory.</summary>
+/// <summary>The header of a block of output. The block's bytes follow it in memory.</summary>
 internal unsafe struct SendBlock
 {
     public SendBlock* Next;
     public int Length, Capacity;
 }
 
-/// <summary>One shard's blocks. Some large ones are kept, or malloc would hand their pages back each time.</summary>
+/// <summary>
+/// Allocates one shard's send blocks. Some large ones are pooled, because malloc would return their pages to the kernel
+/// each time.
+/// </summary>
 internal sealed unsafe class SendBlocks : IDisposable
 {
     private const int Small = 496, Large = 16384, MaxKept = 128;
@@ -120,7 +124,7 @@ internal sealed unsafe class SendBlocks : IDisposable
         return block;
     }
 
-    /// <summary>Returns the block behind it.</summary>
+    /// <summary>Frees or pools the block, and returns the next one in its list.</summary>
     public SendBlock* Return(SendBlock* block)
     {
         var next = block->Next;

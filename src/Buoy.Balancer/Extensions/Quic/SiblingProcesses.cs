@@ -7,19 +7,22 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
-/// Links to the other processes that serve the same UDP ports, as after a reload. Each process holds a numbered name in
-/// the abstract namespace, and that number is in its connection IDs. A new one connects to all others and takes their
-/// sockets and key. A datagram then goes to the process that its ID names, for as long as that link is open.
+/// The links to the other processes that serve the same UDP ports, as after a reload. Each process listens on a
+/// numbered Unix socket in the abstract namespace, and puts that number into its connection IDs. A new process connects
+/// to all the others and gets their sockets and token key. A datagram is then forwarded to the process that its
+/// connection ID names, for as long as that link is open.
 /// </summary>
 /// <remarks>
-/// Any local user can reach these names, so both ends check who started the other. The links are SOCK_SEQPACKET, since
-/// a datagram socket's queue may hold only ten messages.
+/// Any local user can connect to these sockets, so both ends check which user started the other. The links are
+/// SOCK_SEQPACKET, since a datagram socket's queue may hold only ten messages.
 /// </remarks>
 internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicListener> listeners) : IDisposable
 {
     private const int Numbers = 1024, TimeoutMs = 1000, MaxMessage = 1 << 17;
 
-    /// <summary>The first byte of a message. Unknown ones are skipped, so that a later release can add some.</summary>
+    /// <summary>
+    /// The message types, sent as the first byte. Unknown types are skipped, so that a later release can add some.
+    /// </summary>
     private const byte Hello = (byte)'H', Sockets = (byte)'S', Welcome = (byte)'W', Reads = (byte)'R',
         OwnedDatagram = (byte)'D', NewClient = (byte)'N';
 
@@ -37,22 +40,29 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
 
         public ulong Owner { get; set; }
 
-        /// <summary>Known only of a younger one.</summary>
+        /// <summary>The process's UDP ports. Known only if it is newer than this process.</summary>
         public HashSet<ushort> Ports { get; set; } = [];
 
-        /// <summary>The listeners whose sockets it reads; likewise.</summary>
+        /// <summary>
+        /// The names of the listeners whose sockets the process reads. Known only if it is newer than this process.
+        /// </summary>
         public HashSet<string> Reads { get; } = [];
     }
 
-    /// <summary>What this process's connection IDs begin with.</summary>
+    /// <summary>The prefix of this process's connection IDs.</summary>
     public ulong Owner { get; private set; }
 
-    /// <summary>For tokens, unless one is configured.</summary>
+    /// <summary>
+    /// The key for tokens if none is configured. It is taken over from an older process, if there is one.
+    /// </summary>
     public byte[] RandomKey { get; private set; } = RandomNumberGenerator.GetBytes(32);
 
     private static string NameOf(int number) => $"\0buoy/quic/{number}\0";
 
-    /// <summary>Takes a number, and what the older processes have. Returns an error, or null.</summary>
+    /// <summary>
+    /// Takes the first free process number, and gets the sockets and the key from the older processes. Returns an error
+    /// message, or null.
+    /// </summary>
     public string? Join(uint node)
     {
         int own = -1;
@@ -100,7 +110,8 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
     }
 
     /// <summary>
-    /// A process that does not respond in time still gets its datagrams. We then open our own sockets.
+    /// Asks an older process for its sockets and key. If it does not respond in time, we open our own sockets, and
+    /// still forward its datagrams to it.
     /// </summary>
     private void Greet(Sibling older)
     {
@@ -124,7 +135,9 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         }
     }
 
-    /// <summary>This process now reads the sockets that it took, so those that stop need not.</summary>
+    /// <summary>
+    /// Reports to the older processes that this one reads the inherited sockets, so that they need not while they stop.
+    /// </summary>
     public void AnnounceReading()
     {
         lock (_lock)
@@ -145,11 +158,16 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         }
     }
 
-    /// <summary>False if no such process lives. If its queue is full, the datagram is lost as on a network.</summary>
+    /// <summary>
+    /// Returns false if no such process is running. If its queue is full, the datagram is lost as on a network.
+    /// </summary>
     public bool ForwardToOwner(ulong owner, in DatagramPath path, ReadOnlySpan<byte> datagram) =>
         Forward(s => s.Owner == owner, OwnedDatagram, path, datagram);
 
-    /// <summary>Gives a new client to the youngest process with its port. False if this is the youngest.</summary>
+    /// <summary>
+    /// Forwards a new client's datagram to the newest process that serves its port. Returns false if this process is
+    /// the newest.
+    /// </summary>
     public bool ForwardToYoungest(DatagramPath path, ReadOnlySpan<byte> datagram) =>
         Forward(s => s.Ports.Contains((ushort)path.Local.Port), NewClient, path, datagram);
 
@@ -205,7 +223,9 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         });
     }
 
-    /// <summary>False if the link is of no use.</summary>
+    /// <summary>
+    /// Handles a message from another process. Returns false if the link is of no use and should be closed.
+    /// </summary>
     private bool Take(Sibling from, ReadOnlySpan<byte> message)
     {
         var rest = message[1..];
@@ -273,7 +293,7 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         }
     }
 
-    /// <summary>The shards have ended.</summary>
+    /// <summary>Called after the shards' threads have exited.</summary>
     public void Dispose()
     {
         _loop.Post(_loop.Stop);

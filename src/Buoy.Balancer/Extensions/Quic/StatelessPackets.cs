@@ -4,7 +4,7 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Extensions.Quic;
 
-/// <summary>What a datagram begins with.</summary>
+/// <summary>The type of the first QUIC packet in a datagram.</summary>
 internal enum PacketKind
 {
     Junk,
@@ -16,18 +16,20 @@ internal enum PacketKind
     Short,
 }
 
-/// <summary>Packets that are read and written without a connection. Each reply is shorter than its cause.</summary>
+/// <summary>
+/// Reads and writes packets that belong to no connection. Each reply is shorter than the datagram that caused it.
+/// </summary>
 internal static unsafe class StatelessPackets
 {
     /// <summary>Transport errors (RFC 9000, 20.1).</summary>
     public const byte ConnectionRefused = 2, InvalidToken = 11;
 
-    /// <summary>Of a datagram that may begin a connection (RFC 9000, 14.1).</summary>
+    /// <summary>The minimum size of a datagram that may begin a connection (RFC 9000, 14.1).</summary>
     private const int MinInitial = 1200;
 
     /// <summary>
-    /// A valid packet to one of our IDs has at least 39 bytes, which leaves room for a shorter reset. Two servers that
-    /// reset each other's resets so stop after a few rounds.
+    /// A valid packet to one of our IDs has at least 39 bytes, so the reset for it can be shorter. Two servers that
+    /// reply to each other's resets therefore stop after a few rounds.
     /// </summary>
     private const int MinShort = 1 + ConnectionId.OwnLength + 4 + PacketCipher.TagLength, MaxReset = 43;
 
@@ -60,7 +62,9 @@ internal static unsafe class StatelessPackets
         return (datagram[0] & 0x30) == 0 ? PacketKind.Initial : PacketKind.OtherLong;
     }
 
-    /// <summary>RFC 8999, 6. Other versions may have IDs of 255 bytes.</summary>
+    /// <summary>
+    /// Builds a Version Negotiation packet (RFC 8999, 6). Other QUIC versions may have IDs of up to 255 bytes.
+    /// </summary>
     public static byte[] VersionNegotiation(ReadOnlySpan<byte> datagram)
     {
         var to = datagram.Slice(5, 1 + datagram[5]);
@@ -68,7 +72,7 @@ internal static unsafe class StatelessPackets
         return [0xc0, 0, 0, 0, 0, .. from, .. to, 0, 0, 0, 1];
     }
 
-    /// <summary>RFC 9000, 10.3. The caller writes the token over its end.</summary>
+    /// <summary>Builds a stateless reset (RFC 9000, 10.3). The caller writes the token over its last bytes.</summary>
     public static byte[] Reset(int causeLength)
     {
         byte[] packet = RandomNumberGenerator.GetBytes(Math.Min(causeLength - 1, MaxReset));
@@ -76,7 +80,7 @@ internal static unsafe class StatelessPackets
         return packet;
     }
 
-    /// <summary>RFC 9000, 17.2.5.</summary>
+    /// <summary>Builds a Retry packet (RFC 9000, 17.2.5).</summary>
     public static byte[] Retry(ConnectionId client, ConnectionId original, ConnectionId next, byte[] token)
     {
         byte[] packet = [.. LongHeader(0xff, client, next), .. token];
@@ -84,7 +88,7 @@ internal static unsafe class StatelessPackets
     }
 
     /// <summary>An Initial packet with CONNECTION_CLOSE.</summary>
-    /// <param name="asked">The ID that the client sent to.</param>
+    /// <param name="asked">The destination connection ID of the client's packet.</param>
     public static byte[] Close(ConnectionId client, ConnectionId asked, byte error)
     {
         const byte ConnectionClose = 0x1c, Frame = 4;

@@ -5,10 +5,16 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Extensions.Spoe;
 
-/// <summary>A connection to an agent, and the requests that it carries. A turn's frames leave in one send.</summary>
+/// <summary>
+/// A connection to an SPOE agent, with the requests in progress on it. All frames from one turn of the event loop are
+/// sent in one system call.
+/// </summary>
 internal sealed class AgentConnection : SideLink
 {
-    /// <summary>Some agents serve a connection's frames one after the other.</summary>
+    /// <summary>
+    /// The limit of pipelined requests on one connection. Some agents process a connection's frames one after the
+    /// other.
+    /// </summary>
     private const int MaxPipelined = 20;
     private readonly List<SpoeExchange> _exchanges = [];
     private readonly AgentPool _pool;
@@ -57,7 +63,10 @@ internal sealed class AgentConnection : SideLink
         WakeSoon();
     }
 
-    /// <summary>A request waits no longer. The agent may be stuck with it or gone, so no new one comes here.</summary>
+    /// <summary>
+    /// Called when a request stops waiting. If it was already sent, or connecting has timed out, the agent may be stuck
+    /// or gone, so this connection gets no new requests.
+    /// </summary>
     public void Abandon(SpoeExchange exchange)
     {
         _isRetired |= Take(exchange).Id != 0 || Shard.Now >= _connectUntil;
@@ -104,8 +113,9 @@ internal sealed class AgentConnection : SideLink
     }
 
     /// <summary>
-    /// An agent with one worker for each connection greets no more than <c>maxconn</c> of them, and other shards may
-    /// hold those without using them.
+    /// Closes idle connections to the server while this one waits for the agent's HELLO. An agent with one worker for
+    /// each connection answers no more than <c>maxconn</c> connections, and other shards may keep those open without
+    /// using them.
     /// </summary>
     private void MakeRoom()
     {

@@ -17,7 +17,7 @@ internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard)
 
     public RuntimeVariables Variables { get; } = new();
 
-    /// <summary>Sends a request that has its place at that server.</summary>
+    /// <summary>Sends a request for which a slot on that server has been reserved.</summary>
     public void Send(SpoeExchange exchange, int server)
     {
         Count(server, Counter.SessionsTotal, 1);
@@ -40,7 +40,7 @@ internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard)
         return _connections[^1];
     }
 
-    /// <summary>A request has left its server.</summary>
+    /// <summary>Releases a request's slot on its server.</summary>
     public void Release(ServerConfig server)
     {
         Count(server.Index, Counter.SessionsCurrent, -1);

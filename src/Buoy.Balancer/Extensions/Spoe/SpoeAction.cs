@@ -7,14 +7,16 @@ using Buoy.Http.Http2;
 namespace Buoy.Balancer.Extensions.Spoe;
 
 /// <summary>Sends messages to an agent and waits: <c>send-spoe-group</c>, or an event.</summary>
-/// <param name="subject">For the log: GROUP:name or EVENT:name.</param>
+/// <param name="subject">The name in log lines: GROUP:name or EVENT:name.</param>
 internal sealed class SpoeAction(string subject) : RuleAction
 {
     public SpoeAgent Agent { get; set; } = null!;
 
     public SpoeMessage[] Messages { get; set; } = [];
 
-    /// <summary>A message's condition belongs to its event, so a group ignores it.</summary>
+    /// <summary>
+    /// Whether this action is an event. Only events evaluate a message's condition; a group ignores it.
+    /// </summary>
     public bool IsEvent { get; init; }
 
     public override bool KeepsMemory => false;

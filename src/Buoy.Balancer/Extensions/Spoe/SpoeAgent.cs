@@ -23,7 +23,7 @@ internal sealed class SpoeMessage(string name)
 /// <summary>The <c>spoe-agent</c> section of one <c>filter spoe</c> line, with each shard's connections.</summary>
 internal sealed class SpoeAgent(string name) : IShardExtension, IBodySender
 {
-    /// <summary>The scopes by their numbers in an ACK.</summary>
+    /// <summary>The variable scopes, indexed by their numbers in an ACK frame.</summary>
     private static readonly string[] Scopes = ["proc", "sess", "txn", "req", "res"];
     private readonly ConcurrentDictionary<int, AgentPool> _pools = new();
     private readonly ConcurrentDictionary<int, int> _connections = new();
@@ -49,7 +49,9 @@ internal sealed class SpoeAgent(string name) : IShardExtension, IBodySender
 
     public string Prefix { get; set; } = name;
 
-    /// <summary>What stands before the agent's names, by scope.</summary>
+    /// <summary>
+    /// The prefixes of the variables that the agent sets, such as <c>txn.PREFIX.</c>, indexed by scope.
+    /// </summary>
     public string[] Prefixes => field ??= Array.ConvertAll(Scopes, scope => $"{scope}.{Prefix}.");
 
     public VariableName? ErrorVariable { get; set; }

@@ -6,13 +6,15 @@ using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Extensions.Spoe;
 
-/// <summary>One request's dealings with one agent: a frame that is under way, and then its result.</summary>
+/// <summary>One request's exchange with one agent: first the frame that awaits its ACK, and then the result.</summary>
 internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
 {
-    /// <summary>Values of <c>set-on-error</c>. A status of the protocol is added to the last.</summary>
+    /// <summary>
+    /// Values for the <c>set-on-error</c> variable. An SPOP status code is added to <see cref="ProtocolError"/>.
+    /// </summary>
     public const int NoResponse = 1, ProtocolError = 256;
 
-    /// <summary>Not the agent but Buoy has failed, so the request must not go on.</summary>
+    /// <summary>An internal error of Buoy rather than of the agent. The request must not continue.</summary>
     public const int OwnFault = -1;
     private SpoeAgent _agent = null!;
     private AgentPool _pool = null!;
@@ -23,12 +25,12 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
     private int _retries, _redispatches;
     private int? _error;
 
-    /// <summary>The messages, and then the agent's actions.</summary>
+    /// <summary>The messages to send, which are later replaced by the agent's actions.</summary>
     public ByteQueue Bytes { get; } = new();
 
     public AgentConnection? Connection { get; set; }
 
-    /// <summary>Its stream on that connection; 0 until it is sent.</summary>
+    /// <summary>The SPOP stream ID on <see cref="Connection"/>, or 0 until the frame is sent.</summary>
     public ulong Id { get; set; }
 
     private SideRequest Request => field ??= new(Assign);
@@ -71,8 +73,8 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
     }
 
     /// <summary>
-    /// Plans the next attempt after a failed one; false if none is left. The other servers are tried at once and
-    /// cost no retry, so that the retries still outlast a restart of all agents.
+    /// Schedules the next attempt after a failed one. Returns false if no retry is left. The other servers are tried at
+    /// once and use up no retry, so that the retries still outlast a restart of all agents.
     /// </summary>
     public bool Retry(int server, bool timedOut)
     {
@@ -118,7 +120,7 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
             return RuleResult.Error;
         }
 
-        // All actions are checked first: half a verdict is none.
+        // All actions are validated first, so that an invalid ACK is not applied in part.
         int error = _error ?? NoResponse;
         if (error == 0)
         {
@@ -159,7 +161,7 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
             bool creates = action.Scope != VariableScope.Process || _agent.CreatesProcessVariables;
             var name = _pool.Variables.Find(_agent.Prefixes[(int)action.Scope], action.Name, creates, out _);
 
-            // A name that is unknown or invalid can be read by no rule, so it is skipped (SPOE.txt, 3.4).
+            // No rule can read a variable whose name is unknown or invalid, so it is skipped (SPOE.txt, 3.4).
             if (scope is not null && name is not null)
             {
                 Set(scope, name.Value, action.Value);

@@ -9,11 +9,11 @@ using Buoy.Balancer.Logging;
 namespace Buoy.Balancer.Extensions.Spoe;
 
 /// <summary>Reads one engine's scope of an SPOE file (SPOE.txt, section 2).</summary>
-/// <param name="engine">The scope; null for a file that has none.</param>
+/// <param name="engine">The name of the scope to read, or null for a file without scopes.</param>
 internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, string? engine)
 {
-    /// <summary>In the order in which a stream meets them.</summary>
-    /// <remarks>In the order of <see cref="Rules.StreamEvent"/>.</remarks>
+    /// <summary>The names of the events, in the order in which they occur for a stream.</summary>
+    /// <remarks>The order must match that of <see cref="Rules.StreamEvent"/>.</remarks>
     public static readonly string[] Events =
     [
         "on-client-session", "on-frontend-tcp-request", "on-frontend-http-request", "on-backend-tcp-request",

@@ -4,8 +4,9 @@ using static Buoy.Balancer.Filters.Caching.CacheConfig;
 namespace Buoy.Balancer.Filters.Caching;
 
 /// <summary>
-/// A cache's native memory: blocks that form chains, and a bucket of the index for each block. A page becomes resident
-/// when it is first used. Changes need the cache's lock; reading a chain that has a reference does not.
+/// A cache's native memory: blocks that are linked into chains, and one hash bucket for each block. A page becomes
+/// resident when it is first used. Changes need the cache's lock, but reading a chain does not while a reference to it
+/// is held.
 /// </summary>
 internal sealed unsafe class CacheBlocks(int count)
 {
@@ -18,7 +19,7 @@ internal sealed unsafe class CacheBlocks(int count)
     /// <summary>Null until <see cref="Reserve"/> has succeeded.</summary>
     public CacheEntry** Buckets { get; private set; }
 
-    /// <summary>Zeros, or null if the system has no memory.</summary>
+    /// <summary>Returns zeroed memory, or null if the system has none.</summary>
     public static byte* TryAllocate(long bytes)
     {
         try
@@ -44,7 +45,7 @@ internal sealed unsafe class CacheBlocks(int count)
 
     public ref byte* Next(byte* block) => ref _next[(block - _blocks) / BlockSize];
 
-    /// <summary>A chain of one block; null if all are in use.</summary>
+    /// <summary>Returns a free block as a new chain, or null if all blocks are in use.</summary>
     public byte* Take()
     {
         byte* block = _free;
@@ -81,7 +82,7 @@ internal sealed unsafe class CacheBlocks(int count)
         }
     }
 
-    /// <summary>Are these the bytes at that offset of a chain, which must be long enough?</summary>
+    /// <summary>Returns true if the chain has these bytes at that offset. The chain must be long enough.</summary>
     public bool Has(byte* block, int offset, ReadOnlySpan<byte> bytes)
     {
         for (; !bytes.IsEmpty; block = Next(block), offset = Math.Max(0, offset - BlockSize))
@@ -99,7 +100,7 @@ internal sealed unsafe class CacheBlocks(int count)
     }
 }
 
-/// <summary>One thread's room for the response that it serves from a cache, in one piece.</summary>
+/// <summary>One thread's contiguous buffer for the response that it serves from a cache.</summary>
 internal sealed unsafe class CacheBuffer
 {
     private const int Large = 256 << 10, MaxUnsent = 64 << 20;
@@ -109,10 +110,15 @@ internal sealed unsafe class CacheBuffer
 
     public byte* Start { get; private set; }
 
-    /// <summary>The bytes of large responses that wait for this thread's clients. Each hit has its own copy.</summary>
+    /// <summary>
+    /// Returns how many bytes of large responses wait to be sent to this thread's clients. Each hit has its own copy.
+    /// </summary>
     public Func<long>? Unsent { get; set; }
 
-    /// <summary>The content is lost if it grows. False without memory, or if too many large hits wait.</summary>
+    /// <summary>
+    /// Makes the buffer at least that long, and loses its content if it grows. Returns false if there is no memory, or
+    /// if too many bytes of large hits are still unsent.
+    /// </summary>
     public bool Reserve(int length)
     {
         if (length > Large && Unsent?.Invoke() > MaxUnsent)

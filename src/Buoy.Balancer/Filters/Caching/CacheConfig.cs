@@ -7,18 +7,20 @@ internal sealed record CacheConfig(string Name, SourcePlace Place)
 {
     public const int BlockSize = 1024;
 
-    /// <summary>Blocks of 1 kB that all entries together may take.</summary>
+    /// <summary>The total size of the cache, in blocks of 1 kB.</summary>
     public int Blocks { get; init; }
 
-    /// <summary>Largest answer with its head, bytes; 0 = a 256th of all.</summary>
+    /// <summary>
+    /// The largest response that is stored, in bytes and with its headers. 0 means a 256th of the total size.
+    /// </summary>
     public long MaxObjectSize { get; init; }
 
-    /// <summary>Longest time an answer is kept, seconds.</summary>
+    /// <summary>The longest time for which a response is kept, in seconds.</summary>
     public int MaxAge { get; init; } = 60;
 
-    /// <summary>Answers that vary are kept, one for each kind of request.</summary>
+    /// <summary>Whether responses with a Vary header are stored, one for each variant.</summary>
     public bool ProcessVary { get; init; }
 
-    /// <summary>Answers of one address at most, where they vary.</summary>
+    /// <summary>The maximum number of variants that are stored for one URL.</summary>
     public int MaxSecondaryEntries { get; init; } = 10;
 }

@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Filters.Caching;
 
 /// <summary>
-/// The first bytes of a stored response. Its key, the request's Origin, the entity tag, the reason, the header fields,
-/// the body and the trailers follow in that order, in a chain of blocks. They never change once it is complete.
+/// The header of a stored response. It is followed, in a chain of blocks, by the key, the request's Origin, the ETag,
+/// the reason phrase, the header fields, the body and the trailers. These never change once the entry is complete.
 /// </summary>
 internal unsafe struct CacheEntry
 {
@@ -11,11 +11,13 @@ internal unsafe struct CacheEntry
     public VaryKey Vary;
     public uint Hash;
 
-    /// <summary>One for the index, and one for each stream that reads or writes it.</summary>
+    /// <summary>
+    /// The reference count: one for the index, and one for each stream that reads or writes the entry.
+    /// </summary>
     public int References;
     public int KeyLength, OriginLength, TagLength, ReasonLength, FieldsLength, BodyLength;
 
-    /// <summary>Of everything, with this struct.</summary>
+    /// <summary>The total length of the entry, including this struct.</summary>
     public int Length;
     public bool IsIndexed, IsComplete;
 
@@ -31,5 +33,5 @@ internal unsafe struct CacheEntry
 }
 
 /// <summary>A response's age on arrival, and three dates, in seconds.</summary>
-/// <param name="Modified">Last-Modified, else Date, else the arrival.</param>
+/// <param name="Modified">The time from Last-Modified, or else from Date, or else the time of arrival.</param>
 internal readonly record struct CacheTimes(long Age, long Stored, long Expires, long Modified);

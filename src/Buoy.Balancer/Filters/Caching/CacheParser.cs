@@ -3,7 +3,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Filters.Caching;
 
-/// <summary>A cache section (configuration manual 6.2.1).</summary>
+/// <summary>Parses a cache section (configuration manual 6.2.1).</summary>
 internal sealed class CacheParser(ParseContext context, string name)
 {
     private const int MaxMegabytes = 4095;
@@ -51,7 +51,7 @@ internal sealed class CacheParser(ParseContext context, string name)
 
     private void Wrong(string text)
     {
-        // The original warns, and fails all the same.
+        // HAProxy prints only a warning here, but still rejects the configuration.
         context.WarningTight(text);
         context.Fail();
     }
@@ -121,7 +121,9 @@ internal sealed class CacheParser(ParseContext context, string name)
         _cache = _cache with { MaxSecondaryEntries = max };
     }
 
-    /// <summary>The section is complete; null where it cannot be used, which is told.</summary>
+    /// <summary>
+    /// Called at the end of the section. Reports an error and returns null if the cache cannot be used.
+    /// </summary>
     public HttpCache? Build()
     {
         if (_cache.Blocks == 0)

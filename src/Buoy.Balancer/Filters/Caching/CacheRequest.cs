@@ -18,27 +18,30 @@ internal sealed unsafe class CacheRequest : IBodyFilter
     /// <summary>Precedes the name and the value of a stored field.</summary>
     private readonly record struct FieldHeader(int ValueLength, ushort NameLength, ushort Known);
 
-    /// <summary>Null while the request uses none.</summary>
+    /// <summary>The cache, or null while the request uses none.</summary>
     public HttpCache? Cache { get; private set; }
 
     /// <summary>The same request's use of another cache.</summary>
     public CacheRequest? Next { get; private set; }
 
-    /// <summary>The last one from here on whose cache has the response.</summary>
+    /// <summary>The last element of the list, from this one on, that is a cache hit, or null.</summary>
     public CacheRequest? Hit => Next?.Hit ?? (IsHit ? this : null);
 
     public ReadOnlySpan<byte> Key => _key.Bytes;
 
     public uint Hash { get; private set; }
 
-    /// <summary>All Origin fields, each with a line feed. They decide on access, so no hash replaces them.</summary>
+    /// <summary>
+    /// The values of all Origin headers, each followed by a line feed. They control access, so they are compared in
+    /// full and not by a hash.
+    /// </summary>
     public ReadOnlySpan<byte> Origin => _origin.Bytes;
 
     public ContentCodings Codings { get; private set; }
 
     public uint Referer { get; private set; }
 
-    /// <summary>The method changes nothing.</summary>
+    /// <summary>Whether the request's method is safe, that is, read-only.</summary>
     public bool IsSafe { get; set; }
 
     public bool MayStore { get; set; }
@@ -47,10 +50,10 @@ internal sealed unsafe class CacheRequest : IBodyFilter
 
     public bool IsStoring => !IsHit && _entry != null;
 
-    /// <summary>Of a hit.</summary>
+    /// <summary>The times of the stored response. Valid only for a hit.</summary>
     public CacheTimes Times => _entry->Times;
 
-    /// <summary>The request's use of that cache, or else a free one.</summary>
+    /// <summary>Returns the element of the list that belongs to that cache, or else an unused one.</summary>
     public CacheRequest For(HttpCache cache)
     {
         if (Cache is null || Cache == cache)
@@ -71,7 +74,8 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         // With the scheme, which the same request has in HTTP/2 over TLS.
         _ = (host < 0 ? _key.Set([]) : _key.Set("https://"u8).Append(m.Lines[host].ValueBytes)).Append(m.UriBytes);
 
-        // Clients choose the keys, and the hash of strings has a secret seed. It leaves out an odd last byte.
+        // Clients choose the keys, so use the string hash, which has a secret seed. It works on pairs of bytes and
+        // would miss an odd last byte, which is therefore added.
         Hash = unchecked((uint)string.GetHashCode(MemoryMarshal.Cast<byte, char>(Key)) + (Key.IsEmpty ? 0u : Key[^1]));
         bool varies = cache.Config.ProcessVary;
         (Codings, Referer) = varies ? (AcceptedEncodings.Of(m), VaryKey.HashReferer(m)) : (ContentCodings.All, 0);
@@ -82,7 +86,9 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         }
     }
 
-    /// <summary>Looks for a response. One for which the buffer finds no memory is a miss.</summary>
+    /// <summary>
+    /// Looks up a stored response. It counts as a miss if the buffer cannot be made large enough for it.
+    /// </summary>
     public bool Find(CacheBuffer buffer, long now)
     {
         _entry = Cache!.Find(this, now);
@@ -95,7 +101,7 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         return IsHit = _entry != null;
     }
 
-    /// <summary>Of a hit; empty if it has none.</summary>
+    /// <summary>Returns the ETag of a hit, or an empty span if it has none.</summary>
     public ReadOnlySpan<byte> EntityTag(CacheBuffer buffer)
     {
         Cache!.Blocks.Read((byte*)_entry, new(buffer.Start, _entry->ReasonAt));
@@ -123,7 +129,7 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         m.SetBody(withBody ? body : null, withBody ? _entry->BodyLength : 0, complete: true);
     }
 
-    /// <summary>Does the message still have the body that <see cref="Load"/> gave it?</summary>
+    /// <summary>Returns true if the message still has the body that <see cref="Load"/> gave it.</summary>
     public bool IsBodyOf(CacheBuffer buffer, HttpMessage m, out ReadOnlySpan<byte> trailers)
     {
         bool isLoaded = _entry != null && m.Body == buffer.Start + _entry->BodyAt;
@@ -155,7 +161,7 @@ internal sealed unsafe class CacheRequest : IBodyFilter
 
         if (m.Framing != Framing.Fields && m.Find("content-length"u8) < 0)
         {
-            // Only its stream marked the end of the body.
+            // The body had no declared length, and ended with its stream. The stored copy is served as chunked.
             AddField("transfer-encoding"u8, "chunked"u8, KnownField.TransferEncoding);
         }
 
@@ -186,7 +192,7 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         }
     }
 
-    /// <summary>Gives the entry back. A response that is not complete is not stored.</summary>
+    /// <summary>Releases the reference to the entry. A response that is not complete is not stored.</summary>
     public void Release()
     {
         if (_entry != null)

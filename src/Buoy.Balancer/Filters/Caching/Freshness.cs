@@ -7,11 +7,12 @@ using Buoy.Http;
 namespace Buoy.Balancer.Filters.Caching;
 
 /// <summary>
-/// May an answer be kept, and how long (configuration manual 6.1, RFC 9111)? Times in seconds since 1970.
+/// Decides whether a response may be cached, and for how long (configuration manual 6.1, RFC 9111). Times are in
+/// seconds since 1970.
 /// </summary>
 internal static class Freshness
 {
-    /// <summary>Null if the response must not be stored.</summary>
+    /// <summary>Returns null if the response must not be stored.</summary>
     public static CacheTimes? Of(HttpMessage m, CacheConfig config, long now)
     {
         if (m.Status != 200 || !Lifetime(m, now, out long? lifetime))
@@ -35,8 +36,8 @@ internal static class Freshness
     }
 
     /// <summary>
-    /// How long its fields say that it is good: s-maxage before max-age before Expires, null = they say nothing. False
-    /// where they forbid to keep it.
+    /// Gets the freshness lifetime from s-maxage, or else max-age, or else Expires. It is null if the response has none
+    /// of them. Returns false if the headers forbid caching.
     /// </summary>
     private static bool Lifetime(HttpMessage m, long now, out long? lifetime)
     {
@@ -54,7 +55,7 @@ internal static class Freshness
                     return false;
                 }
 
-                // Of conflicting values, 0 forbids reuse wherever it stands (RFC 9111, 4.2.1).
+                // If a directive is repeated with different values, a 0 wins in any position (RFC 9111, 4.2.1).
                 shared = shared == 0 ? 0 : Seconds(token, "s-maxage="u8) ?? shared;
                 plain = plain == 0 ? 0 : Seconds(token, "max-age="u8) ?? plain;
             }
@@ -68,14 +69,14 @@ internal static class Freshness
         lifetime = shared ?? plain;
         if (lifetime is null && m.Find("expires"u8) >= 0)
         {
-            // What is no date is over already (RFC 9111, 5.3).
+            // An invalid date means that the response has already expired (RFC 9111, 5.3).
             lifetime = Math.Max(0, (Date(m, "expires"u8) ?? 0) - now);
         }
 
         return lifetime is not 0;
     }
 
-    /// <summary>False where it is no number: who knows how old the answer is?</summary>
+    /// <summary>Returns false if the Age header is not a number, because the response's age is then unknown.</summary>
     private static bool ReadAge(HttpMessage m, out long age)
     {
         age = 0;
@@ -94,7 +95,7 @@ internal static class Freshness
         return Units.Atol(ByteText.Of(number), out _);
     }
 
-    /// <summary>The directive, alone or with the fields it is about.</summary>
+    /// <summary>Returns true if the token is that directive, with or without an argument after "=".</summary>
     public static bool Names(ReadOnlySpan<byte> token, ReadOnlySpan<byte> name) => token.Length >= name.Length
         && Ascii.EqualsIgnoreCase(token[..name.Length], name)
         && (token.Length == name.Length || token[name.Length] == '=');

@@ -1,8 +1,9 @@
 namespace Buoy.Balancer.Filters.Caching;
 
 /// <summary>
-/// The responses of one cache section, for all shards. Those that are still arriving count towards its size. The least
-/// recently used one leaves when a block is needed, and its blocks are free once no stream uses it.
+/// The stored responses of one cache section, shared by all shards. Responses that are still arriving count towards its
+/// size. When a block is needed, the least recently used response is evicted, and its blocks are freed once no stream
+/// uses it.
 /// </summary>
 internal sealed unsafe class HttpCache(CacheConfig config)
 {
@@ -13,11 +14,13 @@ internal sealed unsafe class HttpCache(CacheConfig config)
 
     public CacheBlocks Blocks { get; } = new(config.Blocks);
 
-    /// <summary>Largest response with its headers, bytes.</summary>
+    /// <summary>The largest response that is stored, in bytes and with its headers.</summary>
     public long MaxObjectSize { get; } = config.MaxObjectSize > 0 ? config.MaxObjectSize
         : (long)config.Blocks * CacheConfig.BlockSize / 256;
 
-    /// <summary>The first stored of the fresh responses that fit, or null. The caller releases it.</summary>
+    /// <summary>
+    /// Returns the earliest stored fresh response that matches the request, or null. The caller must release it.
+    /// </summary>
     public CacheEntry* Find(CacheRequest request, long now)
     {
         lock (_lock)
@@ -38,9 +41,10 @@ internal sealed unsafe class HttpCache(CacheConfig config)
     }
 
     /// <summary>
-    /// Begins an entry, which the caller releases. Null without room, or while another stream stores the same.
+    /// Begins an entry, which the caller must release. Returns null if there is no space, or while another stream is
+    /// storing the same response.
     /// </summary>
-    /// <param name="last">Its last block.</param>
+    /// <param name="last">Receives the entry's last block.</param>
     public CacheEntry* Begin(CacheRequest request, VaryKey vary, CacheTimes times, ref byte* last)
     {
         lock (_lock)
@@ -79,7 +83,9 @@ internal sealed unsafe class HttpCache(CacheConfig config)
         }
     }
 
-    /// <summary>Adds to an entry that is not complete. False if there is no room, or it was evicted.</summary>
+    /// <summary>
+    /// Appends bytes to an incomplete entry. Returns false if there is no space, or if the entry has been evicted.
+    /// </summary>
     public bool Append(CacheEntry* e, ref byte* last, ReadOnlySpan<byte> bytes)
     {
         while (!bytes.IsEmpty)
@@ -107,7 +113,10 @@ internal sealed unsafe class HttpCache(CacheConfig config)
         return true;
     }
 
-    /// <summary>The entry replaces its predecessor, unless its key has too many variants.</summary>
+    /// <summary>
+    /// Removes the older entry for the same variant, and marks this one as complete unless its key has too many
+    /// variants.
+    /// </summary>
     public void Complete(CacheEntry* entry, CacheRequest request)
     {
         lock (_lock)
@@ -131,7 +140,7 @@ internal sealed unsafe class HttpCache(CacheConfig config)
         }
     }
 
-    /// <summary>A stream is done with an entry. One that is not complete is dropped.</summary>
+    /// <summary>Called when a stream is done with an entry. An incomplete entry is dropped.</summary>
     public void Release(CacheEntry* e)
     {
         if (!e->IsComplete)
@@ -157,7 +166,9 @@ internal sealed unsafe class HttpCache(CacheConfig config)
         }
     }
 
-    /// <summary>The fresh entries, for the runtime API. Traffic waits for one bucket at most.</summary>
+    /// <summary>
+    /// Lists the fresh entries for the runtime API. It locks one bucket at a time, so that traffic hardly waits.
+    /// </summary>
     public List<(uint Hash, VaryKey Vary, int Length, int Blocks, long Expires)> List(long now)
     {
         var all = new List<(uint, VaryKey, int, int, long)>();
@@ -183,7 +194,9 @@ internal sealed unsafe class HttpCache(CacheConfig config)
     private CacheEntry* First(CacheRequest request) =>
         Blocks.Buckets == null ? null : From(*Bucket(request.Hash), request);
 
-    /// <summary>The next entry with the request's key, from this one on.</summary>
+    /// <summary>
+    /// Returns the first entry with the request's key, searching the bucket from <paramref name="e"/> on.
+    /// </summary>
     private CacheEntry* From(CacheEntry* e, CacheRequest request)
     {
         while (e != null && !(e->Hash == request.Hash && e->KeyLength == request.Key.Length
@@ -198,7 +211,9 @@ internal sealed unsafe class HttpCache(CacheConfig config)
     private bool FitsOrigin(CacheEntry* e, CacheRequest request) => !e->Vary.ByOrigin
         || (e->OriginLength == request.Origin.Length && Blocks.Has((byte*)e, e->OriginAt, request.Origin));
 
-    /// <summary>The pointer to an entry in its bucket; for null, the bucket's end.</summary>
+    /// <summary>
+    /// Returns the address of the pointer to an entry in its bucket's list. For null, that is the end of the list.
+    /// </summary>
     private CacheEntry** LinkTo(CacheEntry* e, uint hash)
     {
         var link = Bucket(hash);

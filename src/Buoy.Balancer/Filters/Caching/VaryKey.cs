@@ -5,15 +5,15 @@ using Buoy.Http;
 namespace Buoy.Balancer.Filters.Caching;
 
 /// <summary>
-/// What answers of one address differ by: the coding they have, and a hash of the request's Referer; None and 0 where
-/// an answer does not vary by it (configuration manual 6.2.1 "process-vary").
+/// Distinguishes the cached responses for one URL by their content coding and by a hash of the request's Referer. These
+/// are None and 0 if the response does not vary by them (configuration manual 6.2.1 "process-vary").
 /// </summary>
 internal readonly record struct VaryKey(ContentCodings Coding, uint Referer)
 {
     public bool ByOrigin { get; private init; }
 
     /// <summary>
-    /// The key of an answer; null where it varies by what is not managed, or has a coding nobody knows.
+    /// Returns the key of a response, or null if it varies by an unsupported header or has an unknown coding.
     /// </summary>
     public static VaryKey? Of(HttpMessage response, CacheRequest request)
     {
@@ -52,14 +52,14 @@ internal readonly record struct VaryKey(ContentCodings Coding, uint Referer)
         return key;
     }
 
-    /// <summary>The Referer of a request as a number that is never 0.</summary>
+    /// <summary>Returns a hash of the request's Referer, which is never 0.</summary>
     public static uint HashReferer(HttpMessage request)
     {
         int i = request.Find("referer"u8);
         return i < 0 ? 1 : XxHash32.HashToUInt32(request.Lines[i].ValueBytes) | 2;
     }
 
-    /// <summary>Do the coding and the Referer fit the request? The cache compares the Origin.</summary>
+    /// <summary>Returns true if the coding and the Referer match the request. The cache compares the Origin.</summary>
     public bool Fits(CacheRequest request) => (Coding & ~request.Codings) == 0
         && (Referer == 0 || Referer == request.Referer);
 }

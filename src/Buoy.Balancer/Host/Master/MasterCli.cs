@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Host.Master;
 /// <summary>The master's socket of <c>-S</c> (management manual 9.4): its listener and its sessions.</summary>
 internal sealed class MasterCli(EventLoop loop, MasterProcess master) : IDisposable
 {
-    /// <summary>Sessions at once; those beyond wait in the backlog.</summary>
+    /// <summary>The maximum number of concurrent sessions. Further ones wait in the backlog.</summary>
     private const int MaxSessions = 10;
 
     private readonly HashSet<MasterCliSession> _sessions = [];
@@ -18,13 +18,17 @@ internal sealed class MasterCli(EventLoop loop, MasterProcess master) : IDisposa
     private CliLevel _level;
     private bool _listening;
 
-    /// <summary>The descriptor, where it came from whoever started us; null: it is our own.</summary>
+    /// <summary>
+    /// The listening descriptor if it was inherited (<c>fd@N</c>), or null if this process opened it.
+    /// </summary>
     public int? InheritedDescriptor { get; private set; }
 
     /// <summary>The level of new sessions.</summary>
     public CliLevel Level => _level;
 
-    /// <summary>Opens <c>ADDRESS[,option…]</c>, with options as on a bind line; null, or what is wrong.</summary>
+    /// <summary>
+    /// Opens <c>ADDRESS[,option…]</c>, with options as on a bind line. Returns an error message, or null.
+    /// </summary>
     public string? Bind(string text)
     {
         var context = new LoadingContext(Environment.GetEnvironmentVariable) { Place = new SourcePlace("MASTER", 0) };
@@ -72,7 +76,7 @@ internal sealed class MasterCli(EventLoop loop, MasterProcess master) : IDisposa
         }
     }
 
-    /// <summary>A session ended.</summary>
+    /// <summary>Called when a session has closed.</summary>
     internal void Closed(MasterCliSession session)
     {
         _sessions.Remove(session);

@@ -5,9 +5,9 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host.Master;
 
 /// <summary>
-/// One connection to the master's socket. Commands without a prefix are the master's own; <c>@1</c> is the current
-/// worker, <c>@!PID</c> any. A worker's answer is relayed before the next command is looked at; a prefix alone stays
-/// for what follows.
+/// One connection to the master CLI. Commands without a prefix go to the master, <c>@1</c> addresses the current
+/// worker, and <c>@!PID</c> any worker. A worker's response is relayed before the next command runs. A prefix without a
+/// command applies to all following commands.
 /// </summary>
 internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, MasterCli cli, int fd)
 {
@@ -32,7 +32,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
     private bool _reloading;
     private PollEvents _wanted = PollEvents.Readable;
 
-    /// <summary>What it may do; can only be lowered.</summary>
+    /// <summary>The session's permission level, which can only be lowered.</summary>
     public CliLevel Level { get; private set; } = cli.Level;
 
     /// <summary>Starts to read.</summary>
@@ -70,7 +70,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         Read(last: false);
     }
 
-    /// <param name="last">The session ends if nothing has come.</param>
+    /// <param name="last">If true, the session closes unless more input has arrived.</param>
     private void Read(bool last)
     {
         _pause?.Cancel();
@@ -82,7 +82,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         }
         else if (n < 0)
         {
-            // Half a line must not run.
+            // After an error, an incomplete line must not be run as a command.
             _end = true;
             _input.Clear();
         }
@@ -200,7 +200,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         }
     }
 
-    /// <summary>False if the command is no setting of the session.</summary>
+    /// <summary>Handles a command that changes a session setting. Returns false for any other command.</summary>
     private bool TakeSetting(string[] words)
     {
         switch (words)
@@ -230,7 +230,9 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         }
     }
 
-    /// <summary>Whom a prefix means; null = the master.</summary>
+    /// <summary>
+    /// Finds the worker that a prefix addresses, with null for the master. Returns false if there is no such process.
+    /// </summary>
     private bool Find(string prefix, out Worker? target)
     {
         target = null;
@@ -298,7 +300,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
 
         if (n > 0)
         {
-            // Nothing more is read until this is out: who reads slowly holds back only his own worker's answer.
+            // Nothing more is read from the worker until this is sent, so a slow client delays only its own response.
             _output.Enqueue(buffer[..n]);
             loop.Modify(_relay, PollEvents.None);
             Write();
@@ -362,7 +364,10 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         }
     }
 
-    /// <summary>More is read when all that came has run. Until then a hang-up would spin the loop.</summary>
+    /// <summary>
+    /// Updates the polled events. Input is polled only when all received commands have run, because until then a
+    /// hang-up would make the loop spin.
+    /// </summary>
     private void Watch()
     {
         var events = _output.Count > 0 ? PollEvents.Writable

@@ -5,7 +5,7 @@ using Buoy.Balancer.Control.Cli;
 
 namespace Buoy.Balancer.Host.Master;
 
-/// <summary>What the master itself answers (management manual 9.4.1).</summary>
+/// <summary>The commands that the master itself handles (management manual 9.4.1).</summary>
 internal static class MasterCommands
 {
     private static readonly (string Usage, string Help)[] All =
@@ -25,7 +25,9 @@ internal static class MasterCommands
         ("quit", "end this session"),
     ];
 
-    /// <summary>Those that came after 2.6. As on a worker's socket, <c>help WORD</c> finds them.</summary>
+    /// <summary>
+    /// The commands that HAProxy added after 2.6. As on a worker's socket, <c>help WORD</c> finds them.
+    /// </summary>
     private static readonly (string Usage, string Help)[] Newer =
     [
         ("@@<relative pid>", "send the rest of the line to the <relative pid> process"),
@@ -35,7 +37,7 @@ internal static class MasterCommands
         ("show startup-logs", "repeat the warnings and alerts of the start"),
     ];
 
-    /// <summary>The answer to a command that changes nothing.</summary>
+    /// <summary>Returns the response to a read-only command.</summary>
     public static string Respond(MasterProcess master, CliLevel level, string[] words) => words switch
     {
         ["show", "proc", ..] => Processes(master),

@@ -3,12 +3,12 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Host.Master;
 
-/// <summary>Cuts what a client of the master's socket sends into commands (management manual 9.4).</summary>
+/// <summary>Splits the input of a master CLI session into commands (management manual 9.4).</summary>
 internal static class MasterInput
 {
     /// <summary>
-    /// Moves complete lines from <paramref name="input"/> to <paramref name="commands"/>; at the end of input the rest
-    /// is one. A payload stays with the last command of its line.
+    /// Moves the commands of complete lines from <paramref name="input"/> to <paramref name="commands"/>. At the end of
+    /// the input, the rest counts as a line. A payload stays with the last command of its line.
     /// </summary>
     public static void Take(List<byte> input, bool end, Queue<string> commands)
     {
@@ -40,7 +40,7 @@ internal static class MasterInput
             var found = Split(line);
             found[^1] += payload;
 
-            // Clients append ";quit" behind a payload.
+            // Drop empty commands, because clients append ";quit" after a payload.
             found.RemoveAll(c => line.Length > 0 && c.Length == 0);
             found.ForEach(commands.Enqueue);
         }
@@ -48,7 +48,7 @@ internal static class MasterInput
         input.RemoveRange(0, taken);
     }
 
-    /// <summary>The next line; null if it is not complete.</summary>
+    /// <summary>Returns the next line, or null if it is not complete.</summary>
     private static string? Line(string text, ref int at, bool end)
     {
         int stop = text.IndexOf('\n', at);

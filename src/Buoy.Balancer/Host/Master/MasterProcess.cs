@@ -22,7 +22,7 @@ namespace Buoy.Balancer.Host.Master;
 /// </summary>
 internal sealed class MasterProcess : IDisposable
 {
-    /// <summary>Exit codes that mean a worker was asked to go.</summary>
+    /// <summary>The exit codes of a worker that was asked to stop by a signal.</summary>
     private const int ByTerm = 128 + ProcessControl.SigTerm, ByInt = 128 + ProcessControl.SigInt;
 
     private readonly EventLoop _loop = new();
@@ -68,13 +68,13 @@ internal sealed class MasterProcess : IDisposable
     /// <summary>Time in ms since the start.</summary>
     public long Uptime => EventLoop.Now - _begun;
 
-    /// <summary>All workers, the youngest first.</summary>
+    /// <summary>The workers that have become ready, the newest first.</summary>
     public IEnumerable<Worker> Workers => _workers.Where(w => w.Ready).OrderByDescending(w => w.Begun);
 
     /// <summary>Processes of program sections.</summary>
     public IEnumerable<MasterPrograms.Running> Programs => _programs.All;
 
-    /// <summary>Runs to the end; returns the exit code.</summary>
+    /// <summary>Runs the master until it stops, and returns the exit code.</summary>
     public int Run()
     {
         ProcessControl.Ignore(ProcessControl.SigPipe);
@@ -104,7 +104,7 @@ internal sealed class MasterProcess : IDisposable
         return _code;
     }
 
-    /// <summary>Starts the next worker; the present ones go on until it is ready.</summary>
+    /// <summary>Starts a new worker. The existing ones keep serving until it is ready.</summary>
     public void Reload(bool hard = false, Action<bool>? done = null)
     {
         _next ??= new ReloadRequest();
@@ -200,7 +200,9 @@ internal sealed class MasterProcess : IDisposable
         return true;
     }
 
-    /// <summary>The environment without what is the master's own.</summary>
+    /// <summary>
+    /// Returns the environment for a worker, without the variables that are meant only for the master.
+    /// </summary>
     private static List<string> Variables(WorkerRole role)
     {
         var all = new List<string>();
@@ -217,7 +219,10 @@ internal sealed class MasterProcess : IDisposable
         return all;
     }
 
-    /// <summary>A report: it accepts connections. The end without one: it is about to end.</summary>
+    /// <summary>
+    /// Reads the worker's pipe. A report means that it accepts connections. If the pipe closes without one, the worker
+    /// is about to exit.
+    /// </summary>
     private void OnReport(Worker worker)
     {
         var bytes = new List<byte>();
@@ -325,7 +330,9 @@ internal sealed class MasterProcess : IDisposable
         OnEnd(code, program.Former);
     }
 
-    /// <summary>A worker or a program ended. The first exit code that nobody asked for becomes the master's.</summary>
+    /// <summary>
+    /// Called when a worker or a program has exited. The first unexpected exit code becomes the master's own.
+    /// </summary>
     private void OnEnd(int code, bool former)
     {
         bool failed = code is not (0 or ByTerm or ByInt) && !former;
@@ -357,7 +364,7 @@ internal sealed class MasterProcess : IDisposable
     private void LoadingFailed()
     {
         Failed++;
-        _messages.Started(); // its worker said the version before it said why
+        _messages.Started(); // the failed worker has already printed the version
         _messages.Write(Severity.Warning, "Loading failure!");
         Notify(string.Create(CultureInfo.InvariantCulture, $"READY=1\nMAINPID={Environment.ProcessId}"));
         EndLoading(success: false);
@@ -396,7 +403,7 @@ internal sealed class MasterProcess : IDisposable
         _messages.Write(Severity.Warning, "Exiting Master process...");
         foreach (var w in _workers)
         {
-            // One that is not ready yet has no handler for a soft stop: it has nothing to finish either.
+            // A worker that is not ready has no handler for a soft stop yet, and no connections to finish.
             w.Process.Signal(w.Ready || signal == ProcessControl.SigInt ? signal : ProcessControl.SigTerm);
         }
 

@@ -4,13 +4,13 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host.Master;
 
 /// <summary>
-/// The processes of the program sections (configuration manual 3.7). They are dealt with as workers are: a reload that
-/// succeeds signals those that run and starts the next, and one that fails ends everything.
+/// The processes of the program sections (configuration manual 3.7). They are treated like workers: a successful reload
+/// signals the running ones and starts new ones, and a program that fails stops everything.
 /// </summary>
-/// <param name="loop">The master's.</param>
-/// <param name="messages">Where starts are told.</param>
-/// <param name="prefix">How this program is started, up to its arguments.</param>
-/// <param name="ended">One ended, with this exit code.</param>
+/// <param name="loop">The master's event loop.</param>
+/// <param name="messages">Receives the messages about started programs.</param>
+/// <param name="prefix">The start of this program's argv, up to its own arguments.</param>
+/// <param name="ended">Called when a program has exited, with its exit code and a description of the cause.</param>
 internal sealed class MasterPrograms(
     EventLoop loop, Messages messages, IReadOnlyList<string> prefix, Action<MasterPrograms.Running, int, string> ended)
     : IDisposable
@@ -23,29 +23,33 @@ internal sealed class MasterPrograms(
         /// <summary>The section's name.</summary>
         public string Name => name;
 
-        /// <summary>Readable when it has ended.</summary>
+        /// <summary>The process's pidfd, which becomes readable when it has exited.</summary>
         public PidFd Process => process;
 
-        /// <summary>A reload came after it.</summary>
+        /// <summary>Whether a reload has succeeded since it was started.</summary>
         public bool Former { get; set; }
 
-        /// <summary>Reloads that it has seen.</summary>
+        /// <summary>The number of reloads since it was started.</summary>
         public int Reloads { get; set; }
 
         /// <summary>When it was started, ms of the loop's clock.</summary>
         public long Begun { get; } = EventLoop.Now;
     }
 
-    /// <summary>Those that run, as the configuration names them; then the former ones, the youngest first.</summary>
+    /// <summary>
+    /// The current programs in the order of the configuration, followed by the former ones, the newest first.
+    /// </summary>
     public IEnumerable<Running> All => _all.Where(p => !p.Former).Concat(_all.Where(p => p.Former).Reverse());
 
-    /// <summary>A reload begins.</summary>
+    /// <summary>Called when a reload begins.</summary>
     public void CountReload() => _all.ForEach(p => p.Reloads++);
 
-    /// <summary>The configuration is in use: its programs start, and those that ran are former ones.</summary>
-    /// <param name="report">What the worker said.</param>
-    /// <param name="masterSocket">Address of the master's socket; null: there is none.</param>
-    /// <param name="first">No reload: also those start that reloads leave alone.</param>
+    /// <summary>Starts the programs of a newly loaded configuration, and marks the running ones as former.</summary>
+    /// <param name="report">The new worker's report, which lists the programs.</param>
+    /// <param name="masterSocket">The address of the master CLI, or null if there is none.</param>
+    /// <param name="first">
+    /// True at the first start, which also starts the programs that a reload does not restart.
+    /// </param>
     public void Start(WorkerReport report, string? masterSocket, bool first)
     {
         _all.ForEach(p => p.Former = true);

@@ -7,15 +7,17 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host.Master;
 
 /// <summary>
-/// The way of a program section's command to its process: the master starts this program again (a process with threads
-/// cannot fork), which takes the program's user and group and then becomes it.
+/// Starts the command of a program section. A process with threads cannot fork, so the master starts Buoy again, and
+/// that process changes its user and group and then executes the command.
 /// </summary>
 internal static class ProgramStart
 {
-    /// <summary>The environment variable: user and group as numbers, or "-".</summary>
+    /// <summary>
+    /// The environment variable with the user and group IDs, separated by a comma. -1 leaves an ID unchanged.
+    /// </summary>
     private const string Variable = "BUOY_START_AS";
 
-    /// <summary>In the master: starts it.</summary>
+    /// <summary>In the master, starts the process for a program.</summary>
     public static PidFd Start(ProgramConfig program, IReadOnlyList<string> prefix, IReadOnlyList<string> environment)
     {
         string identity = string.Create(
@@ -26,7 +28,8 @@ internal static class ProgramStart
     }
 
     /// <summary>
-    /// In the process that is to become the program. Null: it is none; else the exit code, where that failed.
+    /// In the child, executes the program. Returns null if this process was not started for that, or an exit code if it
+    /// fails.
     /// </summary>
     public static int? Execute(string[] command, Messages messages)
     {

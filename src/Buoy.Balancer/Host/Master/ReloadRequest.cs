@@ -6,6 +6,8 @@ internal sealed class ReloadRequest
     /// <summary><c>hard-reload</c>: former workers get SIGTERM and do not drain.</summary>
     public bool Hard { get; set; }
 
-    /// <summary>Sessions that wait for the result: true if the new worker runs.</summary>
+    /// <summary>
+    /// The callbacks of the sessions that wait for the result. They get true if the new worker is running.
+    /// </summary>
     public Action<bool>? Done { get; set; }
 }

@@ -5,7 +5,7 @@ namespace Buoy.Balancer.Host.Master;
 /// <summary>One worker as its master sees it.</summary>
 internal sealed class Worker(PidFd process, int channel, int report) : IDisposable
 {
-    /// <summary>Its process, readable when it has ended.</summary>
+    /// <summary>The worker's pidfd, which becomes readable when it has exited.</summary>
     public PidFd Process => process;
 
     /// <summary>Its process id.</summary>
@@ -14,16 +14,16 @@ internal sealed class Worker(PidFd process, int channel, int report) : IDisposab
     /// <summary>Our end of the socket pair to its runtime API.</summary>
     public int Channel => channel;
 
-    /// <summary>Where it reports that it accepts; -1 once it has.</summary>
+    /// <summary>The pipe on which the worker reports that it is ready, or -1 once that has been read.</summary>
     public int Report { get; set; } = report;
 
-    /// <summary>It accepts connections, or did.</summary>
+    /// <summary>Whether the worker has reported that it accepts connections.</summary>
     public bool Ready { get; set; }
 
-    /// <summary>A younger one has taken its place.</summary>
+    /// <summary>Whether a newer worker has replaced it.</summary>
     public bool Former { get; set; }
 
-    /// <summary>Reloads that it has seen.</summary>
+    /// <summary>The number of reloads since it was started.</summary>
     public int Reloads { get; set; }
 
     /// <summary>When it was started, ms of the loop's clock.</summary>
