@@ -96,8 +96,14 @@ internal static class AcceptedEncodings
             {
                 var token = Split(value[range], out int quality);
                 var coding = token.SequenceEqual("*"u8) ? ContentCodings.All : Coding(token);
-                codings = quality > 0 ? codings | coding
-                    : coding == ContentCodings.All ? codings : codings & ~coding;
+                if (quality > 0)
+                {
+                    codings |= coding;
+                }
+                else if (coding != ContentCodings.All)
+                {
+                    codings &= ~coding;
+                }
             }
         }
 

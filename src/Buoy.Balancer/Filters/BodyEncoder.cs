@@ -26,9 +26,10 @@ internal sealed class BodyEncoder(EncodedBytes into)
 
     public CompressionAlgorithm Algorithm => _algorithm;
 
-    /// <summary>Bytes before and after compression.</summary>
+    /// <summary>The number of bytes before compression.</summary>
     public long Taken { get; private set; }
 
+    /// <summary>The number of bytes after compression.</summary>
     public long Given { get; private set; }
 
     /// <summary>Begins a body.</summary>
@@ -40,7 +41,8 @@ internal sealed class BodyEncoder(EncodedBytes into)
         _begun = false;
         _ended = false;
         _crc.Reset();
-        Taken = Given = 0;
+        Taken = 0;
+        Given = 0;
     }
 
     /// <summary>Begins a piece of output.</summary>
@@ -105,7 +107,8 @@ internal sealed class BodyEncoder(EncodedBytes into)
             uint low = _adler & 0xffff, high = _adler >> 16;
             foreach (byte b in content.Slice(at, Math.Min(WithoutOverflow, content.Length - at)))
             {
-                high += low += b;
+                low += b;
+                high += low;
             }
 
             _adler = (low % Modulus) | ((high % Modulus) << 16);

@@ -37,7 +37,9 @@ internal sealed class BodyFilters
 
     public BodyFilters Compress(CompressionAlgorithm algorithm, EncodedBytes into)
     {
-        (Encoder = _spareEncoder ??= new(into)).Start(algorithm);
+        _spareEncoder ??= new(into);
+        Encoder = _spareEncoder;
+        Encoder.Start(algorithm);
         _chunks.Reset();
         return this;
     }
@@ -97,14 +99,21 @@ internal sealed class BodyFilters
 
         for (int i = 0; i < _count; i++)
         {
-            if (_filters[i] is IBodyPacer pacer && (bytes = pacer.Allow(bytes, now, out long retryAt)) == 0)
+            if (_filters[i] is not IBodyPacer pacer)
+            {
+                continue;
+            }
+
+            bytes = pacer.Allow(bytes, now, out long retryAt);
+            if (bytes == 0)
             {
                 RetryAt = retryAt;
                 return false;
             }
         }
 
-        Spend(Granted = bytes, now);
+        Granted = bytes;
+        Spend(bytes, now);
         return true;
     }
 

@@ -76,7 +76,19 @@ internal struct ChunkDecoder
                 _left = (_left << 4) | (uint)(b <= '9' ? b - '0' : (b & 0xf) + 9);
                 break;
             case Part.Size or Part.Extension:
-                _part = b != '\n' ? Part.Extension : _left > 0 ? Part.Data : _skipsTrailers ? Part.Done : Part.Trailer;
+                if (b != '\n')
+                {
+                    _part = Part.Extension;
+                }
+                else if (_left > 0)
+                {
+                    _part = Part.Data;
+                }
+                else
+                {
+                    _part = _skipsTrailers ? Part.Done : Part.Trailer;
+                }
+
                 break;
             case Part.DataEnd when b == '\n':
                 _part = Part.Size;

@@ -37,8 +37,13 @@ internal static unsafe class CompressionChoice
             foreach (var range in value.Split((byte)','))
             {
                 var token = AcceptedEncodings.Split(value[range], out int quality);
-                if (quality > bestQuality
-                    && Find(config.Algorithms, token) is not CompressionAlgorithm.None and var found)
+                if (quality <= bestQuality)
+                {
+                    continue;
+                }
+
+                var found = Find(config.Algorithms, token);
+                if (found != CompressionAlgorithm.None)
                 {
                     best = found;
                     bestQuality = quality;
@@ -72,10 +77,17 @@ internal static unsafe class CompressionChoice
         SampleScope scope, CompressionAlgorithm algorithm, CompressionConfig config, bool response = true)
     {
         var m = response ? scope.Response : scope.Request;
-        if (m.Minor == 0 || (response && m.Status is < 200 or > 203)
-            || !IsFramed(m, out bool chunked) || !TypeMatches(m, config)
-            || IsShort(m, config)
-            || m.Find("content-encoding"u8) >= 0 || ForbidsTransform(m) || !TagAllows(m, out int tag))
+        if (m.Minor == 0 || (response && m.Status is < 200 or > 203))
+        {
+            return false;
+        }
+
+        if (!IsFramed(m, out bool chunked) || !TypeMatches(m, config) || IsShort(m, config))
+        {
+            return false;
+        }
+
+        if (m.Find("content-encoding"u8) >= 0 || ForbidsTransform(m) || !TagAllows(m, out int tag))
         {
             return false;
         }
@@ -169,8 +181,11 @@ internal static unsafe class CompressionChoice
         return chunked || m.IsUnsized || (length >= 0 && !m.Lines[length].ValueBytes.SequenceEqual("0"u8));
     }
 
-    private static bool IsShort(HttpMessage m, CompressionConfig config) => m.Find("content-length"u8) is >= 0 and var i
-        && long.TryParse(m.Lines[i].ValueBytes, out long length) && length < config.Smallest;
+    private static bool IsShort(HttpMessage m, CompressionConfig config)
+    {
+        int i = m.Find("content-length"u8);
+        return i >= 0 && long.TryParse(m.Lines[i].ValueBytes, out long length) && length < config.Smallest;
+    }
 
     private static bool TypeMatches(HttpMessage m, CompressionConfig config)
     {
@@ -244,7 +259,8 @@ internal static unsafe class CompressionChoice
         int last = -1;
         for (int at = m.Find("vary"u8); at >= 0; at = m.Find("vary"u8, at + 1))
         {
-            var list = m.Lines[last = at].ValueBytes;
+            last = at;
+            var list = m.Lines[at].ValueBytes;
             foreach (var part in list.Split((byte)','))
             {
                 if (Ascii.EqualsIgnoreCase(list[part].Trim(" \t"u8), "accept-encoding"u8))

@@ -112,9 +112,20 @@ public sealed record AgentReply
         }
 
         string more = comment.Length > 0 ? comment : extra ?? "";
-        string info = warning is not null ? $"agent warns : {warning}"
-            : error is not null && state is null ? $"agent reports an error : {error}{Bracket(comment)}"
-            : state is not null ? $"via agent : {state}{Bracket(more)}" : "";
+        string info = "";
+        if (warning is not null)
+        {
+            info = $"agent warns : {warning}";
+        }
+        else if (state is not null)
+        {
+            info = $"via agent : {state}{Bracket(more)}";
+        }
+        else if (error is not null)
+        {
+            info = $"agent reports an error : {error}{Bracket(comment)}";
+        }
+
         return new AgentReply
         {
             Info = info, Admin = admin, Percent = percent, Weight = weight, MaxConn = max,

@@ -2,7 +2,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Health;
 
-/// <content>Does a reply match what an expect rule wants?</content>
+/// <content>Matches a reply against an expect rule.</content>
 public sealed partial class CheckRun
 {
     private CheckEffect MatchTcp(CheckExpect e, ReadOnlySpan<byte> bytes)
@@ -76,7 +76,8 @@ public sealed partial class CheckRun
             return made;
         }
 
-        string why = made is null ? "Failed to parse hexastring resulting of eval of a log-format string"
+        string why = made is null
+            ? "Failed to parse hexastring resulting of eval of a log-format string"
             : "log-format string evaluated to an empty string";
         failed = Fail(CheckStatus.L7Response, _code, WithComment(why, e));
         return null;
@@ -144,8 +145,8 @@ public sealed partial class CheckRun
                 WithComment(ExpectText(e.OnError) ?? "HTTP content check could not find a response body", e));
         }
 
-        int min = e.Match == CheckMatch.String && e.PatternText is null && e.MinRecv > e.Pattern.Length
-            ? e.Pattern.Length : e.MinRecv;
+        bool isFixedString = e.Match == CheckMatch.String && e.PatternText is null;
+        int min = isFixedString && e.MinRecv > e.Pattern.Length ? e.Pattern.Length : e.MinRecv;
         if (more && body.Length < min)
         {
             return new(CheckAction.Read);

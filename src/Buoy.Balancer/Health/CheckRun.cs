@@ -3,8 +3,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Health;
 
 /// <summary>
-/// One run of a check's script (configuration manual 4.2 <c>tcp-check</c>, <c>http-check</c>). Pure: told what happened
-/// on the connection, it says what to do next.
+/// One run of a check's script (configuration manual 4.2 <c>tcp-check</c>, <c>http-check</c>). It does no I/O: the
+/// caller reports each event on the connection, and gets the next action in return.
 /// <code>
 ///   Begin ─▶ Connect ─▶ OnConnected ─▶ Send ─▶ OnSent ─▶ Read ─▶ OnData … OnClosed ─▶ the next step, or Done
 ///                └ OnConnectFailed, OnExpired at any time ─▶ Done
@@ -190,7 +190,9 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             switch (script.Steps[_at])
             {
                 case CheckConnect c:
-                    _connected = _shaking = _encrypted = false;
+                    _connected = false;
+                    _shaking = false;
+                    _encrypted = false;
                     return new(CheckAction.Connect, Fixed(c));
                 case CheckSetVariable set:
                     Know();
@@ -236,8 +238,8 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             return rule;
         }
 
-        return rule with { Port = (int)((Samples?.Number(expression) ?? 0) & ushort.MaxValue) is > 0 and var port
-            ? port : null };
+        int port = (int)((Samples?.Number(expression) ?? 0) & ushort.MaxValue);
+        return rule with { Port = port > 0 ? port : null };
     }
 
     /// <summary>Evaluates a text to bytes. Returns null if it should be hexadecimal digits and is not.</summary>
@@ -279,12 +281,30 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     private CheckEffect Passed()
     {
         bool talked = !script.PassesInSilence && script.Steps.Any(s => s is CheckSend or CheckHttpSend or CheckExpect);
-        var last = ReferenceEquals(_passed, script.Steps.Count > 0 ? script.Steps[^1] : null) ? _passed : null;
-        var status = !talked ? _encrypted ? CheckStatus.L6Ok : CheckStatus.L4Ok : last?.OkStatus ?? CheckStatus.L7Ok;
-        bool any = script.Flavor == CheckFlavor.TcpRules
+        var lastStep = script.Steps.Count > 0 ? script.Steps[^1] : null;
+        var last = ReferenceEquals(_passed, lastStep) ? _passed : null;
+        CheckStatus status;
+        if (talked)
+        {
+            status = last?.OkStatus ?? CheckStatus.L7Ok;
+        }
+        else
+        {
+            status = _encrypted ? CheckStatus.L6Ok : CheckStatus.L4Ok;
+        }
+
+        bool hasTcpRules = script.Flavor == CheckFlavor.TcpRules
             && script.Steps.Any(s => s is CheckConnect or CheckSend or CheckExpect);
-        string info = last is { CodeInReply: true } ? FirstLine(last.ErrorTextAt ?? 0)
-            : ExpectText(last?.OnSuccess) ?? (any ? "(tcp-check)" : _note);
+        string info;
+        if (last is { CodeInReply: true })
+        {
+            info = FirstLine(last.ErrorTextAt ?? 0);
+        }
+        else
+        {
+            info = ExpectText(last?.OnSuccess) ?? (hasTcpRules ? "(tcp-check)" : _note);
+        }
+
         return Done(new CheckReport(status, last is null ? _code : Code(last), Cut(info)));
     }
 

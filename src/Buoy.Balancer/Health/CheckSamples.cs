@@ -102,14 +102,17 @@ internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int se
     {
         scope.Temporary.Reset();
         scope.Now = Now();
-        scope.Backend = scope.CurrentProxy = backend;
+        scope.CurrentProxy = backend;
+        scope.Backend = backend;
         scope.Server = server;
-        scope.IsResponse = scope.Final = true;
+        scope.Final = true;
+        scope.IsResponse = true;
         scope.SessionVariables = _session;
         scope.CheckVariables = _check;
         scope.ServerFd = Socket();
         scope.AskServerAddresses();
-        bool http = scope.Http = _reply is not null;
+        bool http = _reply is not null;
+        scope.Http = http;
         scope.ResponseBytes = http || _length == 0 ? null : Fixed(_received);
         scope.ResponseLength = http ? 0 : _length;
         scope.Response.Clear();

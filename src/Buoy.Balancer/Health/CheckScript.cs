@@ -52,10 +52,16 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
         CheckSend send => send.Text is not null,
         CheckHttpSend http => http.Uri?.Format is not null || http.Body?.Format is not null
             || http.Headers.Any(h => h.Value.Format is not null),
-        CheckExpect e => e.PatternText is not null || e.CodeExpression is not null || e.OnSuccess?.Format is not null
-            || e.OnError?.Format is not null || e.Name?.Text.Format is not null || e.Value?.Text.Format is not null,
+        CheckExpect expect => HasExpressions(expect),
         _ => false,
     });
+
+    private static bool HasExpressions(CheckExpect e)
+    {
+        bool hasMessageFormat = e.OnSuccess?.Format is not null || e.OnError?.Format is not null;
+        bool hasHeaderFormat = e.Name?.Text.Format is not null || e.Value?.Text.Format is not null;
+        return e.PatternText is not null || e.CodeExpression is not null || hasMessageFormat || hasHeaderFormat;
+    }
 
     /// <summary>The script of a backend.</summary>
     public static CheckScript Of(ICheckedSection section, int bufferSize, int maxHeaders = 101)

@@ -117,7 +117,8 @@ public sealed record CheckTls
             return null;
         }
 
-        string? name = rule?.ServerName ?? (line ? ServerName : null) ?? (ChecksAskForHost ? run?.Host() : null);
+        string? configuredName = rule?.ServerName ?? (line ? ServerName : null);
+        string? name = configuredName ?? (ChecksAskForHost ? run?.Host() : null);
         var protocols = rule?.Protocols ?? (line ? Protocols : null) ?? TrafficProtocols;
         return new TlsClientSession(Context, name, name ?? VerifyName, Wire(protocols));
     }

@@ -74,8 +74,15 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
                 continue;
             }
 
-            if (value is null || (full ? value.Matches(h.Value, wanted, false)
-                : h.Value.Split(',').Any(v => value.Matches(v.Trim(' ', '\t'), wanted, false))))
+            if (value is null)
+            {
+                return true;
+            }
+
+            bool matches = full
+                ? value.Matches(h.Value, wanted, false)
+                : h.Value.Split(',').Any(v => value.Matches(v.Trim(' ', '\t'), wanted, false));
+            if (matches)
             {
                 return true;
             }
@@ -154,10 +161,16 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
                 + rest.TrimStart(' ');
         }
 
-        if (line.Length < 12 || !line.StartsWith("HTTP/", StringComparison.Ordinal) || !char.IsAsciiDigit(line[5])
-            || line[6] != '.' || !char.IsAsciiDigit(line[7]) || line[8] != ' '
+        if (line.Length < 12 || !line.StartsWith("HTTP/", StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        bool hasVersion = char.IsAsciiDigit(line[5]) && line[6] == '.' && char.IsAsciiDigit(line[7]) && line[8] == ' ';
+        bool endsAfterCode = line.Length == 12 || line[12] == ' ';
+        if (!hasVersion || !endsAfterCode
             || !int.TryParse(line.AsSpan(9, 3), NumberStyles.None, CultureInfo.InvariantCulture, out int code)
-            || (line.Length > 12 && line[12] != ' ') || code < 100)
+            || code < 100)
         {
             return false;
         }

@@ -38,7 +38,14 @@ public sealed partial class ServerHealth
         }
 
         State = state == OperationalState.Starting && SlowStart <= 0 ? OperationalState.Running : state;
-        Health = State == OperationalState.Stopped ? Math.Min(health ?? 0, Rise - 1)
-            : Math.Clamp(health ?? (State == OperationalState.Stopping ? Health : Full), Rise, Full);
+        if (State == OperationalState.Stopped)
+        {
+            Health = Math.Min(health ?? 0, Rise - 1);
+        }
+        else
+        {
+            int fallback = State == OperationalState.Stopping ? Health : Full;
+            Health = Math.Clamp(health ?? fallback, Rise, Full);
+        }
     }
 }

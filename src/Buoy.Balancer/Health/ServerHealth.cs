@@ -70,14 +70,14 @@ public enum HealthEffect
 }
 
 /// <summary>
-/// The health of one server: rise, fall and the operational state (configuration manual 5.2). Pure.
+/// The health of one server: rise, fall and the operational state (configuration manual 5.2). It does no I/O.
 /// <code>
 ///            health = 0          0 &lt; health &lt; rise        rise … rise+fall-1
 ///            Stopped       →     Stopped, going up    →    Running (Starting while slowstart lasts)
 ///            Stopped       ←           failed: 0      ←    failed at rise
 /// </code>
-/// A server starts Running with health = rise: the first failed check takes it down, the first passed one makes it
-/// full.
+/// A server starts Running with health = rise. The first failed check takes it down, and the first passed check gives
+/// it full health.
 /// </summary>
 public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool hasCheck = true, bool hasAgent = false)
 {

@@ -34,7 +34,8 @@ internal ref struct SpopReader(ReadOnlySpan<byte> frame)
     public ulong Number()
     {
         ulong number = Byte();
-        for (var (shift, hasMore) = (4, number >= 240); hasMore; shift += 7)
+        bool hasMore = number >= 240;
+        for (int shift = 4; hasMore; shift += 7)
         {
             HasFailed |= shift > 60;
             byte next = Byte();

@@ -38,8 +38,15 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         SpopWriter.Pair(pairs, "supported-versions"u8, new SpopValue(SampleType.Str, 0, "2.0"u8));
         SpopWriter.Pair(pairs, "max-frame-size"u8, FrameSize);
         SpopWriter.Pair(pairs, "capabilities"u8, new SpopValue(SampleType.Str, 0, Pipelines ? "pipelining"u8 : []));
-        SpopWriter.Pair(pairs, engineId.IsEmpty ? "healthcheck"u8 : "engine-id"u8,
-            engineId.IsEmpty ? new SpopValue(SampleType.Bool, 1) : new SpopValue(SampleType.Str, 0, engineId));
+        if (engineId.IsEmpty)
+        {
+            SpopWriter.Pair(pairs, "healthcheck"u8, new SpopValue(SampleType.Bool, 1));
+        }
+        else
+        {
+            SpopWriter.Pair(pairs, "engine-id"u8, new SpopValue(SampleType.Str, 0, engineId));
+        }
+
         _ = Send(Hello, 0, pairs.Bytes);
     }
 
@@ -90,10 +97,32 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
             input = input[(4 + (int)length)..];
             byte type = frame.Byte();
             bool isWhole = frame.Take(4) is [.., var flags] && (flags & 3) == 1;
-            (stream, ulong number) = (frame.Number(), frame.Number());
-            Status = frame.HasFailed ? SpopStatus.Invalid : type == AgentDisconnect ? ReadDisconnect(frame)
-                : (type == AgentHello) == IsOpen ? SpopStatus.Invalid : !isWhole ? SpopStatus.Fragmented
-                : type == AgentHello ? ReadHello(frame) : null;
+            stream = frame.Number();
+            ulong number = frame.Number();
+
+            // AGENT-HELLO must be the first frame, and must not come again.
+            bool isOutOfOrder = (type == AgentHello) == IsOpen;
+            if (frame.HasFailed)
+            {
+                Status = SpopStatus.Invalid;
+            }
+            else if (type == AgentDisconnect)
+            {
+                Status = ReadDisconnect(frame);
+            }
+            else if (isOutOfOrder)
+            {
+                Status = SpopStatus.Invalid;
+            }
+            else if (!isWhole)
+            {
+                Status = SpopStatus.Fragmented;
+            }
+            else if (type == AgentHello)
+            {
+                Status = ReadHello(frame);
+            }
+
             IsOpen |= Status is null;
             if (Status is null && type == Ack && number == 1)
             {
@@ -164,7 +193,8 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
 
     private int ReadDisconnect(SpopReader frame)
     {
-        (int status, Message) = (SpopStatus.Unknown, "");
+        int status = SpopStatus.Unknown;
+        Message = "";
         while (!frame.Rest.IsEmpty)
         {
             var name = frame.Text();

@@ -194,7 +194,8 @@ internal sealed class BalancerProcess : IDisposable
             SetDeadline();
         }
 
-        if (_state.Config.Global.Grace is > 0 and var grace)
+        var grace = _state.Config.Global.Grace;
+        if (grace > 0)
         {
             _loop.Schedule(grace, StopListening);
         }
@@ -215,7 +216,7 @@ internal sealed class BalancerProcess : IDisposable
 
     private void SetDeadline()
     {
-        if (_state.Config.Global.HardStopAfter is > 0 and var after)
+        if (_state.Config.Global.HardStopAfter is { } after && after > 0)
         {
             _hardStopAt = Math.Min(_hardStopAt, EventLoop.Now + _state.Config.Global.Grace + after);
         }
@@ -234,7 +235,12 @@ internal sealed class BalancerProcess : IDisposable
     private void SetPaused(bool paused)
     {
         _state.StandsBy = paused;
-        foreach (var p in _stopping ? [] : _state.Config.Proxies.Where(static p => !p.Disabled && p.Binds.Count > 0))
+        if (_stopping)
+        {
+            return;
+        }
+
+        foreach (var p in _state.Config.Proxies.Where(static p => !p.Disabled && p.Binds.Count > 0))
         {
             _plane.SetFrontend(p.Index, !paused);
 
@@ -348,8 +354,20 @@ internal sealed class BalancerProcess : IDisposable
 
             int active = p.Servers.Count(s => !s.Backup && _state.Servers[s.Index].Eligible != 0);
             int backup = p.Servers.Count(s => s.Backup && _state.Servers[s.Index].Eligible != 0);
-            string has = p.Servers.Count == 0 ? "no servers" : active + backup == 0 ? "no server available !"
-                : $"{active} active servers and {backup} backup servers available";
+            string has;
+            if (p.Servers.Count == 0)
+            {
+                has = "no servers";
+            }
+            else if (active + backup == 0)
+            {
+                has = "no server available !";
+            }
+            else
+            {
+                has = $"{active} active servers and {backup} backup servers available";
+            }
+
             var c = _state.Counters;
             Say(p.Index, $"SIGHUP: Proxy {p.Name} has {has}{(has.EndsWith('!') ? "" : ".")} Conn: act(FE+BE): "
                 + $"{c.Sum(c.Frontend(p.Index), Counter.SessionsCurrent)}+"
@@ -425,7 +443,8 @@ internal sealed class BalancerProcess : IDisposable
     {
         const int Again = 11;
         _supervisor.SendHeartbeat(_state.InternalErrors.Count);
-        if (_heartbeat is >= 0 and var pipe && ProcessControl.WriteByte(pipe, (byte)'.') is not (0 or Again))
+        int pipe = _heartbeat;
+        if (pipe >= 0 && ProcessControl.WriteByte(pipe, (byte)'.') is not (0 or Again))
         {
             _heartbeat = -1;
             ProcessControl.Close(pipe);

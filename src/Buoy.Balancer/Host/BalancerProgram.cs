@@ -313,7 +313,12 @@ public static class BalancerProgram
         ProcSelf.Keep();
         void StopOlder()
         {
-            foreach (int pid in role is null ? line.OldPids : [])
+            if (role is not null)
+            {
+                return;
+            }
+
+            foreach (int pid in line.OldPids)
             {
                 ProcessControl.Kill(pid, line.OldPidsTerminate ? ProcessControl.SigTerm : ProcessControl.SigUsr1);
             }
@@ -339,8 +344,12 @@ public static class BalancerProgram
     private static void Adopt(
         IDataPlane plane, BalancerConfig config, CommandLine line, WorkerRole? role, Messages messages)
     {
-        string? from = role is { Former: >= 0 } ? FormattableString.Invariant($"sockpair@{role.Former}")
-            : role is { Former: WorkerRole.NoFormer } ? null : line.TransferFrom;
+        string? from = role switch
+        {
+            { Former: >= 0 } => FormattableString.Invariant($"sockpair@{role.Former}"),
+            { Former: WorkerRole.NoFormer } => null,
+            _ => line.TransferFrom,
+        };
         if (from is not null)
         {
             plane.Adopt(SocketTransfer.Fetch(from, messages));

@@ -61,7 +61,7 @@ public static class Limits
     /// </summary>
     internal static BalancerConfig? Apply(BalancerConfig config, int? maxConn, int? proxyMaxConn, Messages messages)
     {
-        long most = config.Global.Tuning.Files is > 0 and var bound ? bound : MaxFiles;
+        long most = config.Global.Tuning.Files > 0 ? config.Global.Tuning.Files : MaxFiles;
         long hard = Math.Min(config.Global.UlimitN ?? ProcessControl.OpenFilesHardLimit(), most);
         int shards = config.Global.NbThread ?? Environment.ProcessorCount;
         int checks = config.Servers.Count(s => s.Check);
@@ -91,8 +91,20 @@ public static class Limits
 
         // The control thread's descriptors come on top too, so that they never keep a configuration from starting.
         long services = Math.Min(ServiceDescriptors(config), Math.Max(0, room / 4));
-        int max = maxConn is > 0 ? maxConn.Value
-            : config.Global.MaxConn is > 0 and var set ? set : (int)Math.Max(1, (room - services) / 2);
+        int max;
+        if (maxConn is > 0)
+        {
+            max = maxConn.Value;
+        }
+        else if (config.Global.MaxConn is > 0)
+        {
+            max = config.Global.MaxConn.Value;
+        }
+        else
+        {
+            max = (int)Math.Max(1, (room - services) / 2);
+        }
+
         long needed = config.Global.UlimitN ?? (2L * max) + own;
         try
         {
@@ -140,15 +152,23 @@ public static class Limits
         mark -= Math.Min((mark - permanent) / 4, (2L * shards) + ((mark - permanent) / 16));
 
         int proxyDefault = proxyMaxConn is > 0 ? proxyMaxConn.Value : max;
+        ProxyConfig WithMaxConn(ProxyConfig p)
+        {
+            if (p.MaxConn > 0 || !p.HasFrontend)
+            {
+                return p;
+            }
+
+            return p with { MaxConn = p.Udp is null ? proxyDefault : Flows(p) };
+        }
+
         return config with
         {
             Global = config.Global with
             {
                 MaxConn = max, TrafficDescriptors = (int)mark, PipeDescriptors = (int)((permanent + mark) / 2),
             },
-            Proxies = [.. config.Proxies.Select(
-                p => p.MaxConn > 0 || !p.HasFrontend ? p
-                    : p with { MaxConn = p.Udp is null ? proxyDefault : Flows(p) })],
+            Proxies = [.. config.Proxies.Select(WithMaxConn)],
         };
     }
 

@@ -98,28 +98,40 @@ internal sealed class CommandLine
         switch (o)
         {
             case "-v":
-                return Version = true;
+                Version = true;
+                return true;
             case "-vv":
-                return Version = BuildOptions = true;
+                Version = true;
+                BuildOptions = true;
+                return true;
             case "-c":
-                return Check = true;
+                Check = true;
+                return true;
             case "-d" or "-db":
-                return Foreground = true;
+                Foreground = true;
+                return true;
             case "-D":
-                return Daemon = true;
+                Daemon = true;
+                return true;
             case "-q":
-                return Quiet = true;
+                Quiet = true;
+                return true;
             case "-V":
-                return Verbose = true;
+                Verbose = true;
+                return true;
             case "-W" or "-Ws":
                 Notify |= o == "-Ws";
-                return MasterWorker = true;
+                MasterWorker = true;
+                return true;
             case "-dW":
-                return WarningsFail = true;
+                WarningsFail = true;
+                return true;
             case "-dr":
-                return IgnoreUnresolved = true;
+                IgnoreUnresolved = true;
+                return true;
             case "-dD":
-                return Diagnosing = true;
+                Diagnosing = true;
+                return true;
             case "-dG" or "-dL" or "-dM":
                 return true;
             case "-dK" or "-dC" or "-dc" or "-dt":
@@ -127,7 +139,8 @@ internal sealed class CommandLine
                 i = args.Count;
                 return true;
             case "-4":
-                return OnlyIpv4 = true;
+                OnlyIpv4 = true;
+                return true;
             case "-sf" or "-st":
                 OldPidsTerminate = o == "-st";
                 while (i + 1 < args.Count

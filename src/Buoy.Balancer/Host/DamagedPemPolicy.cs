@@ -11,8 +11,8 @@ internal static class DamagedPemPolicy
 {
     public static bool Refuses(CommandLine line, WorkerRole? role)
     {
-        if (Variable(DamagedPemSetting.Variable) is (DamagedPemSetting.Refuse or DamagedPemSetting.Accept)
-            and var wanted)
+        string? wanted = Variable(DamagedPemSetting.Variable);
+        if (wanted is DamagedPemSetting.Refuse or DamagedPemSetting.Accept)
         {
             return wanted == DamagedPemSetting.Refuse;
         }

@@ -32,11 +32,16 @@ internal static class StartCheck
 
         foreach (var bind in config.Binds.Where(b => !config.Proxies[b.Proxy].Disabled))
         {
-            string? problem =
-                bind.UnixPath is { } path && path.StartsWith('/') && IsMissing(Path.GetDirectoryName(path))
-                ? $"cannot bind UNIX socket (No such file or directory) [{path}]"
-                : bind.EndPoint is not null && BindError(bind) is { } error
-                    ? $"cannot bind socket ({error}) for [{bind.EndPoint}]" : null;
+            string? problem = null;
+            if (bind.UnixPath is { } path && path.StartsWith('/') && IsMissing(Path.GetDirectoryName(path)))
+            {
+                problem = $"cannot bind UNIX socket (No such file or directory) [{path}]";
+            }
+            else if (bind.EndPoint is not null && BindError(bind) is { } error)
+            {
+                problem = $"cannot bind socket ({error}) for [{bind.EndPoint}]";
+            }
+
             if (problem is not null)
             {
                 yield return $"Binding [{bind.Place}] for frontend {config.Proxies[bind.Proxy].Name}: {problem}";

@@ -54,7 +54,8 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
     {
         if (Inherited(Variable) is { } listener)
         {
-            loop.Add(_listener = listener, PollEvents.Readable, _ => Accept());
+            _listener = listener;
+            loop.Add(listener, PollEvents.Readable, _ => Accept());
             Accept();
         }
         else if (Inherited(FormerVariable) is { } connected)
@@ -117,8 +118,14 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
 
     private void Accept()
     {
-        while (loop.Accept(_listener) is >= 0 and var fd)
+        while (true)
         {
+            int fd = loop.Accept(_listener);
+            if (fd < 0)
+            {
+                return;
+            }
+
             Attach(fd);
         }
     }
@@ -126,7 +133,8 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
     private void Attach(int fd)
     {
         Close(ref _daemon);
-        loop.Add(_daemon = fd, PollEvents.Readable, _ => Read());
+        _daemon = fd;
+        loop.Add(fd, PollEvents.Readable, _ => Read());
         Read();
         Introduce();
     }

@@ -50,7 +50,10 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
         var role = new WorkerRole(n[0], n[1], n[2], n[3], n[4] != 0, n[5]);
         foreach (int fd in (int[])[role.Channel, role.Report, role.Former])
         {
-            _ = fd < 0 || DescriptorPassing.SetInheritable(fd, false);
+            if (fd >= 0)
+            {
+                _ = DescriptorPassing.SetInheritable(fd, false);
+            }
         }
 
         if (role.MasterSocket >= 0)

@@ -30,7 +30,8 @@ public sealed class AddressNetwork
         }
 
         byte[] bytes = address.GetAddressBytes();
-        if ((parts.Length < 2 ? Bits(bytes.Length * 8, bytes.Length) : Mask(parts[1], bytes.Length)) is not { } mask)
+        byte[]? mask = parts.Length < 2 ? Bits(bytes.Length * 8, bytes.Length) : Mask(parts[1], bytes.Length);
+        if (mask is null)
         {
             return null;
         }

@@ -79,8 +79,12 @@ internal static class AddressParser
                     return new("", null, 0, 0, "") { UnixPath = $"\0{rest}\0" };
                 case "mptcp" or "mptcp4" or "mptcp6":
                     context.Ignored($"{prefix}@", "plain TCP is used");
-                    family = prefix[^1] == '4' ? AddressFamily.InterNetwork
-                        : prefix[^1] == '6' ? AddressFamily.InterNetworkV6 : family;
+                    family = prefix[^1] switch
+                    {
+                        '4' => AddressFamily.InterNetwork,
+                        '6' => AddressFamily.InterNetworkV6,
+                        _ => AddressFamily.Unspecified,
+                    };
                     break;
                 case "fd" when !descriptors:
                     throw new ConfigurationException($"a file descriptor is not acceptable here in '{text}'");

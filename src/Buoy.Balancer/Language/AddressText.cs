@@ -46,7 +46,11 @@ internal static class AddressText
         for (int i = 0, zeros = 0; i < count; i++)
         {
             zeros = groups[i] == 0 ? zeros + 1 : 0;
-            (gap, longest) = zeros > longest ? (i + 1 - zeros, zeros) : (gap, longest);
+            if (zeros > longest)
+            {
+                gap = i + 1 - zeros;
+                longest = zeros;
+            }
         }
 
         for (int i = 0; i < groups.Length; i++)

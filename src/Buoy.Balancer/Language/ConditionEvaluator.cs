@@ -34,8 +34,13 @@ internal sealed class ConditionEvaluator
     private int _at;
     private int _depth;
 
-    private ConditionEvaluator(string text, Func<string, string?> variable, RuntimeOptions options, string version) =>
-        (_text, _variable, _options, _version) = (text, variable, options, Numbers(version));
+    private ConditionEvaluator(string text, Func<string, string?> variable, RuntimeOptions options, string version)
+    {
+        _text = text;
+        _variable = variable;
+        _options = options;
+        _version = Numbers(version);
+    }
 
     /// <summary>
     /// Evaluates a condition whose quotes and variables are already resolved. A condition from the command line must go
@@ -92,13 +97,17 @@ internal sealed class ConditionEvaluator
     private bool And()
     {
         bool value = Term();
-        while (Skip() is var start && Take("&&"))
+        while (true)
         {
+            int start = Skip();
+            if (!Take("&&"))
+            {
+                return value;
+            }
+
             Require(start);
             value &= Term();
         }
-
-        return value;
     }
 
     /// <summary>Throws if the text ends here. The message shows the text from <paramref name="start"/> on.</summary>
@@ -233,7 +242,8 @@ internal sealed class ConditionEvaluator
             "awslc_api_atleast" or "awslc_api_before" => false,
             "ssllib_name_startswith" => LibraryName.StartsWith(a, StringComparison.Ordinal)
                 && Tls.TlsLibrary.Problem is null,
-            _ => LibraryVersion is { } own && Compare(a, own) <= 0 == (name == "openssl_version_atleast"),
+            "openssl_version_atleast" => LibraryVersion is { } own && Compare(a, own) <= 0,
+            _ => LibraryVersion is { } own && Compare(a, own) > 0,
         };
     }
 
@@ -312,9 +322,17 @@ internal sealed class ConditionEvaluator
     private static int[] Numbers(string version)
     {
         string[] parts = version.Split('-')[0].Split('.');
-        return [.. Enumerable.Range(0, VersionParts).Select(i => i < parts.Length && int.TryParse(
-            parts[i].AsSpan().TrimEnd("abcdefghijklmnopqrstuvwxyz"), NumberStyles.None, CultureInfo.InvariantCulture,
-            out int number) ? number : 0)];
+        int[] numbers = new int[VersionParts];
+        for (int i = 0; i < Math.Min(parts.Length, VersionParts); i++)
+        {
+            var digits = parts[i].AsSpan().TrimEnd("abcdefghijklmnopqrstuvwxyz");
+            if (int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int number))
+            {
+                numbers[i] = number;
+            }
+        }
+
+        return numbers;
     }
 
     /// <summary>

@@ -78,7 +78,8 @@ internal static class LineReader
             }
             else
             {
-                (inWord, _) = (true, word.Append(c));
+                inWord = true;
+                word.Append(c);
             }
         }
 

@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Language;
 
 /// <content>
-/// Numbers whose word may go on after them. Releases started with such files, so the rest causes a warning that does
-/// not fail <c>zero-warning</c>.
+/// Parses numbers that may have trailing characters. Earlier releases started with such files, so those characters
+/// cause a warning that does not fail <c>zero-warning</c>.
 /// </content>
 internal partial class ParseContext
 {

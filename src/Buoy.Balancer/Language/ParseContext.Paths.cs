@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Language;
 
-/// <content><c>default-path</c>: where relative paths of files that are named in the configuration begin.</content>
+/// <content><c>default-path</c>: the directory against which relative paths are resolved.</content>
 internal partial class ParseContext
 {
     private string _pathMode = "current";
@@ -11,7 +11,8 @@ internal partial class ParseContext
     /// </summary>
     public string FilePath(string path)
     {
-        if (ByteText.ToSystem(path) is var name && (name.StartsWith('/') || name.Length == 0))
+        string name = ByteText.ToSystem(path);
+        if (name.StartsWith('/') || name.Length == 0)
         {
             return name;
         }
@@ -67,7 +68,8 @@ internal partial class ParseContext
         }
         else
         {
-            (_pathMode, _pathOrigin) = (mode, this[2]);
+            _pathMode = mode;
+            _pathOrigin = this[2];
         }
     }
 }

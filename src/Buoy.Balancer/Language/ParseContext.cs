@@ -54,8 +54,18 @@ internal partial class ParseContext(Func<string, string?> environment)
         ".FILE" => Place.File,
         ".LINE" => Place.Line.ToString(System.Globalization.CultureInfo.InvariantCulture),
         ".SECTION" => Section,
-        _ => _set.TryGetValue(name, out var v) ? v : environment(name) is { } text ? ByteText.FromSystem(text) : null,
+        _ => EnvironmentVariable(name),
     };
+
+    private string? EnvironmentVariable(string name)
+    {
+        if (_set.TryGetValue(name, out string? value))
+        {
+            return value;
+        }
+
+        return environment(name) is { } text ? ByteText.FromSystem(text) : null;
+    }
 
     /// <summary>
     /// Sets an environment variable for the following lines, or removes it if the value is null. With

@@ -58,13 +58,13 @@ internal static class Units
     /// </summary>
     public static long? Size(string text)
     {
-        if (text is [>= '0' and <= '9', ..] && Size(text, out string rest) is <= uint.MaxValue and var size
-            && rest.Length == 0)
+        if (text is not [>= '0' and <= '9', ..])
         {
-            return size;
+            return null;
         }
 
-        return null;
+        long size = Size(text, out string rest);
+        return size <= uint.MaxValue && rest.Length == 0 ? size : null;
     }
 
     /// <summary>The size at the start of the text; <paramref name="rest"/> is what follows its unit.</summary>
@@ -120,14 +120,23 @@ internal static class Units
 
         decimal factor = suffix switch
         {
-            "" => unit, "us" => 0.001m, "ms" => 1, "s" => 1000, "m" => 60_000, "h" => 3_600_000, "d" =>
-                86_400_000, _ => 0,
+            "" => unit,
+            "us" => 0.001m,
+            "ms" => 1,
+            "s" => 1000,
+            "m" => 60_000,
+            "h" => 3_600_000,
+            "d" => 86_400_000,
+            _ => 0,
         };
         if (factor == 0)
         {
-            int unitLength = suffix.StartsWith("ms", StringComparison.Ordinal)
-                || suffix.StartsWith("us", StringComparison.Ordinal) ? 2
-                : suffix[0] is 's' or 'm' or 'h' or 'd' ? 1 : 0;
+            int unitLength = suffix switch
+            {
+                ['m' or 'u', 's', ..] => 2,
+                ['s' or 'm' or 'h' or 'd', ..] => 1,
+                _ => 0,
+            };
             unexpected = suffix.Substring(Math.Min(unitLength, suffix.Length - 1), 1);
             if (unitLength > 0 && suffix.Length > unitLength)
             {

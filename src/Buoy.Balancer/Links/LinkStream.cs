@@ -28,7 +28,8 @@ internal sealed class LinkStream : IDisposable
 
     public LinkStream(int fd, LinkTls? tls, ReadOnlySpan<byte> header)
     {
-        (Fd, _tls) = (fd, tls?.Open());
+        Fd = fd;
+        _tls = tls?.Open();
         _wire = _tls?.Records ?? [];
         _wire.InsertRange(0, header);
     }
@@ -73,7 +74,8 @@ internal sealed class LinkStream : IDisposable
         if (count <= 0)
         {
             HasFailed |= count is not (0 or Again);
-            return HasEnded |= count != Again;
+            HasEnded |= count != Again;
+            return HasEnded;
         }
 
         if (_tls is null)
@@ -97,18 +99,23 @@ internal sealed class LinkStream : IDisposable
     /// </summary>
     public int Send(ReadOnlySpan<byte> data)
     {
-        if (_tls is { IsOpen: true } && _encrypted == 0 && !data.IsEmpty
-            && !_tls.Send(data[..(_encrypted = Math.Min(data.Length, Slice))]))
+        if (_tls is { IsOpen: true } && _encrypted == 0 && !data.IsEmpty)
         {
-            return -ControlSocket.ENotConn;
+            _encrypted = Math.Min(data.Length, Slice);
+            if (!_tls.Send(data[.._encrypted]))
+            {
+                return -ControlSocket.ENotConn;
+            }
         }
 
-        if (Flush() is < 0 and var error)
+        int error = Flush();
+        if (error < 0)
         {
             return error;
         }
 
-        (int sent, _encrypted) = (_encrypted, 0);
+        int sent = _encrypted;
+        _encrypted = 0;
         if (_tls is null)
         {
             return ControlSocket.Send(Fd, data);
@@ -132,9 +139,16 @@ internal sealed class LinkStream : IDisposable
     /// </summary>
     public bool SendFrom(List<byte> waiting)
     {
-        int sent = 0, last = Flush();
-        while (last >= 0 && sent < waiting.Count && (last = Send(CollectionsMarshal.AsSpan(waiting)[sent..])) > 0)
+        int sent = 0;
+        int last = Flush();
+        while (last >= 0 && sent < waiting.Count)
         {
+            last = Send(CollectionsMarshal.AsSpan(waiting)[sent..]);
+            if (last <= 0)
+            {
+                break;
+            }
+
             sent += last;
         }
 

@@ -42,8 +42,12 @@ internal static unsafe class ListenerSocket
             tune?.Invoke(inherited);
             SetLineOptions(inherited, bind);
 
-            // The parent may only have bound it. A socket pair refuses this call, and needs none.
-            _ = backlog is { } first && !IsListening(inherited) && Listen(inherited, bind, first);
+            // The parent may have bound the socket without listening. On a socket pair listen() fails harmlessly.
+            if (backlog is { } first && !IsListening(inherited))
+            {
+                _ = Listen(inherited, bind, first);
+            }
+
             return inherited;
         }
 
@@ -66,10 +70,22 @@ internal static unsafe class ListenerSocket
         Set(fd, SOL_SOCKET, SO_REUSEADDR, backlog is null ? 0 : 1);
         Set(fd, SOL_SOCKET, SO_REUSEPORT, sharesPort ? 1 : 0);
         tune?.Invoke(fd);
-        string? failure = PrepareAddress(fd, bind, end)
-            ?? (DataSyscalls.bind(fd, &address, address.Length) < 0 ? "cannot bind socket"
-                : backlog is { } length && !Listen(fd, bind, length) ? "cannot listen to socket" : null);
-        return failure is null ? fd : Fail(fd, failure, name, out error);
+        if (PrepareAddress(fd, bind, end) is { } failure)
+        {
+            return Fail(fd, failure, name, out error);
+        }
+
+        if (DataSyscalls.bind(fd, &address, address.Length) < 0)
+        {
+            return Fail(fd, "cannot bind socket", name, out error);
+        }
+
+        if (backlog is { } length && !Listen(fd, bind, length))
+        {
+            return Fail(fd, "cannot listen to socket", name, out error);
+        }
+
+        return fd;
     }
 
     /// <summary>Sets the line's TCP options, which accepted sockets inherit, and listens.</summary>
@@ -96,7 +112,13 @@ internal static unsafe class ListenerSocket
         Put(TCP_MAXSEG, bind.Mss ?? 0);
         Put(TCP_USER_TIMEOUT, bind.TcpUserTimeout ?? 0);
 
-        void Put(int name, int value) => _ = value > 0 || bind.Fd is null ? Set(fd, IPPROTO_TCP, name, value) : 0;
+        void Put(int name, int value)
+        {
+            if (value > 0 || bind.Fd is null)
+            {
+                _ = Set(fd, IPPROTO_TCP, name, value);
+            }
+        }
     }
 
     /// <summary>Sets the options that decide what a socket may bind to. Returns an error message, or null.</summary>
@@ -159,13 +181,22 @@ internal static unsafe class ListenerSocket
             return Math.Max(fd, -1);
         }
 
-        int owner = bind.UnixUser is null && bind.UnixGroup is null ? 0
-            : ControlSocket.ChangeOwner(temporary, bind.UnixUser ?? -1, bind.UnixGroup ?? -1);
-        if (owner < 0 || (bind.UnixMode is { } mode && (owner = ControlSocket.ChangeMode(temporary, mode)) < 0))
+        int result = 0;
+        if (bind.UnixUser is not null || bind.UnixGroup is not null)
+        {
+            result = ControlSocket.ChangeOwner(temporary, bind.UnixUser ?? -1, bind.UnixGroup ?? -1);
+        }
+
+        if (result >= 0 && bind.UnixMode is { } mode)
+        {
+            result = ControlSocket.ChangeMode(temporary, mode);
+        }
+
+        if (result < 0)
         {
             _ = close(fd);
             File.Delete(temporary);
-            error = $"cannot change UNIX socket ownership ({ControlSocket.ErrorText(-owner)}) [{path}]";
+            error = $"cannot change UNIX socket ownership ({ControlSocket.ErrorText(-result)}) [{path}]";
             return -1;
         }
 

@@ -52,7 +52,8 @@ internal static unsafe class ProxyProtocol
         ReadOnlySpan<byte> data, out int length, out SocketAddressBytes source, out SocketAddressBytes destination)
     {
         length = 0;
-        source = destination = default;
+        source = default;
+        destination = default;
         if (Starts(data, "PROXY "u8))
         {
             if (data.Length < 6)

@@ -20,15 +20,28 @@ public sealed record ServerLink(IPEndPoint? Address)
     /// <summary>Begins to connect. Returns null if that fails at once.</summary>
     internal unsafe LinkStream? Connect()
     {
-        int fd = Address is not null ? ControlSocket.ConnectTcp(Address, Namespace, Source, out _)
-            : UnixPath is not null ? ControlSocket.ConnectUnix(ByteText.ToSystem(UnixPath)) : -1;
+        int fd = -1;
+        if (Address is not null)
+        {
+            fd = ControlSocket.ConnectTcp(Address, Namespace, Source, out _);
+        }
+        else if (UnixPath is not null)
+        {
+            fd = ControlSocket.ConnectUnix(ByteText.ToSystem(UnixPath));
+        }
+
         if (fd >= 0 && TcpUserTimeout is { } ms)
         {
             _ = DataSyscalls.setsockopt(fd, DataSyscalls.IPPROTO_TCP, DataSyscalls.TCP_USER_TIMEOUT, &ms, sizeof(int));
         }
 
         // The connection is the balancer's own, so the header names no client.
-        var header = SendProxy == 0 ? [] : SendProxy == 1 ? "PROXY UNKNOWN\r\n"u8 : "\r\n\r\n\0\r\nQUIT\n \0\0\0"u8;
+        ReadOnlySpan<byte> header = SendProxy switch
+        {
+            0 => [],
+            1 => "PROXY UNKNOWN\r\n"u8,
+            _ => "\r\n\r\n\0\r\nQUIT\n \0\0\0"u8,
+        };
         return fd < 0 ? null : new LinkStream(fd, Tls, header);
     }
 }

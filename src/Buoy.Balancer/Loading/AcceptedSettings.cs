@@ -75,17 +75,24 @@ internal static class AcceptedSettings
         }
         else if (k is "ssl-default-bind-options" or "ssl-default-server-options")
         {
-            wrong = a.Length == 0 ? $"global statement '{k}' expects an option as an argument."
-                : context.Words.Skip(1).FirstOrDefault(option => !SslOption(k, option)) is { } option
-                    ? $"unknown option '{option}' on global statement '{k}'."
-                    : null;
+            if (a.Length == 0)
+            {
+                wrong = $"global statement '{k}' expects an option as an argument.";
+            }
+            else if (context.Words.Skip(1).FirstOrDefault(option => !SslOption(k, option)) is { } unknown)
+            {
+                wrong = $"unknown option '{unknown}' on global statement '{k}'.";
+            }
         }
         else if (In(Choices, k) || k == "profiling.tasks")
         {
             bool known = a is "on" or "off"
                 || (k, a) is ("profiling.tasks", "auto") or ("tune.idle-pool.shared", "full");
-            wrong = known ? null
-                : $"'{k}' expects either 'on'{(k == "profiling.tasks" ? ", 'auto'," : "")} or 'off' but got '{a}'.";
+            if (!known)
+            {
+                wrong = $"'{k}' expects either 'on'{(k == "profiling.tasks" ? ", 'auto'," : "")} "
+                    + $"or 'off' but got '{a}'.";
+            }
         }
         else if (k == "ssl-server-verify" && a.Length > 0 && a is not ("none" or "required"))
         {
@@ -97,15 +104,7 @@ internal static class AcceptedSettings
         }
         else if (a.Length == 0)
         {
-            wrong = In(Integers, k) || k is "ssl-server-verify" or "tune.http.maxhdr"
-                ? $"'{k}' expects an integer argument."
-                : k.EndsWith("sigalgs", StringComparison.Ordinal)
-                ? $"global statement '{k}' expects signature algorithms as an arguments."
-                : k.EndsWith("-curves", StringComparison.Ordinal)
-                ? $"global statement '{k}' expects a curves suite as an arguments."
-                : k.Contains("-ciphers", StringComparison.Ordinal)
-                ? $"global statement '{k}' expects a cipher suite as an argument."
-                : k == "server-state-base" ? $"'{k}' expects one argument: a directory path." : null;
+            wrong = MissingArgumentError(k);
         }
 
         if (wrong is not null)
@@ -114,6 +113,32 @@ internal static class AcceptedSettings
         }
 
         return wrong is null;
+    }
+
+    /// <summary>Returns the message for a setting without an argument, or null if that is not an error.</summary>
+    private static string? MissingArgumentError(string k)
+    {
+        if (In(Integers, k) || k is "ssl-server-verify" or "tune.http.maxhdr")
+        {
+            return $"'{k}' expects an integer argument.";
+        }
+
+        if (k.EndsWith("sigalgs", StringComparison.Ordinal))
+        {
+            return $"global statement '{k}' expects signature algorithms as an arguments.";
+        }
+
+        if (k.EndsWith("-curves", StringComparison.Ordinal))
+        {
+            return $"global statement '{k}' expects a curves suite as an arguments.";
+        }
+
+        if (k.Contains("-ciphers", StringComparison.Ordinal))
+        {
+            return $"global statement '{k}' expects a cipher suite as an argument.";
+        }
+
+        return k == "server-state-base" ? $"'{k}' expects one argument: a directory path." : null;
     }
 
     /// <summary>
@@ -130,9 +155,17 @@ internal static class AcceptedSettings
     /// Returns true if this class checks the keyword. Its value is stored as text and read later, for example by
     /// <see cref="TuningConfig"/>.
     /// </summary>
-    public static bool Knows(string keyword) => In(Switches, keyword) || In(Integers, keyword) || In(OneWord, keyword)
-        || In(Others, keyword) || TlsParsers.OcspUpdateParser.Knows(keyword) || keyword == "acme.scheduler"
-        || TlsParsers.CertificateFiles.Knows(keyword) || keyword is "server-state-base" or "ssl-default-bind-options";
+    public static bool Knows(string keyword)
+    {
+        if (In(Switches, keyword) || In(Integers, keyword) || In(OneWord, keyword) || In(Others, keyword))
+        {
+            return true;
+        }
+
+        return TlsParsers.OcspUpdateParser.Knows(keyword)
+            || TlsParsers.CertificateFiles.Knows(keyword)
+            || keyword is "acme.scheduler" or "server-state-base" or "ssl-default-bind-options";
+    }
 
     private static bool In(string list, string word) => list.Contains($" {word} ", StringComparison.Ordinal);
 

@@ -107,8 +107,11 @@ internal static class BalanceParser
         if (context[1].Length == 0)
         {
             context.Alert("'hash-balance-factor' expects an integer argument.");
+            return;
         }
-        else if (context.Number(context[1]) is var factor && factor is not 0 and <= 100)
+
+        int factor = context.Number(context[1]);
+        if (factor is not 0 and <= 100)
         {
             context.Alert("'hash-balance-factor' must be 0 or greater than 100.");
         }
@@ -148,8 +151,10 @@ internal static class BalanceParser
             return balance with { Argument = context[2] };
         }
 
-        context.Alert(context[2].Length == 0 ? "balance hash requires a sample expression."
-            : $"balance hash takes no other argument (got '{context[3]}').");
+        string error = context[2].Length == 0
+            ? "balance hash requires a sample expression."
+            : $"balance hash takes no other argument (got '{context[3]}').";
+        context.Alert(error);
         return null;
     }
 
@@ -194,7 +199,8 @@ internal static class BalanceParser
                 case "len" or "depth":
                     string what = context[i];
                     string text = context[++i];
-                    if (context.Number(text) is not (> 0 and var n))
+                    int n = context.Number(text);
+                    if (n <= 0)
                     {
                         context.Alert($"balance uri : '{what}' expects a positive integer (got '{text}').");
                         return null;

@@ -49,7 +49,8 @@ internal static class BindParser
             List<BindConfig> binds = [.. found, .. quic];
             for (int i = 2; i < context.Words.Count; i++)
             {
-                if (quic.Count > 0 && context.Quic.OptionLength(i) is > 0 and var length)
+                int length = quic.Count > 0 ? context.Quic.OptionLength(i) : 0;
+                if (length > 0)
                 {
                     binds = binds.ConvertAll(b => b.Quic is null ? b : context.Quic.Option(b, i));
                     i += length - 1;
@@ -63,7 +64,9 @@ internal static class BindParser
                 }
             }
 
-            (found, quic) = (binds[..found.Count], binds[found.Count..]);
+            int streamCount = found.Count;
+            found = binds[..streamCount];
+            quic = binds[streamCount..];
             if (quic.Count > 0 && context.Words.Contains("allow-0rtt"))
             {
                 context.Ignored("allow-0rtt", "QUIC clients send their first request after the handshake");
@@ -204,12 +207,18 @@ internal static class BindParser
                 throw new ConfigurationException($"{head} : 'id' : expects an integer argument");
             }
 
-            int id =
-                Units.Atol(value, out string rest) is > 0 and <= int.MaxValue and var n && rest.Length == 0 ? (int)n
-                : throw new ConfigurationException(value.Length > 0 && char.IsAsciiDigit(value[0])
-                    ? $"{head} : 'id' : custom id has to be > 0"
-                    : $"{head} : 'id' : expects an integer argument, found '{value}'");
-            return bind with { Id = id };
+            long id = Units.Atol(value, out string rest);
+            if (id is > 0 and <= int.MaxValue && rest.Length == 0)
+            {
+                return bind with { Id = (int)id };
+            }
+
+            if (char.IsAsciiDigit(value[0]))
+            {
+                throw new ConfigurationException($"{head} : 'id' : custom id has to be > 0");
+            }
+
+            throw new ConfigurationException($"{head} : 'id' : expects an integer argument, found '{value}'");
         }
 
         if (value.Length == 0 && option != "mode")
@@ -264,10 +273,10 @@ internal static class BindParser
                 return bind with { GuidPrefix = value };
             case "proto" when value is "h1" or "h2" or "none":
                 return bind with { Protocol = value };
+            case "proto" when value is "fcgi" or "qmux":
+                throw new ConfigurationException($"{head} : 'proto {value}' is not supported yet");
             case "proto":
-                throw new ConfigurationException(value is "fcgi" or "qmux"
-                    ? $"{head} : 'proto {value}' is not supported yet"
-                    : $"{head} : 'proto' :  unknown MUX protocol '{value}'");
+                throw new ConfigurationException($"{head} : 'proto' :  unknown MUX protocol '{value}'");
             case "accept-netscaler-cip":
                 uint magic = (uint)context.LongNumber(value);
                 if (magic <= 0)

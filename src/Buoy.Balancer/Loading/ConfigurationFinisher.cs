@@ -60,9 +60,16 @@ internal sealed class ConfigurationFinisher(
         // to the others by index.
         foreach (var proxy in proxies)
         {
-            int? backend = proxy.Settings.DefaultBackend is { } name && proxy.HasFrontend
-                ? _byName.Backend(name)!.Index
-                : proxy.Kind == ProxyKind.Listen ? proxy.Index : null;
+            int? backend = null;
+            if (proxy.Settings.DefaultBackend is { } name && proxy.HasFrontend)
+            {
+                backend = _byName.Backend(name)!.Index;
+            }
+            else if (proxy.Kind == ProxyKind.Listen)
+            {
+                backend = proxy.Index;
+            }
+
             int dispatch = -1;
             if (proxy is { HasBackend: true, Settings: var s }
                 && (s.Dispatch ?? (s.Switch("transparent") ? Anywhere(proxy) : null)) is { } unseen)
@@ -191,9 +198,10 @@ internal sealed class ConfigurationFinisher(
                 id = next;
             }
 
-            if (proxy.Servers[i] is { MinConn: > 0 and var min } s && (s.MaxConn ?? 0) < min)
+            var server = proxy.Servers[i];
+            if (server.MinConn > 0 && (server.MaxConn ?? 0) < server.MinConn)
             {
-                proxy.Servers[i] = s with { MaxConn = min };
+                proxy.Servers[i] = server with { MaxConn = server.MinConn };
             }
 
             proxy.Servers[i] = proxy.Servers[i] with { Id = id, Index = servers.Count, Proxy = proxy.Index };
@@ -425,9 +433,9 @@ internal sealed class ConfigurationFinisher(
     private void Timeouts(ProxyBuilder proxy)
     {
         var t = proxy.Settings.Timeouts;
-        bool missing = (proxy.HasFrontend && t.Client is null && proxy.Binds.Count > 0)
-            || (proxy.HasBackend && (t.Connect is null || t.Server is null) && proxy.Servers.Count > 0);
-        if (missing)
+        bool frontendMissesOne = proxy.HasFrontend && t.Client is null && proxy.Binds.Count > 0;
+        bool backendMissesOne = proxy.HasBackend && (t.Connect is null || t.Server is null) && proxy.Servers.Count > 0;
+        if (frontendMissesOne || backendMissesOne)
         {
             context.Add(Severity.Warning, $"config : missing timeouts for {proxy.TypeName} '{proxy.Name}'.\n"
                 + "   | While not properly invalid, you will certainly encounter various problems\n"

@@ -26,8 +26,8 @@ public sealed class ConfigurationLoader
         _context = new LoadingContext(options.Variable)
         {
             FindUser = name => options.FindUser(ByteText.ToSystem(name)),
-            FindGroup = name =>
-                options.FindGroup(ByteText.ToSystem(name)), Diagnosing = options.Diagnosing, CanHash = options.CanHash,
+            FindGroup = name => options.FindGroup(ByteText.ToSystem(name)),
+            Diagnosing = options.Diagnosing, CanHash = options.CanHash,
             Export = options.Export, PeerNamed = options.LocalPeer is not null, VersionBlocks = blocks,
             QuicProblem = options.QuicProblem, OnLine = options.OnLine, OnLuaModule = options.OnLuaModule,
         };
@@ -42,11 +42,18 @@ public sealed class ConfigurationLoader
             new GlobalParser(_context, _context.FindUser, _context.FindGroup) { VariableNames = options.VariableNames };
         _sections = new SectionDispatcher(_context, _global);
         _context.GlobalLogs = _global.Logs;
-
-        // Earlier releases looked in the current directory, whatever default-path said.
-        _context.Patterns.Locate = path => _context.FilePath(ByteText.FromSystem(path)) is var based
-            && (based == path || !File.Exists(path) || ReferencedFiles.Exists(based)) ? based : path;
+        _context.Patterns.Locate = LocatePatternFile;
         InternalSamples.AddTo(_context);
+    }
+
+    /// <summary>
+    /// Applies default-path, but falls back to the current directory, where earlier releases always looked.
+    /// </summary>
+    private string LocatePatternFile(string path)
+    {
+        string resolved = _context.FilePath(ByteText.FromSystem(path));
+        bool isOnlyInCurrentDirectory = resolved != path && File.Exists(path) && !ReferencedFiles.Exists(resolved);
+        return isOnlyInCurrentDirectory ? path : resolved;
     }
 
     /// <summary>
@@ -83,7 +90,8 @@ public sealed class ConfigurationLoader
                 return first;
             }
 
-            result = Attempt(paths, options, blocks = new(released));
+            blocks = new(released);
+            result = Attempt(paths, options, blocks);
         }
 
         // A retry that saw no version-dependent block has read nothing, as happens with a pipe, so the first result
@@ -227,20 +235,21 @@ public sealed class ConfigurationLoader
         Array.ForEach(_context.Extensions, e => e.Finish(proxies));
         var config = new ConfigurationFinisher(_context, proxies, _sections.Resolvers, _sections.UserLists)
             .Finish(_global.Build());
-        config = config is null ? null : config with
-        {
-            Rings = [.. _sections.Rings.Select(r => r.Build())],
-            LogForwards = [.. _sections.LogForwards.Select(f => f.Build())],
-            Caches = caches, Peers = peers, Mailers = _sections.Mailers.ConvertAll(m => m.Build()),
-            Programs = _sections.Programs.ConvertAll(p => p.Build()),
-            LogProfiles = _context.LogProfiles, UsesRequestNumber = _context.Samples.UsesRequestNumber,
-            OtherLogs = _context.OtherLogs, LoadBegunAt = _begunAt,
-            Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)], SkippedQuic = _context.Quic.Skipped,
-            AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),
-            Acme = _context.Ordered.ConvertAll(static o => o.Certificate),
-        };
         if (config is not null)
         {
+            config = config with
+            {
+                Rings = [.. _sections.Rings.Select(r => r.Build())],
+                LogForwards = [.. _sections.LogForwards.Select(f => f.Build())],
+                Caches = caches, Peers = peers, Mailers = _sections.Mailers.ConvertAll(m => m.Build()),
+                Programs = _sections.Programs.ConvertAll(p => p.Build()),
+                LogProfiles = _context.LogProfiles, UsesRequestNumber = _context.Samples.UsesRequestNumber,
+                OtherLogs = _context.OtherLogs, LoadBegunAt = _begunAt,
+                Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)],
+                SkippedQuic = _context.Quic.Skipped,
+                AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),
+                Acme = _context.Ordered.ConvertAll(static o => o.Certificate),
+            };
             LogProfileParser.Finish(_context, config);
             LogBackendFinisher.Finish(_context, config);
             TlsParsers.OcspUpdateParser.Finish(_context, new(config.Global.Kept));

@@ -91,10 +91,11 @@ internal static class CookieParser
         }
         else
         {
+            string httpOnlyFlag = httpOnly ? "; HttpOnly" : "";
+            string secureFlag = secure ? "; Secure" : "";
             settings.Cookie = cookie with
             {
-                Attributes = "; path=/" + domains + (httpOnly ? "; HttpOnly" : "") + (secure ? "; Secure" : "")
-                    + attributes,
+                Attributes = "; path=/" + domains + httpOnlyFlag + secureFlag + attributes,
             };
         }
     }

@@ -46,14 +46,21 @@ internal static class FilterParser
             case "type" or "type-res":
                 config = config with { Types = [.. config.Types, .. words.Select(w => w.ToLowerInvariant())] };
                 break;
-            case "minsize-res" when words is [var size] && Units.Size(size, out string rest) is >= 0 and var bytes
-                && rest.Length == 0:
-                config = config with { Smallest = bytes };
-                break;
             case "minsize-res":
+                if (words is [var size])
+                {
+                    long bytes = Units.Size(size, out string rest);
+                    if (bytes >= 0 && rest.Length == 0)
+                    {
+                        config = config with { Smallest = bytes };
+                        break;
+                    }
+                }
+
                 context.Alert($"'compression {context[1]}' expects a size in bytes but got '{context[2]}'.");
                 return;
-            case "direction" when words is [("request" or "response" or "both") and var way]:
+            case "direction" when words is ["request" or "response" or "both"]:
+                string way = words[0];
                 config = config with { CompressesRequests = way != "response", CompressesResponses = way != "request" };
                 break;
             case "direction":
@@ -212,7 +219,8 @@ internal static class FilterParser
                 }
             }
 
-            if (compression >= 0 && filters.FindLastIndex(f => f.Kind == "cache") is var cache && cache > compression)
+            int cache = filters.FindLastIndex(f => f.Kind == "cache");
+            if (compression >= 0 && cache > compression)
             {
                 Alert(p, "unable to enable the compression filter before any cache filter.");
                 Alert(p, $"unable to enable the compression filter before the cache '{filters[cache].Name}'.");

@@ -194,13 +194,13 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             case "nbthread" when context.AtMost(1):
                 Threads(a);
                 break;
-            case "maxconn" when context.AtMost(1) && Integer(a):
+            case "maxconn" when OneInteger(a):
                 _global = _global with { MaxConn = context.Number(a) };
                 break;
-            case "ulimit-n" when context.AtMost(1) && Integer(a):
+            case "ulimit-n" when OneInteger(a):
                 _global = _global with { UlimitN = context.Number(a) };
                 break;
-            case "tune.bufsize" when context.AtMost(1) && Integer(a):
+            case "tune.bufsize" when OneInteger(a):
                 BufferSize(a);
                 break;
             case "key-base" when a.Length == 0:
@@ -346,8 +346,9 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             long id = Units.Atol(name, out string rest);
             if (rest.Length > 0)
             {
+                string byName = user ? "user" : "group";
                 context.Warning($" {k}: string '{name}' is not a number.\n   | You might want to use the '"
-                    + $"{(user ? "user" : "group")}' parameter to use a system {(user ? "user" : "group")} name.");
+                    + $"{byName}' parameter to use a system {byName} name.");
                 return;
             }
 
@@ -443,8 +444,11 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         if (a.Length == 0)
         {
             context.Alert("'hard-stop-after' expects <time> as argument.");
+            return;
         }
-        else if (context.Time(a, out int ms, out string bad) is var error && error == Units.TimeError.Unexpected)
+
+        var error = context.Time(a, out int ms, out string bad);
+        if (error == Units.TimeError.Unexpected)
         {
             context.Alert($"unexpected character '{bad}' in argument to <hard-stop-after>.");
         }
@@ -508,6 +512,8 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         _global = _global with { SpreadChecks = n };
     }
 
+    private bool OneInteger(string a) => context.AtMost(1) && Integer(a);
+
     private bool Integer(string a)
     {
         if (a.Length == 0)
@@ -534,11 +540,15 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 break;
             case "timeout":
                 var error = context.Time(context[2], out int ms, out string bad);
-                if (error != Units.TimeError.None)
+                if (error == Units.TimeError.Unexpected)
                 {
-                    context.Alert(error == Units.TimeError.Unexpected ? bad.Length == 0
-                        ? "'stats timeout' : unexpected character '" : $"'stats timeout' : unexpected character '{bad}'"
-                        : $"'stats timeout' : timer overflow in argument '{context[2]}'");
+                    context.Alert(bad.Length == 0
+                        ? "'stats timeout' : unexpected character '"
+                        : $"'stats timeout' : unexpected character '{bad}'");
+                }
+                else if (error != Units.TimeError.None)
+                {
+                    context.Alert($"'stats timeout' : timer overflow in argument '{context[2]}'");
                 }
                 else if (ms == 0)
                 {
@@ -575,7 +585,8 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         }
 
         // As in HAProxy, unix-bind does not apply to stats sockets.
-        (var unixBind, context.UnixBind) = (context.UnixBind, new());
+        var unixBind = context.UnixBind;
+        context.UnixBind = new();
         try
         {
             _sockets.AddRange(context.Lines
@@ -601,7 +612,8 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
     /// </summary>
     private static string Resolved(BindConfig bind)
     {
-        if (bind.Text.Split('@')[^1] is var text && bind.EndPoint is { } end)
+        string text = bind.Text.Split('@')[^1];
+        if (bind.EndPoint is { } end)
         {
             if (text.StartsWith("*:", StringComparison.Ordinal) || !text.Any(char.IsLetter))
             {

@@ -33,7 +33,8 @@ internal sealed class HeaderCaseParser(LoadingContext context)
             return;
         }
 
-        (_file, _path) = (path, context.FilePath(path));
+        _file = path;
+        _path = context.FilePath(path);
     }
 
     private string? Problem(string from, string to)

@@ -35,16 +35,17 @@ internal static class KeepAliveParser
             var error = context.Time(text, out int ms, out string bad, unit: 1000);
             if (error != Units.TimeError.None)
             {
-                context.Alert(
-                    error == Units.TimeError.Unexpected ? $"unexpected character '{bad}' in argument to <{keyword}>.\n"
+                string message = error == Units.TimeError.Unexpected
+                    ? $"unexpected character '{bad}' in argument to <{keyword}>.\n"
                     : $"timer overflow in argument '{text}' to '{keyword}' (maximum value is 2147483647 ms or ~24.8 "
-                        + "days)");
+                        + "days)";
+                context.Alert(message);
                 return;
             }
 
             int seconds = (ms + 999) / 1000;
-            old = keyword.EndsWith("-idle", StringComparison.Ordinal)
-                ? old with { Idle = seconds } : old with { Interval = seconds };
+            bool isIdle = keyword.EndsWith("-idle", StringComparison.Ordinal);
+            old = isIdle ? old with { Idle = seconds } : old with { Interval = seconds };
         }
 
         if (client)

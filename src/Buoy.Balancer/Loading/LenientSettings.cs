@@ -51,11 +51,13 @@ internal static class LenientSettings
                 $"both families are accepted; expected 'ipv4' or 'ipv6', but got '{other}'");
         }
 
-        return global with
+        if (words.Distinct().Count() > 1)
         {
-            DnsFamily = words.Distinct().Count() > 1 ? null
-                : words[0] == "ipv4" ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6,
-        };
+            return global with { DnsFamily = null };
+        }
+
+        var family = words[0] == "ipv4" ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6;
+        return global with { DnsFamily = family };
     }
 
     private static GlobalConfig StickCounters(LoadingContext context, GlobalConfig global)

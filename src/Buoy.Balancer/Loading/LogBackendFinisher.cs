@@ -21,21 +21,32 @@ internal static class LogBackendFinisher
         foreach (var proxy in config.Proxies.Where(static p => p.HasBackend))
         {
             string algorithm = proxy.Balance.Algorithm;
-            if (algorithm is not ("roundrobin" or "static-rr" or "random" or "sticky")
-                && algorithm is "log-hash" != proxy.IsForLogs)
+            bool fitsMode = (algorithm == "log-hash") == proxy.IsForLogs;
+            if (algorithm is not ("roundrobin" or "static-rr" or "random" or "sticky") && !fitsMode)
             {
                 context.AlertAt(proxy.Place,
                     $"'balance {algorithm}' is not supported yet "
                     + $"{(proxy.IsForLogs ? "in" : "outside of")} 'mode log'.");
             }
 
-            foreach (var server in proxy.IsForLogs ? proxy.Servers : [])
+            if (!proxy.IsForLogs)
+            {
+                continue;
+            }
+
+            foreach (var server in proxy.Servers)
             {
                 context.Lines.Check(server, server.Source ?? proxy.Source);
-                if ((server.Socks4 is not null ? "socks4" : !server.TakesDatagrams ? null
-                    : server.Source is not null ? "source" : server.Namespace is null ? null : "namespace") is { } word)
+                string? ignoredOption = server switch
                 {
-                    context.Ignored(word, "it does not apply to this log server", server.Place);
+                    { Socks4: not null } => "socks4",
+                    { TakesDatagrams: true, Source: not null } => "source",
+                    { TakesDatagrams: true, Namespace: not null } => "namespace",
+                    _ => null,
+                };
+                if (ignoredOption is not null)
+                {
+                    context.Ignored(ignoredOption, "it does not apply to this log server", server.Place);
                 }
 
                 string? error = server switch

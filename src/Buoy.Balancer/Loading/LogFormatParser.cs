@@ -129,11 +129,16 @@ internal static class LogFormatParser
             return null;
         }
 
+        if (!proxy.HasFrontend)
+        {
+            return new ProxyFormats(null, null, One(s.UniqueIdFormat, "unique-id"), null);
+        }
+
         return new ProxyFormats(
-            One(proxy.HasFrontend ? s.Format : null, "log-format"),
-            One(proxy.HasFrontend ? s.StructuredFormat : null, "log-format-sd", s.Format),
+            One(s.Format, "log-format"),
+            One(s.StructuredFormat, "log-format-sd", s.Format),
             One(s.UniqueIdFormat, "unique-id"),
-            One(proxy.HasFrontend ? s.ErrorFormat : null, "error-log-format"));
+            One(s.ErrorFormat, "error-log-format"));
 
         LogFormat? One(FormatText? text, string what, FormatText? shown = null)
         {
@@ -142,15 +147,25 @@ internal static class LogFormatParser
                 return null;
             }
 
-            var places = what != "unique-id" ? SamplePlaces.Log
-                : SamplePlaces.FrontendHttpRequest | (proxy.HasBackend ? SamplePlaces.BackendHttpRequest : 0);
+            var places = SamplePlaces.Log;
+            if (what == "unique-id")
+            {
+                places = SamplePlaces.FrontendHttpRequest | (proxy.HasBackend ? SamplePlaces.BackendHttpRequest : 0);
+            }
+
             var among = new SampleContext
             {
                 Places = places,
-                What = what switch { "log-format-sd" => "structured-data log-format string",
-                    "unique-id" => "unique-id-format string", _ => $"{what} string" }, Proxy = proxy.Name,
-                    Place = text.Place, Patterns = context.Patterns,
-                    Added = context.Samples,
+                What = what switch
+                {
+                    "log-format-sd" => "structured-data log-format string",
+                    "unique-id" => "unique-id-format string",
+                    _ => $"{what} string",
+                },
+                Proxy = proxy.Name,
+                Place = text.Place,
+                Patterns = context.Patterns,
+                Added = context.Samples,
                 Pending = context.Rules.Pending,
                 FindAcl = new RuleParsers.RuleSection(context, proxy, s, namedDefaults: false).FindAcl,
             };
@@ -174,7 +189,8 @@ internal static class LogFormatParser
             LogFormatKind.HttpClf => "option httplog clf", LogFormatKind.Https => "option httpslog",
             LogFormatKind.Custom => "log-format", _ => "",
         };
-        if (proxy is null && before.Length > 0 && by != $"'{before}'" | settings.LogFormat == LogFormatKind.Custom)
+        bool changesFormat = by != $"'{before}'" || settings.LogFormat == LogFormatKind.Custom;
+        if (proxy is null && before.Length > 0 && changesFormat)
         {
             context.WarningTight($"{by} overrides previous '{before}' in 'defaults' section.");
         }

@@ -94,9 +94,10 @@ internal sealed class LogForwardParser(
     {
         try
         {
-            (stream ? _streams : _datagrams).AddRange(context.Lines.Bind(
-                stream ? LineKind.ForwardBind : LineKind.Datagrams, name, text, context.Words.Skip(2),
-                $"'{context.Keyword} {text}' in section 'log-forward'"));
+            var listeners = stream ? _streams : _datagrams;
+            var kind = stream ? LineKind.ForwardBind : LineKind.Datagrams;
+            listeners.AddRange(context.Lines.Bind(
+                kind, name, text, context.Words.Skip(2), $"'{context.Keyword} {text}' in section 'log-forward'"));
         }
         catch (ConfigurationException e)
         {

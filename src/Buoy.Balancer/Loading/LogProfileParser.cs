@@ -13,7 +13,8 @@ internal sealed class LogProfileParser
 
     public LogProfileParser(LoadingContext context, string name)
     {
-        (_context, _profile) = (context, new LogProfile(name));
+        _context = context;
+        _profile = new LogProfile(name);
         if (context.Words.Count != 2)
         {
             context.Alert("'log-profile' expects a name and nothing else.");
@@ -69,9 +70,12 @@ internal sealed class LogProfileParser
                 return;
             }
 
-            line = word == "drop" ? line with { Drops = true }
-                : word == "sd" ? line with { Structured = Format(_context[i]) }
-                : line with { Format = Format(_context[i]) };
+            line = word switch
+            {
+                "drop" => line with { Drops = true },
+                "sd" => line with { Structured = Format(_context[i]) },
+                _ => line with { Format = Format(_context[i]) },
+            };
         }
 
         _profile.Lines[step] = line;

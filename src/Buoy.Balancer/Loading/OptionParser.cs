@@ -85,14 +85,26 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
                 HeaderNames(o, context[2]);
                 break;
             case "tcpka" when AtMost(o, 0):
-                settings.Switches["clitcpka"] = settings.Switches["srvtcpka"] = true;
+                settings.Switches["srvtcpka"] = true;
+                settings.Switches["clitcpka"] = true;
                 break;
             case "redispatch" when !Misplaced(o, false):
-                settings.Redispatch = !on ? 0 : context[2].Length == 0 ? -1 : context.Number(context[2]);
+                if (on)
+                {
+                    settings.Redispatch = context[2].Length == 0 ? -1 : context.Number(context[2]);
+                }
+                else
+                {
+                    settings.Redispatch = 0;
+                }
+
+                break;
+            case "forwarded" when on && !Misplaced(o, false):
+                settings.Forwarded =
+                    RuleParsers.ForwardedParser.Parse(new(context, proxy, settings, namedDefaults: false));
                 break;
             case "forwarded":
-                settings.Forwarded = on && !Misplaced(o, false)
-                    ? RuleParsers.ForwardedParser.Parse(new(context, proxy, settings, namedDefaults: false)) : null;
+                settings.Forwarded = null;
                 break;
             case "forwardfor":
                 settings.ForwardFor = Address(o, "X-Forwarded-For") ?? settings.ForwardFor;
@@ -169,10 +181,14 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
         {
             switch (context[i])
             {
-                case "except" when (except = AddressNetwork.Parse(context[i + 1])) is null:
-                    context.Alert($"'option {option} except' expects <address>[/mask] as argument.");
-                    return null;
                 case "except":
+                    except = AddressNetwork.Parse(context[i + 1]);
+                    if (except is null)
+                    {
+                        context.Alert($"'option {option} except' expects <address>[/mask] as argument.");
+                        return null;
+                    }
+
                     i++;
                     break;
                 case "header" when context[i + 1].Length == 0:

@@ -85,10 +85,23 @@ internal sealed class ProxySettings : ICheckedSection
 
     public bool IsForLogs { get; set; }
 
-    /// <summary>Traffic must be looked at whatever the rules are.</summary>
-    public bool Inspected => IsFollowed || (Mode == ProxyMode.Http && (Forwarded is not null
-        || Compression is not null || HeaderNames != HeaderNamePolicy.Preserve || Switch("checkcache")
-            || Switch("http-drop-request-trailers") || Switch("http-drop-response-trailers")));
+    /// <summary>Whether traffic must be inspected even if the section has no rules.</summary>
+    public bool Inspected => IsFollowed || (Mode == ProxyMode.Http && InspectsHttp);
+
+    private bool InspectsHttp
+    {
+        get
+        {
+            if (Forwarded is not null || Compression is not null || HeaderNames != HeaderNamePolicy.Preserve)
+            {
+                return true;
+            }
+
+            return Switch("checkcache")
+                || Switch("http-drop-request-trailers") || Switch("http-drop-response-trailers");
+        }
+    }
+
     public List<Loading.FilterLine> Filters { get; private set; } = [];
     public Loading.RuleParsers.RuleSettings Rules { get; private set; } = new();
 
@@ -102,8 +115,10 @@ internal sealed class ProxySettings : ICheckedSection
     public ProxySettings Copy()
     {
         var copy = (ProxySettings)MemberwiseClone();
-        copy.InheritedTcpRules = copy.InheritedHttpRules = true;
-        copy.OwnStats = copy.HasOwnPage = false;
+        copy.InheritedTcpRules = true;
+        copy.InheritedHttpRules = true;
+        copy.OwnStats = false;
+        copy.HasOwnPage = false;
         copy.Logs = [.. Logs];
         copy.Switches = new(Switches);
         copy.ErrorFiles = new(ErrorFiles);
@@ -181,8 +196,8 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
             AbortOnClose = s.Switch("abortonclose"), AllBackups = s.Switch("allbackups"), ErrorFiles = s.ErrorFiles,
             Stats = s.Mode == ProxyMode.Http ? s.Stats : null, HttpConnection = s.HttpConnection,
             HttpReuse = s.HttpReuse,
-                Rules = s.Rules.Build(s.Inspected || Servers.Exists(static v => v.ProxyValues.Length > 0)),
- Compression = s.Compression,
+            Rules = s.Rules.Build(s.Inspected || Servers.Exists(static v => v.ProxyValues.Length > 0)),
+            Compression = s.Compression,
             ForwardFor = s.ForwardFor, OriginalTo = s.OriginalTo,
             SendNameHeader = s.SendNameHeader,
             AdjustsClientCase = s.Switch("h1-case-adjust-bogus-client"),

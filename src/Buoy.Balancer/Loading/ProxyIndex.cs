@@ -39,8 +39,13 @@ internal sealed class ProxyIndex
     public bool MaySeeHttp(ProxyBuilder proxy)
     {
         var s = proxy.Settings;
-        return s.Mode == ProxyMode.Http || s.Rules.SwitchesMode || (proxy.HasFrontend
-            && (IsHttp(s.DefaultBackend) || s.Rules.Backends.Any(r => r.Format is not null || IsHttp(r.Name))));
+        if (s.Mode == ProxyMode.Http || s.Rules.SwitchesMode)
+        {
+            return true;
+        }
+
+        return proxy.HasFrontend
+            && (IsHttp(s.DefaultBackend) || s.Rules.Backends.Any(r => r.Format is not null || IsHttp(r.Name)));
 
         bool IsHttp(string? name) => name is not null && Backend(name)?.Settings.Mode == ProxyMode.Http;
     }

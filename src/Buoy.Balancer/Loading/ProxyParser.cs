@@ -128,7 +128,7 @@ internal sealed class ProxyParser(
 
                 BindParser.Parse(context, proxy!, section);
                 break;
-            case "ssl-f-use" when !InDefaults(k) && !Misplaced(k, frontend: true):
+            case "ssl-f-use" when IsInProxyWithSide(k, frontend: true):
                 TlsParsers.FrontendCertificates.Parse(context, proxy!);
                 break;
             case "server" or "default-server":
@@ -251,7 +251,7 @@ internal sealed class ProxyParser(
             case "persist":
                 PersistRdp(a);
                 break;
-            case "dispatch" when !InDefaults(k) && !Misplaced(k, frontend: false):
+            case "dispatch" when IsInProxyWithSide(k, frontend: false):
                 Dispatch(a);
                 break;
             case "clitcpka-cnt" or "clitcpka-idle" or "clitcpka-intvl" when !Misplaced(k, frontend: true):
@@ -387,6 +387,9 @@ internal sealed class ProxyParser(
 
         return proxy is null;
     }
+
+    /// <summary>Reports it and returns false if the keyword is in a defaults section or on the wrong side.</summary>
+    private bool IsInProxyWithSide(string k, bool frontend) => !InDefaults(k) && !Misplaced(k, frontend);
 
     /// <summary>
     /// Warns and returns true if the section lacks the frontend or backend capability that the keyword needs.
@@ -562,12 +565,14 @@ internal sealed class ProxyParser(
         var error = context.Time(value, out int ms, out string bad);
         if (error != Units.TimeError.None)
         {
-            context.Alert(value.Length == 0 ? $"'{name}' expects an integer value (in milliseconds)"
-                : error == Units.TimeError.Unexpected ? $"unexpected character '{bad}' in '{name}'"
-                : error == Units.TimeError.Overflow
-                ? $"timer overflow in argument '{value}' to '{name}' (maximum value is "
-                    + "2147483647 ms or ~24.8 days)"
-                : $"timer underflow in argument '{value}' to '{name}' (minimum value is 1 ms)");
+            context.Alert(error switch
+            {
+                _ when value.Length == 0 => $"'{name}' expects an integer value (in milliseconds)",
+                Units.TimeError.Unexpected => $"unexpected character '{bad}' in '{name}'",
+                Units.TimeError.Overflow =>
+                    $"timer overflow in argument '{value}' to '{name}' (maximum value is 2147483647 ms or ~24.8 days)",
+                _ => $"timer underflow in argument '{value}' to '{name}' (minimum value is 1 ms)",
+            });
             return;
         }
 

@@ -22,7 +22,16 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
     public Action Defaults(string name)
     {
         var settings = new ProxySettings();
-        string from = context[1] == "from" ? context[2] : context[2] == "from" ? context[3] : "";
+        string from = "";
+        if (context[1] == "from")
+        {
+            from = context[2];
+        }
+        else if (context[2] == "from")
+        {
+            from = context[3];
+        }
+
         _defaults = settings;
         if (from.Length > 0)
         {
@@ -32,7 +41,8 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
             }
             else
             {
-                settings = _defaults = parent.Copy();
+                settings = parent.Copy();
+                _defaults = settings;
             }
         }
 
@@ -117,8 +127,12 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
 
         CheckInheritance(kind, start);
         var proxy = new ProxyBuilder(name, kind, context.Place, All.Count, start.Copy());
-        var same = (proxy.HasFrontend ? _byName.Frontend(name) : null)
-            ?? (proxy.HasBackend ? _byName.Backend(name) : null);
+        var same = proxy.HasFrontend ? _byName.Frontend(name) : null;
+        if (same is null && proxy.HasBackend)
+        {
+            same = _byName.Backend(name);
+        }
+
         if (same is not null)
         {
             context.Add(Severity.Alert,

@@ -95,12 +95,8 @@ internal sealed class QuicBinds(LoadingContext context)
             return 1L << 32;
         }
 
-        if (Units.Size(text) is >= 10240 and var size)
-        {
-            return size;
-        }
-
-        return null;
+        long? size = Units.Size(text);
+        return size >= 10240 ? size : null;
     }
 
     /// <summary>
@@ -109,13 +105,17 @@ internal sealed class QuicBinds(LoadingContext context)
     public void Finish(List<ProxyBuilder> proxies, BindTlsFinisher tls)
     {
         var enabled = proxies.FindAll(static p => !p.Settings.Disabled);
-        foreach (var proxy in IsOff ? [] : enabled)
+        if (!IsOff)
         {
-            foreach (var (bind, problem) in proxy.QuicBinds)
+            foreach (var proxy in enabled)
             {
-                if ((problem ?? Obstacle(proxy, bind) ?? context.Attempt(() => Add(proxy, bind, tls))) is { } why)
+                foreach (var (bind, problem) in proxy.QuicBinds)
                 {
-                    _skipped.Add((bind, why));
+                    string? why = problem ?? Obstacle(proxy, bind) ?? context.Attempt(() => Add(proxy, bind, tls));
+                    if (why is not null)
+                    {
+                        _skipped.Add((bind, why));
+                    }
                 }
             }
         }

@@ -78,6 +78,7 @@ internal static class RetryParser
         "conn-failure" => RetryOn.ConnectFailure, "empty-response" => RetryOn.EmptyResponse,
         "junk-response" => RetryOn.JunkResponse, "response-timeout" => RetryOn.ResponseTimeout,
         "0rtt-rejected" => RetryOn.EarlyDataRejected, "all-retryable-errors" => RetryOn.AllRetryable,
-        _ => int.TryParse(word, out int status) && OfStatus(status) is not RetryOn.None and var bit ? bit : null,
+        _ when int.TryParse(word, out int status) && OfStatus(status) != RetryOn.None => OfStatus(status),
+        _ => null,
     };
 }

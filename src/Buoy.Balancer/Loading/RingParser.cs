@@ -123,7 +123,8 @@ internal sealed class RingParser(LoadingContext context, string name)
                 context, text, range: false, names: false, portNeeded: false, descriptors: false);
             var line = context.Lines.ServerOptions(LineKind.RingServer, name, server, context.Words.Skip(3));
             const int SyslogPort = 514;
-            var end = a.Address is null ? null : new IPEndPoint(a.Address, a.Port == 0 ? SyslogPort : a.Port);
+            int port = a.Port == 0 ? SyslogPort : a.Port;
+            var end = a.Address is null ? null : new IPEndPoint(a.Address, port);
             _servers.Add(new(context.Lines.Link(name, line with { UnixPath = a.UnixPath }, end), line.CountsOctets));
         }
         catch (ConfigurationException e)

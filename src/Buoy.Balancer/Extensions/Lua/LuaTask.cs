@@ -10,7 +10,12 @@ internal class LuaTask : SideLink
     private readonly int _function;
 
     public LuaTask(ShardServices shard, LuaState state, int function)
-        : base(shard) => (State, _function, Call) = (state, function, new() { Shard = shard, Wake = WakeIfActive });
+        : base(shard)
+    {
+        State = state;
+        _function = function;
+        Call = new() { Shard = shard, Wake = WakeIfActive };
+    }
 
     protected LuaState State { get; }
 

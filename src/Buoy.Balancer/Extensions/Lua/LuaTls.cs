@@ -20,8 +20,16 @@ internal sealed class LuaTls
     public LuaTls(BalancerConfig config)
     {
         var settings = config.Global.Kept;
-        _verified = settings.GetValueOrDefault("httpclient.ssl.verify") == "none" ? _unverified
-            : new(() => Trusting(settings.GetValueOrDefault("httpclient.ssl.ca-file", PemFiles.SystemAuthorities)));
+        if (settings.GetValueOrDefault("httpclient.ssl.verify") == "none")
+        {
+            _verified = _unverified;
+        }
+        else
+        {
+            _verified = new(() =>
+                Trusting(settings.GetValueOrDefault("httpclient.ssl.ca-file", PemFiles.SystemAuthorities)));
+        }
+
         if (config.Global.Chroot is not null && TlsLibrary.Problem is null)
         {
             // Create the context at once: after the chroot, neither OpenSSL nor the CA file can be loaded.
@@ -33,8 +41,12 @@ internal sealed class LuaTls
     /// <param name="host">The name that the server's certificate must have, or null to skip verification.</param>
     public Func<IUnderlyingSocket, IChannel?> For(string? host)
     {
-        var context = TlsLibrary.Problem is { } problem ? throw new LuaFaultException(problem)
-            : (host is null ? _unverified : _verified).Value;
+        if (TlsLibrary.Problem is { } problem)
+        {
+            throw new LuaFaultException(problem);
+        }
+
+        var context = (host is null ? _unverified : _verified).Value;
         string? serverName = IPAddress.TryParse(host, out _) ? null : host;
         var buffers = _buffers ??= new();
         return below =>

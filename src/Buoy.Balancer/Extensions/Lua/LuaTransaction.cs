@@ -22,7 +22,10 @@ internal sealed class LuaTransaction : StreamAttachment, IPendingAction
     {
         // The rules of an error page may run while an earlier action still waits.
         _call.Cancel();
-        (_action, _waker, _call.Run, _call.Scope) = (action, run.Waker, run, run.Scope);
+        _action = action;
+        _waker = run.Waker;
+        _call.Run = run;
+        _call.Scope = run.Scope;
         _call.Wake = mayWait ? _wake ??= () => _waker.Wake() : null;
         return _call;
     }
@@ -52,8 +55,9 @@ internal sealed class LuaTransaction : StreamAttachment, IPendingAction
 
     public void ReleasePrivate()
     {
-        if (Private is var (state, reference))
+        if (Private is { } privateValue)
         {
+            var (state, reference) = privateValue;
             using var entered = _call.Enter(state);
             state.Release(reference);
             Private = null;

@@ -41,8 +41,8 @@ internal static unsafe class MessageNatives
 
     private static HttpMessage MessageOf(LuaCall call, LuaStack s)
     {
-        if ((s.IsTrue(1) ? SampleNatives.StreamOf(call).Response
-            : SampleNatives.StreamOf(call).Request) is not { Present: true } message)
+        var message = s.IsTrue(1) ? SampleNatives.StreamOf(call).Response : SampleNatives.StreamOf(call).Request;
+        if (message is not { Present: true })
         {
             throw new LuaException($"the HTTP {(s.IsTrue(1) ? "response" : "request")} is not available here");
         }
@@ -52,7 +52,8 @@ internal static unsafe class MessageNatives
 
     private static ReadOnlySpan<byte> Line(LuaStack s, int at)
     {
-        if (s.Bytes(at) is var text && !text.ContainsAny(LineEnds))
+        var text = s.Bytes(at);
+        if (!text.ContainsAny(LineEnds))
         {
             return text;
         }
@@ -112,7 +113,10 @@ internal static unsafe class MessageNatives
             throw new LuaException(BadLine);
         }
 
-        _ = s.IsTrue(4) ? DeleteHeader(call, s) : 0;
+        if (s.IsTrue(4))
+        {
+            _ = DeleteHeader(call, s);
+        }
 
         // HAProxy too leaves out a header for which the buffer has no room.
         if (message.HeadSize() + name.Length + value.Length > call.Scope!.BufferSize)
@@ -136,8 +140,8 @@ internal static unsafe class MessageNatives
         _ = Ascii.ToLowerInPlace(new Span<byte>(lower, name.Length), out _);
 
         // Rules see a header with an invalid name. It is not sent, because its receiver would read another name.
-        var known = name.IsEmpty || name.ContainsAnyExcept(Token) ? KnownField.Dropped
-            : HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
+        bool isInvalidName = name.IsEmpty || name.ContainsAnyExcept(Token);
+        var known = isInvalidName ? KnownField.Dropped : HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
         if (message.HeadSize() + name.Length + value.Length + HeaderRewriter.Reserve < call.Scope!.BufferSize
             && message.Add(lower, name.Length, Keep(call, value), value.Length, known))
         {
@@ -190,8 +194,7 @@ internal static unsafe class MessageNatives
         var text = new Literal(Line(s, 3).ToArray());
         RuleAction action = s.Text(2) switch
         {
-            "status" when s.Integer(4) is >= 100 and <= 999 and var status => new StatusAction((int)status, text),
-            "status" => throw new LuaFaultException("a status is between 100 and 999"),
+            "status" => new StatusAction(StatusAt(s, 4), text),
             "header" or "value" => new ReplaceHeaderAction(s.Text(4),
                 call.State.Regexes.Find(s.Text(5), ignoreCase: false, out string error)
                 ?? throw new LuaException(error), text, values: s.Text(2) == "value"),
@@ -205,13 +208,23 @@ internal static unsafe class MessageNatives
         return s.Push(true);
     }
 
+    private static int StatusAt(LuaStack s, int at)
+    {
+        long status = s.Integer(at);
+        if (status is < 100 or > 999)
+        {
+            throw new LuaFaultException("a status is between 100 and 999");
+        }
+
+        return (int)status;
+    }
+
     /// <summary>Arguments: status, reason, body, and then the name and the value of each header.</summary>
     private static int WriteReply(LuaCall call, LuaStack s)
     {
         var run = call.Run ?? throw new LuaException("only an action can reply");
         var response = run.Scope.Response;
-        int status = s.Integer(1) is >= 100 and <= 999 and var given ? (int)given
-            : throw new LuaFaultException("a status is between 100 and 999");
+        int status = StatusAt(s, 1);
         byte* reason = Keep(call, Line(s, 2)), body = Keep(call, s.Bytes(3));
         response.Clear();
         response.Present = true;
@@ -240,14 +253,25 @@ internal static unsafe class MessageNatives
         var run = call.Shard?.Streams.Run is { } own && own.Scope == call.Scope ? own : RulesOf(call);
         var stream = run.Scope.Stream!;
         long number = s.Integer(2);
-        _ = s.Text(1) switch
+        switch (s.Text(1))
         {
-            "loglevel" => stream.LogLevel = number is >= 0 and <= 7 ? (int)number : StreamRules.Silent,
-            "priority_class" => stream.PriorityClass = (int)Math.Clamp(number, -Class, Class),
-            "priority_offset" => stream.PriorityOffset = (int)Math.Clamp(number, -Offset, Offset),
-            "tos" or "fc_tos" => run.Tos = (byte)number,
-            _ => run.Mark = (uint)number,
-        };
+            case "loglevel":
+                stream.LogLevel = number is >= 0 and <= 7 ? (int)number : StreamRules.Silent;
+                break;
+            case "priority_class":
+                stream.PriorityClass = (int)Math.Clamp(number, -Class, Class);
+                break;
+            case "priority_offset":
+                stream.PriorityOffset = (int)Math.Clamp(number, -Offset, Offset);
+                break;
+            case "tos" or "fc_tos":
+                run.Tos = (byte)number;
+                break;
+            default:
+                run.Mark = (uint)number;
+                break;
+        }
+
         return 0;
     }
 
@@ -261,9 +285,13 @@ internal static unsafe class MessageNatives
         const int StartLine = 28, Separators = 4;
         var scope = SampleNatives.StreamOf(call);
         var (m, bytes) = s.IsTrue(1) ? (scope.Response, scope.ResponseLength) : (scope.Request, scope.RequestLength);
-        return s.Push(!scope.Http ? bytes
-            : m.Present ? StartLine + m.HeadSize() - (Separators * m.Count) + 1 + m.BodyLength : 0)
-            + s.Push(scope.BufferSize);
+        if (!scope.Http)
+        {
+            return s.Push(bytes) + s.Push(scope.BufferSize);
+        }
+
+        var length = m.Present ? StartLine + m.HeadSize() - (Separators * m.Count) + 1 + m.BodyLength : 0;
+        return s.Push(length) + s.Push(scope.BufferSize);
     }
 
     private static SampleScope TcpOf(LuaCall call)
@@ -283,10 +311,19 @@ internal static unsafe class MessageNatives
     {
         var scope = TcpOf(call);
         bool isResponse = s.IsTrue(1);
-        _ = s.Push(isResponse ? new ReadOnlySpan<byte>(scope.ResponseBytes, scope.ResponseLength)
-            : new(scope.RequestBytes, scope.RequestLength));
-        _ = call.Run is { } run && !scope.Final && isResponse == scope.IsResponse
-            ? s.Push(run.Stream.Cursor.InspectUntil - scope.Now) : s.Push(false);
+        var bytes = isResponse
+            ? new ReadOnlySpan<byte>(scope.ResponseBytes, scope.ResponseLength)
+            : new ReadOnlySpan<byte>(scope.RequestBytes, scope.RequestLength);
+        _ = s.Push(bytes);
+        if (call.Run is { } run && !scope.Final && isResponse == scope.IsResponse)
+        {
+            _ = s.Push(run.Stream.Cursor.InspectUntil - scope.Now);
+        }
+        else
+        {
+            _ = s.Push(false);
+        }
+
         return 2;
     }
 

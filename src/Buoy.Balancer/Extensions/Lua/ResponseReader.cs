@@ -43,9 +43,26 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
             return s.Push(_body.Done || _body.Kind == BodyKind.Close);
         }
 
+        if (_bytes > MaxBytes)
+        {
+            throw new LuaFaultException("a response is limited to 256 MB");
+        }
+
         int before = input.Length;
-        int pushed = _bytes > MaxBytes ? throw new LuaFaultException("a response is limited to 256 MB")
-            : !_hasHeaders ? ReadHeaders(s, input, hasEnded) : input.Length == 0 ? s.PushNil() : ReadBody(s, input);
+        int pushed;
+        if (!_hasHeaders)
+        {
+            pushed = ReadHeaders(s, input, hasEnded);
+        }
+        else if (input.Length == 0)
+        {
+            pushed = s.PushNil();
+        }
+        else
+        {
+            pushed = ReadBody(s, input);
+        }
+
         _bytes += before - input.Length;
         return pushed;
     }
@@ -68,7 +85,8 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
                     return s.Push(false);
                 }
 
-                if (_hasHeaders = head.Status >= 200)
+                _hasHeaders = head.Status >= 200;
+                if (_hasHeaders)
                 {
                     _body = isHead || head.Status is 204 or 304 ? BodyTracker.None : head.ResponseBody;
                     _ = s.Push(Lines(head, p));
@@ -107,7 +125,14 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
                 length += content.Length;
             }
 
-            _ = read < 0 ? s.Push(false) : s.Push(isChunked ? room.AsSpan(0, length) : input.Bytes[..read]);
+            if (read < 0)
+            {
+                _ = s.Push(false);
+            }
+            else
+            {
+                _ = s.Push(isChunked ? room.AsSpan(0, length) : input.Bytes[..read]);
+            }
         }
 
         ArrayPool<byte>.Shared.Return(room);

@@ -37,10 +37,13 @@ internal sealed class ServerEvents
         var isUp = plane.Servers.ToDictionary(static s => s, static s => s.Health.State != OperationalState.Stopped);
         foreach (var server in _wasUp?.Keys.Union(isUp.Keys) ?? [])
         {
-            string? type = !isUp.TryGetValue(server, out bool now) ? "SERVER_DEL"
-                : !_wasUp!.TryGetValue(server, out bool before) ? "SERVER_ADD"
-                : now == before ? null : now ? "SERVER_UP" : "SERVER_DOWN";
-            foreach (var subscriber in type is null ? [] : _subscribers.Values)
+            string? type = EventType(server, isUp);
+            if (type is null)
+            {
+                continue;
+            }
+
+            foreach (var subscriber in _subscribers.Values)
             {
                 subscriber.Events.Enqueue([
                     ("type", type), ("name", server.Config.Name), ("puid", server.Config.Id),
@@ -50,5 +53,26 @@ internal sealed class ServerEvents
         }
 
         _wasUp = isUp;
+    }
+
+    /// <summary>Returns null if the server has not changed since the last comparison.</summary>
+    private string? EventType(ServerRuntime server, Dictionary<ServerRuntime, bool> isUp)
+    {
+        if (!isUp.TryGetValue(server, out bool isUpNow))
+        {
+            return "SERVER_DEL";
+        }
+
+        if (!_wasUp!.TryGetValue(server, out bool wasUp))
+        {
+            return "SERVER_ADD";
+        }
+
+        if (isUpNow == wasUp)
+        {
+            return null;
+        }
+
+        return isUpNow ? "SERVER_UP" : "SERVER_DOWN";
     }
 }

@@ -167,7 +167,8 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     private Http3Stream Add(long id)
     {
-        var stream = Streams[id] = Shard.FreeStreams.TryPop(out var free) ? free : new Http3Stream(Shard.Tools);
+        var stream = Shard.FreeStreams.TryPop(out var free) ? free : new Http3Stream(Shard.Tools);
+        Streams[id] = stream;
         stream.Begin(this, id);
         stream.OpenedAt = NowMs;
         if (_farewell == ShutdownPhase.Final && id >= _nextRequest)
@@ -176,7 +177,9 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         }
         else
         {
-            (_nextRequest, _requests, _progressAt) = (Math.Max(_nextRequest, id + 4), _requests + 1, NowMs);
+            _nextRequest = Math.Max(_nextRequest, id + 4);
+            _requests++;
+            _progressAt = NowMs;
         }
 
         return stream;
@@ -196,7 +199,8 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
                 KeepAlive(true);
             }
 
-            if (Shard.Service.Settings.TotalStreams is > 0 and var max && _requests >= max)
+            var maxRequests = Shard.Service.Settings.TotalStreams;
+            if (maxRequests > 0 && _requests >= maxRequests)
             {
                 BeginLeaving(hurries: false);
             }
@@ -219,7 +223,11 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     {
         if (Native != 0 && bytes > 0)
         {
-            _ = id < 0 ? 0 : ngtcp2_conn_extend_max_stream_offset(Native, id, bytes);
+            if (id >= 0)
+            {
+                _ = ngtcp2_conn_extend_max_stream_offset(Native, id, bytes);
+            }
+
             ngtcp2_conn_extend_max_offset(Native, bytes);
             Shard.Touch(this);
         }
@@ -478,7 +486,8 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     private void SendGoAway(ShutdownPhase step, long firstRefused)
     {
-        (_farewell, _stepEnds) = (step, QuicShard.Now + StepTime);
+        _farewell = step;
+        _stepEnds = QuicShard.Now + StepTime;
         Span<byte> frame = stackalloc byte[16];
         Append(_control, frame[..ControlStreams.WriteGoAway(frame, firstRefused)]);
     }
@@ -502,9 +511,20 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
         // A close would discard responses that are not acknowledged, and requests that a later one has overtaken.
         int patience = Shard.Host.Shard.Config.Proxies[Listener.Bind.Proxy].Timeouts.Client ?? LingerMs;
-        long due = Buffered > _control.Output.Length || Streams.Values.Any(static s => s.IsFinished)
-            ? now + ((_progressAt + patience - NowMs) * QuicShard.Millisecond)
-            : Buffered > 0 || Streams.Count > 0 || _requests < _nextRequest / 4 ? _stepEnds : now;
+        long due;
+        if (Buffered > _control.Output.Length || Streams.Values.Any(static s => s.IsFinished))
+        {
+            due = now + ((_progressAt + patience - NowMs) * QuicShard.Millisecond);
+        }
+        else if (Buffered > 0 || Streams.Count > 0 || _requests < _nextRequest / 4)
+        {
+            due = _stepEnds;
+        }
+        else
+        {
+            due = now;
+        }
+
         if (due <= now)
         {
             Close(Http3Error.NoError);
@@ -544,10 +564,14 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     /// <summary>An address that may be forged gets neither a log line nor an entry in a stick table.</summary>
     private void FailHandshake(TlsConnection tls, int error)
     {
-        Failure = error is HandshakeTimeout or IdleTimeout ? ConnectionError.TlsTimeout
-            : error == Draining ? ConnectionError.TlsAbort
-            : tls.AuthorityError != 0 ? ConnectionError.TlsAuthority
-            : tls.CertificateError != 0 ? ConnectionError.TlsCertificate : ConnectionError.TlsHandshake;
+        Failure = error switch
+        {
+            HandshakeTimeout or IdleTimeout => ConnectionError.TlsTimeout,
+            Draining => ConnectionError.TlsAbort,
+            _ when tls.AuthorityError != 0 => ConnectionError.TlsAuthority,
+            _ when tls.CertificateError != 0 => ConnectionError.TlsCertificate,
+            _ => ConnectionError.TlsHandshake,
+        };
         if (IsProved)
         {
             Admit();

@@ -52,9 +52,24 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
     /// </summary>
     public bool AwaitsEngine => Link == null && !_isAbandoned && (_request.HasHeaders || _error != 0);
 
-    /// <summary>What its link can do after news from the client.</summary>
-    public LinkFlags Readiness => LinkFlags.ReadReady | (_error == ECONNRESET ? LinkFlags.ReadHangUp | LinkFlags.Error
-        : _error == EPROTO || (_request.HasEnded && _request.IsConnect) ? LinkFlags.ReadHangUp : LinkFlags.None);
+    /// <summary>The flags with which the link is woken after data or a reset from the client.</summary>
+    public LinkFlags Readiness
+    {
+        get
+        {
+            if (_error == ECONNRESET)
+            {
+                return LinkFlags.ReadReady | LinkFlags.ReadHangUp | LinkFlags.Error;
+            }
+
+            if (_error == EPROTO || (_request.HasEnded && _request.IsConnect))
+            {
+                return LinkFlags.ReadReady | LinkFlags.ReadHangUp;
+            }
+
+            return LinkFlags.ReadReady;
+        }
+    }
 
     public Link* MuxLink => &_connection.MuxStream->Client;
 
@@ -118,7 +133,11 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
         _serverReason = null;
         ResetCode = null;
         Framing = default;
-        _isAbandoned = _hasLastByte = IsClosed = IsFinished = IsShut = false;
+        _isAbandoned = false;
+        _hasLastByte = false;
+        IsClosed = false;
+        IsFinished = false;
+        IsShut = false;
     }
 
     /// <summary>
@@ -143,7 +162,19 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
         long body = _request.BodyLength - before;
         _untaken += body;
         _connection.Grant(last ? -1 : Id, bytes.Length - body);
-        _error = _request.IsTooLong ? EMSGSIZE : error == Http3Error.None ? 0 : Link == null ? EPROTO : ECONNRESET;
+        if (_request.IsTooLong)
+        {
+            _error = EMSGSIZE;
+        }
+        else if (error == Http3Error.None)
+        {
+            _error = 0;
+        }
+        else
+        {
+            _error = Link == null ? EPROTO : ECONNRESET;
+        }
+
         if (RequestReader.IsOfStream(error))
         {
             Reset(error);
@@ -191,7 +222,10 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
     {
         IsShut = true;
         IsFinished = false;
-        _ = IsClosed ? 0 : ngtcp2_conn_shutdown_stream(_connection.Native, 0, Id, (long)error);
+        if (!IsClosed)
+        {
+            _ = ngtcp2_conn_shutdown_stream(_connection.Native, 0, Id, (long)error);
+        }
     }
 
     public nint Open() => 0;
@@ -285,14 +319,16 @@ internal sealed unsafe class Http3Stream(Http2Scratch tools) : QuicStream, IMess
             // As in HTTP/2, a rejection makes the client try again. RFC 9114, A.4, has the other codes.
             bool rejects = !_writer.IsBegun && _error == 0
                 && (_serverReason == ErrorCode.RefusedStream || ((Engine.Stream*)Link)->MayBeRepeated);
-            Reset(rejects ? Http3Error.RequestRejected : _serverReason switch
+            var error = _serverReason switch
             {
+                _ when rejects => Http3Error.RequestRejected,
                 ErrorCode.InternalError => Http3Error.Internal,
                 ErrorCode.ConnectError => Http3Error.Connect,
                 ErrorCode.EnhanceYourCalm => Http3Error.ExcessiveLoad,
                 ErrorCode.Http11Required => Http3Error.VersionFallback,
                 _ => Http3Error.RequestCancelled,
-            });
+            };
+            Reset(error);
         }
         else if (!_hasLastByte && !IsClosed)
         {

@@ -87,7 +87,10 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         var path = first.Path;
         var bind = listener.Bind;
         var config = shard.Host.Shard.Config;
-        (Local, _proved, _hasToken, UsedId) = (path.Local, path.Remote, original is not null, shard.NewId());
+        Local = path.Local;
+        _proved = path.Remote;
+        _hasToken = original is not null;
+        UsedId = shard.NewId();
         Settings settings;
         ngtcp2_settings_default_versioned(SettingsVersion, &settings);
         settings.Now = QuicShard.Now;
@@ -139,7 +142,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         p.IdleTimeout = settings.IdleMs * QuicShard.Millisecond;
         p.MaxDatagram = MaxReceived;
         p.ActiveIds = 4;
-        p.HasOriginalId = p.HasResetToken = 1;
+        p.HasOriginalId = 1;
+        p.HasResetToken = 1;
         return p;
     }
 
@@ -165,7 +169,13 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         _ids.Add(id);
     }
 
-    public void RemoveId(in ConnectionId id) => _ = _ids.Remove(id) && shard.ById.Remove(id);
+    public void RemoveId(in ConnectionId id)
+    {
+        if (_ids.Remove(id))
+        {
+            _ = shard.ById.Remove(id);
+        }
+    }
 
     /// <summary>Processes a datagram. Returns 0, or the ngtcp2 error that has closed the connection.</summary>
     public int Read(in IncomingDatagram arrival)
@@ -214,7 +224,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     /// <summary>Called when path validation has succeeded: the client has responded from that address.</summary>
     public void OnPathProved(Route* route)
     {
-        if (AddressAt(route->Remote) is var address && address != _proved)
+        var address = AddressAt(route->Remote);
+        if (address != _proved)
         {
             _provedBefore = _proved;
             _proved = address;
@@ -231,7 +242,12 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
             UsedId = arrival.Id;
         }
 
-        remote = remote == _proved || remote == _provedBefore ? remote : _proved;
+        bool isValidated = remote == _proved || remote == _provedBefore;
+        if (!isValidated)
+        {
+            remote = _proved;
+        }
+
         if (remote == _reported && UsedId == _reportedId)
         {
             return;
@@ -300,7 +316,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     /// <summary>Runs the timers that are due, and sends what congestion control and pacing allow.</summary>
     public void Write()
     {
-        long now = QuicShard.Now, due = Native == 0 ? 0 : BeforeWrite(now);
+        long now = QuicShard.Now;
+        long due = Native == 0 ? 0 : BeforeWrite(now);
         if (Native == 0)
         {
             return;
@@ -358,7 +375,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         int start = 0, end = 0, segment = 0, length = 0;
         for (int count = 0; end < max && count < DatagramIo.MaxSegments; count++)
         {
-            if ((length = WritePacket(&route, shard.Packets + end, now)) <= 0)
+            length = WritePacket(&route, shard.Packets + end, now);
+            if (length <= 0)
             {
                 break;
             }
@@ -412,7 +430,12 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
             var stream = _writing;
             bool isAll = false;
             int count = stream?.Output.Peek(new(parts, MaxParts), out isAll) ?? 0;
-            uint flags = stream is null ? 0 : isAll && stream.IsFinished ? MayAddMore | Last : MayAddMore;
+            uint flags = 0;
+            if (stream is not null)
+            {
+                flags = isAll && stream.IsFinished ? MayAddMore | Last : MayAddMore;
+            }
+
             nint taken = -1;
             int length = (int)ngtcp2_conn_writev_stream_versioned(
                 Native, route, InfoVersion, 0, into, _maxPacket, &taken, flags, stream?.Id ?? -1, parts, count, now);
@@ -470,10 +493,14 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
 
         DatagramPath path = default;
         var route = RouteOf(&path);
-        if (reason is { } told && (int)ngtcp2_conn_write_connection_close_versioned(
-            Native, &route, InfoVersion, 0, shard.Packets, MaxSent, &told, QuicShard.Now) is > 0 and var length)
+        if (reason is { } closeReason)
         {
-            shard.Send(listener, path, new(shard.Packets, length), length);
+            int length = (int)ngtcp2_conn_write_connection_close_versioned(
+                Native, &route, InfoVersion, 0, shard.Packets, MaxSent, &closeReason, QuicShard.Now);
+            if (length > 0)
+            {
+                shard.Send(listener, path, new(shard.Packets, length), length);
+            }
         }
 
         ngtcp2_conn_del(Native);

@@ -90,7 +90,17 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         bool returns = QuicTokens.IsOfRetry(token);
         var original = returns ? service.Tokens.Verify(token, arrival.Path, arrival.Id, WallTime) : null;
         long beyond = (long)Volatile.Read(ref service.HalfOpen) - service.Settings.RetryThreshold;
-        switch (!isClosed ? Judge(arrival) : isLastHop ? QuicInitialAction.Drop : QuicInitialAction.Reject)
+        QuicInitialAction action;
+        if (isClosed)
+        {
+            action = isLastHop ? QuicInitialAction.Drop : QuicInitialAction.Reject;
+        }
+        else
+        {
+            action = Judge(arrival);
+        }
+
+        switch (action)
         {
             case QuicInitialAction.Reject:
                 Refuse(arrival, client, StatelessPackets.ConnectionRefused, QuicCount.Refused);
@@ -110,8 +120,7 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
             case var _ when returns && original is null:
                 Refuse(arrival, client, StatelessPackets.InvalidToken, QuicCount.InvalidTokens);
                 break;
-            case var action
-                when !returns && (action == QuicInitialAction.Retry || bind.Quic!.ForcesRetry || beyond >= 0):
+            case var _ when !returns && (action == QuicInitialAction.Retry || bind.Quic!.ForcesRetry || beyond >= 0):
                 Retry(arrival, client);
                 break;
             default:
@@ -158,14 +167,18 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         var context = shard.Host.Shard;
         var scope = (_rules ??= new RuleRun()).Scope;
         scope.Temporary.Reset();
-        (scope.Config, scope.State, scope.Shard) = (context.Config, context.Plane.State, context.Id);
+        scope.Config = context.Config;
+        scope.State = context.Plane.State;
+        scope.Shard = context.Id;
         scope.ProcessVariables = context.Plane.ProcessVariables;
         scope.Now = context.Now;
         scope.Final = true;
-        scope.Frontend = scope.CurrentProxy = arrival.Listener.Bind.Proxy;
+        scope.CurrentProxy = arrival.Listener.Bind.Proxy;
+        scope.Frontend = arrival.Listener.Bind.Proxy;
         scope.Bind = arrival.Listener.Bind.Index;
-        scope.Source = scope.ConnectionSource =
-            Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(arrival.Path.Remote);
+        var source = Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(arrival.Path.Remote);
+        scope.ConnectionSource = source;
+        scope.Source = source;
         scope.Destination = Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(arrival.Path.Local);
         var verdict = condition.Evaluate(scope);
         return scope.Failure is null ? verdict == AclResult.True : null;

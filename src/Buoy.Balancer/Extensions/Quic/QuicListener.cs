@@ -62,10 +62,16 @@ internal sealed unsafe class QuicListener(BindConfig bind)
 
         IsInherited = Sockets.Length > 0;
         string error = "";
-        while (Sockets.Length < (ListenerFactory.SharesPorts(config) ? shards : 1)
-            && ListenerSocket.Open(bind with { EndPoint = bind.Quic!.EndPoint }, backlog: null, out error,
-                ListenerFactory.SharesPorts(config)) is >= 0 and var fd)
+        while (Sockets.Length < (ListenerFactory.SharesPorts(config) ? shards : 1))
         {
+            int fd = ListenerSocket.Open(
+                bind with { EndPoint = bind.Quic!.EndPoint }, backlog: null, out error,
+                ListenerFactory.SharesPorts(config));
+            if (fd < 0)
+            {
+                break;
+            }
+
             Sockets = [.. Sockets, fd];
         }
 
@@ -80,7 +86,11 @@ internal sealed unsafe class QuicListener(BindConfig bind)
 
         // QUIC packets must not be fragmented, and ngtcp2 finds the path's MTU itself (RFC 9000, 14).
         _ = Set(fd, IPPROTO_IP, DiscoverV4, Probe);
-        _ = Address.IsV6 && Set(fd, IPPROTO_IPV6, DiscoverV6, Probe);
+        if (Address.IsV6)
+        {
+            _ = Set(fd, IPPROTO_IPV6, DiscoverV6, Probe);
+        }
+
         Enlarge(fd);
     }
 

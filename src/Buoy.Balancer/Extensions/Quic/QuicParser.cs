@@ -123,7 +123,8 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
             return false;
         }
 
-        var rule = context.Quic.Rules[context.Place] = new QuicInitialRule(context.Place);
+        var rule = new QuicInitialRule(context.Place);
+        context.Quic.Rules[context.Place] = rule;
         context.Quic.Resolve(context.Place, () => Read(rule, section));
         section.Settings.InitialRules = [.. section.Settings.InitialRules, rule];
         return true;
@@ -142,10 +143,17 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
             throw Expected("'accept', 'dgram-drop', 'reject' or 'send-retry', and perhaps a condition");
         }
 
-        rule.Condition = context[2].Length == 0 ? null
-            : AclParser.Condition(
-                section, context.Words, 2, SamplePlaces.FrontendConnection, context.Keyword, out string error)
-            ?? throw new ConfigurationException(error);
+        if (context[2].Length == 0)
+        {
+            rule.Condition = null;
+        }
+        else
+        {
+            var condition = AclParser.Condition(
+                section, context.Words, 2, SamplePlaces.FrontendConnection, context.Keyword, out string error);
+            rule.Condition = condition ?? throw new ConfigurationException(error);
+        }
+
         rule.Action = (QuicInitialAction)action;
     }
 }

@@ -81,8 +81,10 @@ internal static unsafe class QuicReport
                 + $"{c.Remote,23} {c.UsedId} {theirs}\n";
         }
 
+        string state = c.IsEstablished ? "opened" : "handshake";
+        int goAway = c.IsLeaving ? 1 : 0;
         var text = new StringBuilder($"* {name}: scid={c.UsedId} dcid={theirs}\n"
-            + $"  st={(c.IsEstablished ? "opened" : "handshake")} goaway={(c.IsLeaving ? 1 : 0)}\n");
+            + $"  st={state} goaway={goAway}\n");
         var ours = QuicConnection.ParametersOf(c.Shard.Service.Settings, shard.Config.Global.BufferSize);
         foreach (string field in fields)
         {

@@ -68,8 +68,17 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
             // Two binds must not have the same name. After a reload the new process finds the sockets by name, and
             // would leave those of the second bind unread.
             var first = wanted.Find(l => l.Name == listener.Name)!;
-            if ((first != listener ? $"the bind at {first.Bind.Place} has the same address"
-                : problem ?? listener.Open(config, Shards.Length, inherited)) is { } error)
+            string? error;
+            if (first != listener)
+            {
+                error = $"the bind at {first.Bind.Place} has the same address";
+            }
+            else
+            {
+                error = problem ?? listener.Open(config, Shards.Length, inherited);
+            }
+
+            if (error is not null)
             {
                 failed.Add((listener.Bind, error));
             }
@@ -118,7 +127,8 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
 
     public IShardTransport Start(TransportHost host)
     {
-        var shard = Shards[host.Shard.Id] = new QuicShard(this, host);
+        var shard = new QuicShard(this, host);
+        Shards[host.Shard.Id] = shard;
         shard.WatchSockets();
         if (Interlocked.Increment(ref _started) == Shards.Length)
         {
@@ -166,8 +176,8 @@ internal sealed class QuicService(QuicSettings settings, QuicInitialRule[][] rul
     public void TakeForwarded(DatagramPath path, ReadOnlySpan<byte> datagram, bool isLastHop)
     {
         // Like the kernel, prefer a listener on the exact address to one on a wildcard.
-        if ((Listeners.Find(l => l.Address == path.Local)
-            ?? Listeners.Find(l => l.IsWildcardFor(path.Local))) is { } to)
+        var to = Listeners.Find(l => l.Address == path.Local) ?? Listeners.Find(l => l.IsWildcardFor(path.Local));
+        if (to is not null)
         {
             Post(to, path, datagram, isLastHop);
         }

@@ -37,7 +37,9 @@ internal sealed unsafe class QuicShard : IShardTransport
 
     public QuicShard(QuicService service, TransportHost host)
     {
-        (Service, Host, _gate) = (service, host, new QuicGate(service, this));
+        Service = service;
+        Host = host;
+        _gate = new QuicGate(service, this);
         int head = host.Streams.HeadLimit;
         Tools = new Http2Scratch(new Http2Limits { Head = head, Block = Math.Max(65536, 2 * head) });
         foreach (var listener in service.Listeners)
@@ -195,10 +197,15 @@ internal sealed unsafe class QuicShard : IShardTransport
     {
         // A packet that the kernel refuses is treated as lost on the network, and is retransmitted later.
         int error = DatagramIo.Send(listener.Sockets[Host.Shard.Id % listener.Sockets.Length], path, packets, segment);
-        Counts[(int)QuicCount.Sent] += error == 0 ? (packets.Length + segment - 1) / segment : 0;
-
-        // Probes for the path's MTU are meant to be too long at times.
-        Counts[(int)QuicCount.SendErrors] += error is 0 or -DataSyscalls.EMSGSIZE ? 0 : 1;
+        if (error == 0)
+        {
+            Counts[(int)QuicCount.Sent] += (packets.Length + segment - 1) / segment;
+        }
+        else if (error != -DataSyscalls.EMSGSIZE)
+        {
+            // EMSGSIZE is not counted, because probes for the path MTU are expected to be too long at times.
+            Counts[(int)QuicCount.SendErrors]++;
+        }
     }
 
     /// <summary>Schedules the connection to write its packets at the end of this turn of the event loop.</summary>
@@ -227,7 +234,11 @@ internal sealed unsafe class QuicShard : IShardTransport
 
     public void CancelTimer(QuicConnection connection)
     {
-        _ = connection.Due != long.MaxValue && _timers.Remove(connection);
+        if (connection.Due != long.MaxValue)
+        {
+            _ = _timers.Remove(connection);
+        }
+
         connection.Due = long.MaxValue;
     }
 

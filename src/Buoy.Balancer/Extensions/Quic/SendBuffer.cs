@@ -26,11 +26,14 @@ internal unsafe struct SendBuffer
         {
             if (_newest == null)
             {
-                _oldest = _next = _newest = blocks.Rent(bytes.Length);
+                _newest = blocks.Rent(bytes.Length);
+                _next = _newest;
+                _oldest = _newest;
             }
             else if (_newest->Length == _newest->Capacity)
             {
-                _newest = _newest->Next = blocks.Rent(bytes.Length);
+                _newest->Next = blocks.Rent(bytes.Length);
+                _newest = _newest->Next;
             }
 
             int part = Math.Min(bytes.Length, _newest->Capacity - _newest->Length);
@@ -117,8 +120,16 @@ internal sealed unsafe class SendBlocks : IDisposable
     public SendBlock* Rent(int wanted)
     {
         int capacity = wanted >= Large / 2 ? Large : Math.Max(Small, wanted);
-        var block = (SendBlock*)(capacity == Large && _kept.TryPop(out nint kept)
-            ? (void*)kept : NativeMemory.Alloc((nuint)(sizeof(SendBlock) + capacity)));
+        SendBlock* block;
+        if (capacity == Large && _kept.TryPop(out nint kept))
+        {
+            block = (SendBlock*)kept;
+        }
+        else
+        {
+            block = (SendBlock*)NativeMemory.Alloc((nuint)(sizeof(SendBlock) + capacity));
+        }
+
         *block = new SendBlock { Capacity = capacity };
         InUse += capacity;
         return block;

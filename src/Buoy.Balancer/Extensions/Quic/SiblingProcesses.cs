@@ -76,7 +76,8 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
             return $"cannot bind a socket for reloads ({ErrorText(-_door)}) [abnsz@buoy/quic/N]";
         }
 
-        (Owner, _user) = (ConnectionId.OwnerOf(node, own), ControlSocket.PeerUser(_door));
+        Owner = ConnectionId.OwnerOf(node, own);
+        _user = ControlSocket.PeerUser(_door);
         _loop.Add(_door, PollEvents.Readable, _ => Accept());
         _thread = new Thread(_loop.Run, 256 << 10) { IsBackground = true, Name = "quic siblings" };
         _thread.Start();
@@ -95,9 +96,14 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
 
     private Sibling? Trust(int fd)
     {
-        if (fd < 0 || ControlSocket.PeerUser(fd) != _user)
+        if (fd < 0)
         {
-            _ = fd < 0 ? 0 : close(fd);
+            return null;
+        }
+
+        if (ControlSocket.PeerUser(fd) != _user)
+        {
+            _ = close(fd);
             return null;
         }
 
@@ -120,8 +126,15 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         DescriptorPassing.LimitReceive(older.Fd, TimeoutMs);
         Send(older, [Hello, .. BitConverter.GetBytes(Owner), .. MemoryMarshal.AsBytes(ports.AsSpan())]);
         Span<byte> message = stackalloc byte[1024];
-        for (List<int> fds = []; DescriptorPassing.Receive(older.Fd, message, fds) is > 0 and var length; fds = [])
+        while (true)
         {
+            List<int> fds = [];
+            int length = DescriptorPassing.Receive(older.Fd, message, fds);
+            if (length <= 0)
+            {
+                break;
+            }
+
             if (message[0] == Welcome && length > 1 + sizeof(ulong))
             {
                 older.Owner = BitConverter.ToUInt64(message[1..]);
@@ -211,10 +224,11 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         _loop.Add(sibling.Fd, PollEvents.Readable, _ =>
         {
             int length;
-            while ((length = ControlSocket.Receive(sibling.Fd, _buffer)) > 0
-                && Take(sibling, _buffer.AsSpan(0, length)))
+            do
             {
+                length = ControlSocket.Receive(sibling.Fd, _buffer);
             }
+            while (length > 0 && Take(sibling, _buffer.AsSpan(0, length)));
 
             if (length is not (-EAGAIN or -EINTR))
             {
@@ -264,11 +278,15 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         {
             younger.Owner = BitConverter.ToUInt64(hello);
             younger.Ports = ports;
-            foreach (var listener in service.IsBound ? shared : [])
+            if (service.IsBound)
             {
-                foreach (int[] fds in listener.Sockets.Chunk(DescriptorPassing.MaxPerMessage))
+                foreach (var listener in shared)
                 {
-                    _ = DescriptorPassing.Send(younger.Fd, [Sockets, .. Encoding.UTF8.GetBytes(listener.Name)], fds);
+                    foreach (int[] fds in listener.Sockets.Chunk(DescriptorPassing.MaxPerMessage))
+                    {
+                        _ = DescriptorPassing.Send(
+                            younger.Fd, [Sockets, .. Encoding.UTF8.GetBytes(listener.Name)], fds);
+                    }
                 }
             }
 
@@ -300,6 +318,9 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         _thread?.Join();
         _loop.Dispose();
         _all.ForEach(static s => ControlSocket.Close(s.Fd));
-        _ = _door < 0 ? 0 : close(_door);
+        if (_door >= 0)
+        {
+            _ = close(_door);
+        }
     }
 }

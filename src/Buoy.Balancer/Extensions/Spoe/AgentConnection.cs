@@ -29,14 +29,17 @@ internal sealed class AgentConnection : SideLink
     public AgentConnection(AgentPool pool, ServerConfig server)
         : base(pool.Shard)
     {
-        (_pool, _server, _epoch) = (pool, server, Shard.Context.Servers[server.Index].Epoch);
+        _pool = pool;
+        _server = server;
+        _epoch = Shard.Context.Servers[server.Index].Epoch;
         int frameSize = Math.Min(pool.Agent.FrameSize, Shard.Context.Config.Global.BufferSize - 4);
         InputLimit += frameSize;
         _session = new(Output, frameSize, pool.Agent.Pipelines);
         _session.SendHello(pool.Agent.EngineId);
         pool.Count(server.Index, Counter.ConnectAttempts, 1);
         Shard.Connect(this, server, server.Tls.TrafficName?.Arguments[0]?.Text);
-        WakeAt(_connectUntil = Shard.Now + (pool.Backend.Timeouts.Connect ?? int.MaxValue));
+        _connectUntil = Shard.Now + (pool.Backend.Timeouts.Connect ?? int.MaxValue);
+        WakeAt(_connectUntil);
     }
 
     public bool HasCapacityFor(int server) => server == _server.Index && !_isRetired
@@ -45,7 +48,9 @@ internal sealed class AgentConnection : SideLink
 
     public void Add(SpoeExchange exchange)
     {
-        (exchange.Connection, exchange.Id, _usedAt) = (this, 0, Shard.Now);
+        exchange.Connection = this;
+        exchange.Id = 0;
+        _usedAt = Shard.Now;
         _exchanges.Add(exchange);
         if (_session.IsOpen)
         {
@@ -55,7 +60,8 @@ internal sealed class AgentConnection : SideLink
 
     private void Notify(SpoeExchange exchange)
     {
-        if (!_session.SendNotify(exchange.Id = ++_lastId, exchange.Bytes.Bytes))
+        exchange.Id = ++_lastId;
+        if (!_session.SendNotify(exchange.Id, exchange.Bytes.Bytes))
         {
             Take(exchange).Complete(SpoeExchange.ProtocolError + SpopStatus.TooBig);
         }
@@ -119,7 +125,8 @@ internal sealed class AgentConnection : SideLink
     /// </summary>
     private void MakeRoom()
     {
-        if (Shard.Context.Plane.Limit(_server.Index) is not (> 0 and var limit))
+        var limit = Shard.Context.Plane.Limit(_server.Index);
+        if (limit <= 0)
         {
             return;
         }
@@ -188,8 +195,14 @@ internal sealed class AgentConnection : SideLink
             }
 
             _pool.Count(_server.Index, WasConnected ? Counter.ResponseErrors : Counter.ConnectErrors, 1);
-            exchange.Complete(!WasConnected ? SpoeExchange.NoResponse
-                : SpoeExchange.ProtocolError + (_session.Status ?? SpopStatus.InputOutput));
+            if (WasConnected)
+            {
+                exchange.Complete(SpoeExchange.ProtocolError + (_session.Status ?? SpopStatus.InputOutput));
+            }
+            else
+            {
+                exchange.Complete(SpoeExchange.NoResponse);
+            }
         }
     }
 }

@@ -53,9 +53,23 @@ internal sealed class SpoeAction(string subject) : RuleAction
         {
             bool exists = expression.Evaluate(scope, out var s)
                 && (s.Type != SampleType.Method || SampleCasts.Apply(scope, ref s, SampleType.Str));
-            SpopWriter.Pair(into, name, !exists ? default : new SpopValue(
-                s.Type, s.Integer, s.IsText ? s.Bytes : s.Type is SampleType.Ipv4 or SampleType.Ipv6
-                    ? s.AddressSpan : []));
+            if (!exists)
+            {
+                SpopWriter.Pair(into, name, default(SpopValue));
+                continue;
+            }
+
+            scoped ReadOnlySpan<byte> bytes = [];
+            if (s.IsText)
+            {
+                bytes = s.Bytes;
+            }
+            else if (s.Type is SampleType.Ipv4 or SampleType.Ipv6)
+            {
+                bytes = s.AddressSpan;
+            }
+
+            SpopWriter.Pair(into, name, new SpopValue(s.Type, s.Integer, bytes));
         }
     }
 }

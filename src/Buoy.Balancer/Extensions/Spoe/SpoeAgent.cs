@@ -87,7 +87,8 @@ internal sealed class SpoeAgent(string name) : IShardExtension, IBodySender
             return;
         }
 
-        long processed = Interlocked.Increment(ref _processed), errors = Interlocked.Add(ref _errors, Math.Sign(error));
+        long processed = Interlocked.Increment(ref _processed);
+        long errors = Interlocked.Add(ref _errors, Math.Sign(error));
         if (error != 0 || !LogsOnlyErrors)
         {
             logs.Message(LogRoute, level: error == 0 ? 5 : 4,

@@ -43,18 +43,28 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
             return RuleResult.Continue;
         }
 
-        (_agent, _pool, _waker, _subject) = (agent, agent.PoolOf(run.Scope.Shard), run.Waker, subject);
+        _agent = agent;
+        _pool = agent.PoolOf(run.Scope.Shard);
+        _waker = run.Waker;
+        _subject = subject;
         _begunAt = run.Scope.Now;
         _error = null;
         _retries = 0;
         _redispatches = 0;
         _retryAt = null;
         _deadline = _begunAt + (agent.Timeout ?? _pool.Backend.Timeouts.Server ?? int.MaxValue);
-        (Request.Backend, Request.Avoid) = (agent.Backend, -1);
+        Request.Backend = agent.Backend;
+        Request.Avoid = -1;
         run.Scope.IsParent = true;
-        Request.Hash = _pool.Backend.Rules?.HashKey is { } key
-            && key.Evaluate(run.Scope, SampleType.Bin, out var sample)
-            ? Engine.Balance.Hashes.Of(_pool.Backend.HashType, sample.Bytes) : null;
+        if (_pool.Backend.Rules?.HashKey is { } key && key.Evaluate(run.Scope, SampleType.Bin, out var sample))
+        {
+            Request.Hash = Engine.Balance.Hashes.Of(_pool.Backend.HashType, sample.Bytes);
+        }
+        else
+        {
+            Request.Hash = null;
+        }
+
         run.Scope.IsParent = false;
         _pool.Shard.Dispatch(Request);
         return run.Wait(this, _deadline - _begunAt);
@@ -85,9 +95,15 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
         }
 
         bool redispatches = ++_redispatches < backend.Servers.Count && _redispatches <= backend.Retries;
-        (_retries, _redispatches) = redispatches ? (_retries, _redispatches) : (_retries + 1, 0);
+        if (!redispatches)
+        {
+            _retries++;
+            _redispatches = 0;
+        }
+
         _retryAt = _pool.Shard.Now + (redispatches || timedOut ? 0 : Deadlines.RetryPause(backend.Timeouts.Connect));
-        (Request.Avoid, Request.Hash) = (server, null);
+        Request.Avoid = server;
+        Request.Hash = null;
         _waker.Wake();
         return true;
     }
@@ -127,11 +143,17 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
             error = Apply(null);
         }
 
-        _error = error = error == 0 ? Apply(run.Scope) : error;
+        if (error == 0)
+        {
+            error = Apply(run.Scope);
+        }
+
+        _error = error;
         long ms = run.Scope.Now - _begunAt;
         Set(run.Scope, error == 0 ? null : _agent.ErrorVariable, error);
         Set(run.Scope, _agent.TimeVariable, ms);
-        Set(run.Scope, _agent.TotalTimeVariable, _totalMs += ms);
+        _totalMs += ms;
+        Set(run.Scope, _agent.TotalTimeVariable, _totalMs);
         _agent.Log(_pool.Shard.Context.Logs, _subject, run.Scope.RequestNumber, error, ms);
         return RuleResult.Continue;
     }

@@ -210,8 +210,14 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
                 return null;
             case ["event", _] or ["event", _, "if" or "unless", ..] when Events.Contains(context[1]):
                 message.Event = context[1];
-                message.Condition = context.Words.Count == 2 ? null
-                    : AclParser.Condition(section, context.Words, 2, SamplePlaces.None, "event", out error);
+                if (context.Words.Count == 2)
+                {
+                    message.Condition = null;
+                    return error;
+                }
+
+                message.Condition =
+                    AclParser.Condition(section, context.Words, 2, SamplePlaces.None, "event", out error);
                 return error;
             default:
                 return $"'spoe-message' expects 'acl', 'args', or 'event' with one of {string.Join(", ", Events)}";

@@ -29,7 +29,8 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
             ["config", var f, "engine", var e] => (e, f),
             _ => ((string?)null, ""),
         };
-        if (!ReferencedFiles.Exists(path = context.FilePath(path)))
+        path = context.FilePath(path);
+        if (!ReferencedFiles.Exists(path))
         {
             context.Alert($"'filter spoe' expects [engine <name>] config <file>, and there is no file '{path}'.");
             return true;
@@ -102,10 +103,16 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
         context.OtherLogs.Add(agent.Logs);
         foreach (var server in backend.Servers)
         {
-            string? option = server.SendProxy > 0 ? "send-proxy" : server.Socks4 is not null ? "socks4"
-                : (server.Source ?? backend.Settings.Source) is not null ? "source"
-                : server.Namespace is not null ? "namespace" : server.SocketPair is not null ? "sockpair@"
-                : server.Tls.TrafficName is not (null or { Fetch.Name: "str", Converters: [] }) ? "sni" : null;
+            string? option = server switch
+            {
+                { SendProxy: > 0 } => "send-proxy",
+                { Socks4: not null } => "socks4",
+                _ when (server.Source ?? backend.Settings.Source) is not null => "source",
+                { Namespace: not null } => "namespace",
+                { SocketPair: not null } => "sockpair@",
+                { Tls.TrafficName: not (null or { Fetch.Name: "str", Converters: [] }) } => "sni",
+                _ => null,
+            };
             if (option is not null)
             {
                 context.AlertAt(server.Place, $"'{option}' is not supported yet for an SPOE agent.");

@@ -34,7 +34,13 @@ internal sealed unsafe class CacheBlocks(int count)
 
     public bool Reserve()
     {
-        if (_blocks == null && (_blocks = TryAllocate(count * (BlockSize + (2L * sizeof(nint))))) != null)
+        if (_blocks != null)
+        {
+            return true;
+        }
+
+        _blocks = TryAllocate(count * (BlockSize + (2L * sizeof(nint))));
+        if (_blocks != null)
         {
             _next = (byte**)(_blocks + ((long)count * BlockSize));
             Buckets = (CacheEntry**)(_next + count);

@@ -71,8 +71,15 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         IsHit = false;
         int host = m.UriBytes.StartsWith((byte)'/') ? m.Find("host"u8) : -1;
 
-        // With the scheme, which the same request has in HTTP/2 over TLS.
-        _ = (host < 0 ? _key.Set([]) : _key.Set("https://"u8).Append(m.Lines[host].ValueBytes)).Append(m.UriBytes);
+        if (host < 0)
+        {
+            _ = _key.Set([]).Append(m.UriBytes);
+        }
+        else
+        {
+            // The key includes the scheme, which the same request has in HTTP/2 over TLS.
+            _ = _key.Set("https://"u8).Append(m.Lines[host].ValueBytes).Append(m.UriBytes);
+        }
 
         // Clients choose the keys, so use the string hash, which has a secret seed. It works on pairs of bytes and
         // would miss an odd last byte, which is therefore added.
@@ -98,7 +105,8 @@ internal sealed unsafe class CacheRequest : IBodyFilter
             Release();
         }
 
-        return IsHit = _entry != null;
+        IsHit = _entry != null;
+        return IsHit;
     }
 
     /// <summary>Returns the ETag of a hit, or an empty span if it has none.</summary>
@@ -126,7 +134,14 @@ internal sealed unsafe class CacheRequest : IBodyFilter
             at += header.NameLength + header.ValueLength;
         }
 
-        m.SetBody(withBody ? body : null, withBody ? _entry->BodyLength : 0, complete: true);
+        if (withBody)
+        {
+            m.SetBody(body, _entry->BodyLength, complete: true);
+        }
+        else
+        {
+            m.SetBody(null, 0, complete: true);
+        }
     }
 
     /// <summary>Returns true if the message still has the body that <see cref="Load"/> gave it.</summary>
@@ -141,12 +156,14 @@ internal sealed unsafe class CacheRequest : IBodyFilter
     public void Store(HttpMessage m, VaryKey vary, CacheTimes times)
     {
         Release();
-        if ((_entry = Cache!.Begin(this, vary, times, ref _lastBlock)) == null)
+        _entry = Cache!.Begin(this, vary, times, ref _lastBlock);
+        if (_entry == null)
         {
             return;
         }
 
-        var tag = m.Find("etag"u8) is >= 0 and var line ? m.Lines[line].ValueBytes : default;
+        int tagLine = m.Find("etag"u8);
+        var tag = tagLine >= 0 ? m.Lines[tagLine].ValueBytes : default;
         _entry->TagLength = tag.Length;
         _entry->ReasonLength = m.ReasonLength;
         Add(tag);

@@ -59,7 +59,13 @@ internal sealed unsafe class HttpCache(CacheConfig config)
                 }
             }
 
-            if (!Blocks.Reserve() || (last = TakeBlock()) == null)
+            if (!Blocks.Reserve())
+            {
+                return null;
+            }
+
+            last = TakeBlock();
+            if (last == null)
             {
                 return null;
             }
@@ -95,7 +101,13 @@ internal sealed unsafe class HttpCache(CacheConfig config)
             {
                 lock (_lock)
                 {
-                    if (!e->IsIndexed || (Blocks.Next(last) = TakeBlock()) == null)
+                    if (!e->IsIndexed)
+                    {
+                        return false;
+                    }
+
+                    Blocks.Next(last) = TakeBlock();
+                    if (Blocks.Next(last) == null)
                     {
                         return false;
                     }
@@ -227,10 +239,11 @@ internal sealed unsafe class HttpCache(CacheConfig config)
 
     private byte* TakeBlock()
     {
-        byte* block;
-        while ((block = Blocks.Take()) == null && _oldest != null)
+        byte* block = Blocks.Take();
+        while (block == null && _oldest != null)
         {
             Remove(_oldest);
+            block = Blocks.Take();
         }
 
         return block;

@@ -244,9 +244,11 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
                 target = master.Workers.FirstOrDefault(w => !w.Former);
                 break;
             default:
-                target = prefix.StartsWith("@!", StringComparison.Ordinal)
-                    && int.TryParse(prefix.AsSpan(2), out int pid)
-                    ? master.Workers.FirstOrDefault(w => w.Pid == pid) : null;
+                if (prefix.StartsWith("@!", StringComparison.Ordinal) && int.TryParse(prefix.AsSpan(2), out int pid))
+                {
+                    target = master.Workers.FirstOrDefault(w => w.Pid == pid);
+                }
+
                 return target is not null || prefix == $"@!{Environment.ProcessId}";
         }
 
@@ -262,8 +264,12 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
             return;
         }
 
-        string lower = Level == CliLevel.Admin
-            ? "" : $"{CliSession.Lower}{(Level == CliLevel.Operator ? "operator" : "user")}\n";
+        string lower = Level switch
+        {
+            CliLevel.Admin => "",
+            CliLevel.Operator => $"{CliSession.Lower}operator\n",
+            _ => $"{CliSession.Lower}user\n",
+        };
         _ = ControlSocket.Adopt(_relay);
         string settings = string.Concat(_settings.Values.Select(static s => $"{CliSession.Quiet}{s}\n"));
         string lines = command.EndsWith('\n') ? command : command + "\n";
@@ -275,7 +281,15 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
     private void SendToWorker()
     {
         int n = ControlSocket.Send(_relay, _unrelayed.Span);
-        _unrelayed = n >= 0 ? _unrelayed[n..] : n == -ControlSocket.EAgain ? _unrelayed : default;
+        if (n >= 0)
+        {
+            _unrelayed = _unrelayed[n..];
+        }
+        else if (n != -ControlSocket.EAgain)
+        {
+            _unrelayed = default;
+        }
+
         if (_unrelayed.IsEmpty)
         {
             ControlSocket.ShutdownWrite(_relay);
@@ -325,8 +339,15 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         }
     }
 
-    private void Prompt(string text) =>
-        WriteText(_prompt.IsShown ? text + (_target is { } t ? $"{t.Pid}> " : "master> ") : text);
+    private void Prompt(string text)
+    {
+        if (_prompt.IsShown)
+        {
+            text += _target is { } t ? $"{t.Pid}> " : "master> ";
+        }
+
+        WriteText(text);
+    }
 
     private void WriteText(string text)
     {
@@ -370,8 +391,20 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
     /// </summary>
     private void Watch()
     {
-        var events = _output.Count > 0 ? PollEvents.Writable
-            : _end || _reloading || _relay >= 0 || _commands.Count > 0 ? PollEvents.None : PollEvents.Readable;
+        PollEvents events;
+        if (_output.Count > 0)
+        {
+            events = PollEvents.Writable;
+        }
+        else if (_end || _reloading || _relay >= 0 || _commands.Count > 0)
+        {
+            events = PollEvents.None;
+        }
+        else
+        {
+            events = PollEvents.Readable;
+        }
+
         if (!_closed && _wanted != events)
         {
             _wanted = events;

@@ -21,9 +21,11 @@ internal static class MasterInput
             {
                 int from = at;
                 string? next;
-                while ((next = Line(text, ref at, end)) is not null && next != last)
+                do
                 {
+                    next = Line(text, ref at, end);
                 }
+                while (next is not null && next != last);
 
                 if (next is null && !end)
                 {

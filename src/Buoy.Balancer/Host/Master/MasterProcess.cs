@@ -8,17 +8,17 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host.Master;
 
 /// <summary>
-/// The master of master-worker mode (management manual chapters 3, 4 and 9.4): it starts a worker, watches it and, on a
-/// reload, starts the next, which fetches the listening sockets from the one before; only then is that one asked to
-/// finish.
+/// The master of master-worker mode (management manual chapters 3, 4 and 9.4). It starts a worker and watches it. On a
+/// reload it starts a new worker, which fetches the listening sockets from the old one. Only then is the old one asked
+/// to stop.
 /// <code>
-///                 reload                    ready                     it ends
-///   (none) ─────────────────► loading ─────────────────► current ───────────────► all ended: the master too
-///                                │ ends first               │ reload: the next is ready
+///                 reload                    ready                     it exits
+///   (none) ─────────────────► loading ─────────────────► current ───────────────► all exited: the master too
+///                                │ exits first              │ reload: the next is ready
 ///                                └► the others stay         └► former (SIGUSR1, after mworker-max-reloads SIGTERM)
 /// </code>
-/// The original executes itself anew for a reload; here the master stays and a new worker runs the program that is then
-/// at its path.
+/// HAProxy's master executes itself again for a reload. Here the master keeps running, and the new worker runs the
+/// executable that is then at the master's path.
 /// </summary>
 internal sealed class MasterProcess : IDisposable
 {
@@ -161,7 +161,8 @@ internal sealed class MasterProcess : IDisposable
 
     private bool Start()
     {
-        (_workerMessages, _ownMessagesFrom) = ("", _messages.Written.Length);
+        _workerMessages = "";
+        _ownMessagesFrom = _messages.Written.Length;
         var (ours, theirs) = DescriptorPassing.SocketPair();
         var (read, write) = ProcessControl.Pipe();
         int former = _workers.Find(w => !w.Former)?.Channel
@@ -305,7 +306,15 @@ internal sealed class MasterProcess : IDisposable
         {
             if (!_served)
             {
-                _code = _stopping && code == ByTerm ? 0 : code == 0 ? 1 : code;
+                if (_stopping && code == ByTerm)
+                {
+                    _code = 0;
+                }
+                else
+                {
+                    _code = code == 0 ? 1 : code;
+                }
+
                 _loop.Stop();
                 return;
             }
@@ -315,18 +324,18 @@ internal sealed class MasterProcess : IDisposable
         }
 
         string how = end.Signalled ? ProcessControl.SignalText(end.Code) : "Exit";
-        _messages.Write(
-            worker.Former || code == 0 ? Severity.Warning : Severity.Alert,
-            $"{(worker.Former ? "Former" : "Current")} worker ({worker.Pid}) exited with code {code} ({how})");
+        var severity = worker.Former || code == 0 ? Severity.Warning : Severity.Alert;
+        string which = worker.Former ? "Former" : "Current";
+        _messages.Write(severity, $"{which} worker ({worker.Pid}) exited with code {code} ({how})");
         OnEnd(code, worker.Former);
     }
 
     private void OnProgramEnd(MasterPrograms.Running program, int code, string how)
     {
+        var severity = program.Former ? Severity.Warning : Severity.Alert;
+        string which = program.Former ? "Former" : "Current";
         _messages.Write(
-            program.Former ? Severity.Warning : Severity.Alert,
-            $"{(program.Former ? "Former" : "Current")} program '{program.Name}' ({program.Process.Pid}) "
-            + $"exited with code {code} ({how})");
+            severity, $"{which} program '{program.Name}' ({program.Process.Pid}) exited with code {code} ({how})");
         OnEnd(code, program.Former);
     }
 

@@ -93,7 +93,8 @@ internal sealed class MasterPrograms(
         loop.Remove(program.Process.Fd);
         _all.Remove(program);
         program.Process.Dispose();
-        ended(program, end.Signalled ? 128 + end.Code : end.Code,
-            end.Signalled ? ProcessControl.SignalText(end.Code) : "Exit");
+        int code = end.Signalled ? 128 + end.Code : end.Code;
+        string how = end.Signalled ? ProcessControl.SignalText(end.Code) : "Exit";
+        ended(program, code, how);
     }
 }
