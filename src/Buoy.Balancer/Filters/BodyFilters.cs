@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Filters;
 
 /// <summary>
-/// The filters of one direction of a stream. All see the content as it came. The encoder, if any, replaces it, and
-/// pacers decide when the result is sent.
+/// The body filters for one direction of a stream. All of them see the original content. The encoder, if there is one,
+/// replaces the content, and pacers (bandwidth limits) decide when the result is sent.
 /// </summary>
 internal sealed class BodyFilters
 {
@@ -19,10 +19,10 @@ internal sealed class BodyFilters
 
     public BodyEncoder? Encoder { get; private set; }
 
-    /// <summary>When held bytes are offered to the pacers again.</summary>
+    /// <summary>When to ask the pacers again for the bytes that they have held back.</summary>
     public long RetryAt { get; set; } = long.MaxValue;
 
-    /// <summary>Bytes that the pacers have let pass, and the receiver has not taken yet.</summary>
+    /// <summary>The number of bytes that the pacers have allowed, but the receiver has not taken yet.</summary>
     public int Granted { get; set; }
 
     public void Add(IBodyFilter filter)
@@ -37,15 +37,18 @@ internal sealed class BodyFilters
 
     public BodyFilters Compress(CompressionAlgorithm algorithm, EncodedBytes into)
     {
-        (Encoder = _spareEncoder ??= new(into)).Start(algorithm);
+        _spareEncoder ??= new(into);
+        Encoder = _spareEncoder;
+        Encoder.Start(algorithm);
         _chunks.Reset();
         return this;
     }
 
     /// <summary>
-    /// Takes the next bytes as they came, and gives those to send, which are valid until the next call.
+    /// Passes the next received bytes through the filters. Returns the bytes to send, which are valid until the next
+    /// call.
     /// </summary>
-    /// <param name="trailers">Those of a body that is not chunked.</param>
+    /// <param name="trailers">The trailers of a body that is not chunked.</param>
     public ReadOnlySpan<byte> Take(
         ReadOnlySpan<byte> bytes, bool last, bool chunked = false, ReadOnlySpan<byte> trailers = default)
     {
@@ -83,7 +86,10 @@ internal sealed class BodyFilters
         return Encoder.End(last, DropsTrailers ? default : trailers);
     }
 
-    /// <summary>Asks the pacers for up to that many bytes, unless some are still granted. False: none yet.</summary>
+    /// <summary>
+    /// Asks the pacers for up to that many bytes, unless some are still granted. Returns false if nothing may be sent
+    /// yet.
+    /// </summary>
     public bool Grant(int bytes, long now)
     {
         if (Granted > 0)
@@ -93,14 +99,21 @@ internal sealed class BodyFilters
 
         for (int i = 0; i < _count; i++)
         {
-            if (_filters[i] is IBodyPacer pacer && (bytes = pacer.Allow(bytes, now, out long retryAt)) == 0)
+            if (_filters[i] is not IBodyPacer pacer)
+            {
+                continue;
+            }
+
+            bytes = pacer.Allow(bytes, now, out long retryAt);
+            if (bytes == 0)
             {
                 RetryAt = retryAt;
                 return false;
             }
         }
 
-        Spend(Granted = bytes, now);
+        Granted = bytes;
+        Spend(bytes, now);
         return true;
     }
 

@@ -25,10 +25,10 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
 
     public bool Pipelines { get; private set; } = pipelines;
 
-    /// <summary>Why it is over; null while it is not.</summary>
+    /// <summary>The SPOP status code with which the session has ended, or null while it has not.</summary>
     public int? Status { get; private set; }
 
-    /// <summary>What the agent said when it disconnected; null if it has not.</summary>
+    /// <summary>The message in the agent's DISCONNECT frame, or null if it has sent none.</summary>
     public string? Message { get; private set; }
 
     /// <param name="engineId">Empty for a health check.</param>
@@ -38,8 +38,15 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         SpopWriter.Pair(pairs, "supported-versions"u8, new SpopValue(SampleType.Str, 0, "2.0"u8));
         SpopWriter.Pair(pairs, "max-frame-size"u8, FrameSize);
         SpopWriter.Pair(pairs, "capabilities"u8, new SpopValue(SampleType.Str, 0, Pipelines ? "pipelining"u8 : []));
-        SpopWriter.Pair(pairs, engineId.IsEmpty ? "healthcheck"u8 : "engine-id"u8,
-            engineId.IsEmpty ? new SpopValue(SampleType.Bool, 1) : new SpopValue(SampleType.Str, 0, engineId));
+        if (engineId.IsEmpty)
+        {
+            SpopWriter.Pair(pairs, "healthcheck"u8, new SpopValue(SampleType.Bool, 1));
+        }
+        else
+        {
+            SpopWriter.Pair(pairs, "engine-id"u8, new SpopValue(SampleType.Str, 0, engineId));
+        }
+
         _ = Send(Hello, 0, pairs.Bytes);
     }
 
@@ -52,7 +59,7 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         Status = SpopStatus.Normal;
     }
 
-    /// <summary>False, and nothing is sent, if the frame would be too big for the agent.</summary>
+    /// <summary>Returns false, and sends nothing, if the frame would be too big for the agent.</summary>
     public bool SendNotify(ulong stream, ReadOnlySpan<byte> messages) => Send(Notify, stream, messages);
 
     private bool Send(byte type, ulong stream, ReadOnlySpan<byte> payload)
@@ -73,7 +80,9 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         return true;
     }
 
-    /// <summary>Takes whole frames from the input, up to the next ACK. False if there is none.</summary>
+    /// <summary>
+    /// Consumes complete frames from the input, up to the next ACK. Returns false if there is no ACK.
+    /// </summary>
     public bool NextAck(scoped ref ReadOnlySpan<byte> input, out ulong stream, out ReadOnlySpan<byte> actions)
     {
         while (Status is null && BinaryPrimitives.TryReadUInt32BigEndian(input, out uint length))
@@ -88,10 +97,32 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
             input = input[(4 + (int)length)..];
             byte type = frame.Byte();
             bool isWhole = frame.Take(4) is [.., var flags] && (flags & 3) == 1;
-            (stream, ulong number) = (frame.Number(), frame.Number());
-            Status = frame.HasFailed ? SpopStatus.Invalid : type == AgentDisconnect ? ReadDisconnect(frame)
-                : (type == AgentHello) == IsOpen ? SpopStatus.Invalid : !isWhole ? SpopStatus.Fragmented
-                : type == AgentHello ? ReadHello(frame) : null;
+            stream = frame.Number();
+            ulong number = frame.Number();
+
+            // AGENT-HELLO must be the first frame, and must not come again.
+            bool isOutOfOrder = (type == AgentHello) == IsOpen;
+            if (frame.HasFailed)
+            {
+                Status = SpopStatus.Invalid;
+            }
+            else if (type == AgentDisconnect)
+            {
+                Status = ReadDisconnect(frame);
+            }
+            else if (isOutOfOrder)
+            {
+                Status = SpopStatus.Invalid;
+            }
+            else if (!isWhole)
+            {
+                Status = SpopStatus.Fragmented;
+            }
+            else if (type == AgentHello)
+            {
+                Status = ReadHello(frame);
+            }
+
             IsOpen |= Status is null;
             if (Status is null && type == Ack && number == 1)
             {
@@ -105,7 +136,10 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         return false;
     }
 
-    /// <summary>The first value that is wrong gives the status, and one that is missing only after that.</summary>
+    /// <summary>
+    /// Returns an error status, or null if the agent's HELLO is valid. The first wrong value decides the status, and
+    /// takes precedence over a missing one.
+    /// </summary>
     private int? ReadHello(SpopReader frame)
     {
         bool hasVersion = false;
@@ -154,12 +188,13 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         return null;
     }
 
-    /// <summary>2.0, which may be written as 2.00.</summary>
+    /// <summary>Accepts only version 2.0, which may be written as 2.00.</summary>
     private static bool IsSupported(string version) => Version.TryParse(version, out var v) && v == new Version(2, 0);
 
     private int ReadDisconnect(SpopReader frame)
     {
-        (int status, Message) = (SpopStatus.Unknown, "");
+        int status = SpopStatus.Unknown;
+        Message = "";
         while (!frame.Rest.IsEmpty)
         {
             var name = frame.Text();

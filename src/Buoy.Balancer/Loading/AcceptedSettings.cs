@@ -4,8 +4,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// What the lines of accepted global settings must look like, although they have no effect here: a file that the
-/// original refuses must not be taken for a valid one.
+/// Checks the syntax of global settings that have no parser of their own. This includes those without effect in Buoy,
+/// because a file that HAProxy refuses must not pass as valid.
 /// </summary>
 internal static class AcceptedSettings
 {
@@ -20,7 +20,7 @@ internal static class AcceptedSettings
         + "tune.pipesize tune.rcvbuf.client tune.rcvbuf.server tune.recv_enough tune.runqueue-depth tune.sndbuf.client "
         + "tune.sndbuf.server tune.ssl.cachesize tune.ssl.capture-buffer-size tune.ssl.default-dh-param ";
 
-    /// <summary>Those of them that HAProxy 3.2 reads with a unit.</summary>
+    /// <summary>The integer settings for which HAProxy 3.2 accepts a size unit.</summary>
     private const string Sizes = " tune.pipesize tune.rcvbuf.client tune.rcvbuf.server tune.recv_enough "
         + "tune.sndbuf.client tune.sndbuf.server ";
 
@@ -39,13 +39,13 @@ internal static class AcceptedSettings
         + "ssl-default-server-client-sigalgs ssl-server-verify profiling.tasks "
         + "tune.h2.initial-window-size tune.h2.max-concurrent-streams tune.http.maxhdr ";
 
-    /// <summary>Other supported settings that are read from what is kept.</summary>
+    /// <summary>Other supported settings whose values are read from <see cref="GlobalConfig.Kept"/>.</summary>
     private const string Others = " ssl-default-server-options tune.idle-pool.shared tune.ssl.keylog "
         + "tune.ssl.capture-cipherlist-size httpclient.resolvers.prefer httpclient.resolvers.id httpclient.ssl.verify "
         + "httpclient.ssl.ca-file pp2-never-send-local ssl-skip-self-issued-ca "
         + "tune.disable-fast-forward tune.disable-zero-copy-forwarding tune.pattern.cache-size ";
 
-    /// <summary>Checks the line; false, with an alert, where it is not as it must be.</summary>
+    /// <summary>Checks the current line. Adds an alert and returns false if it is invalid.</summary>
     public static bool Check(LoadingContext context)
     {
         string k = context.Keyword;
@@ -75,17 +75,24 @@ internal static class AcceptedSettings
         }
         else if (k is "ssl-default-bind-options" or "ssl-default-server-options")
         {
-            wrong = a.Length == 0 ? $"global statement '{k}' expects an option as an argument."
-                : context.Words.Skip(1).FirstOrDefault(option => !SslOption(k, option)) is { } option
-                    ? $"unknown option '{option}' on global statement '{k}'."
-                    : null;
+            if (a.Length == 0)
+            {
+                wrong = $"global statement '{k}' expects an option as an argument.";
+            }
+            else if (context.Words.Skip(1).FirstOrDefault(option => !SslOption(k, option)) is { } unknown)
+            {
+                wrong = $"unknown option '{unknown}' on global statement '{k}'.";
+            }
         }
         else if (In(Choices, k) || k == "profiling.tasks")
         {
             bool known = a is "on" or "off"
                 || (k, a) is ("profiling.tasks", "auto") or ("tune.idle-pool.shared", "full");
-            wrong = known ? null
-                : $"'{k}' expects either 'on'{(k == "profiling.tasks" ? ", 'auto'," : "")} or 'off' but got '{a}'.";
+            if (!known)
+            {
+                wrong = $"'{k}' expects either 'on'{(k == "profiling.tasks" ? ", 'auto'," : "")} "
+                    + $"or 'off' but got '{a}'.";
+            }
         }
         else if (k == "ssl-server-verify" && a.Length > 0 && a is not ("none" or "required"))
         {
@@ -97,15 +104,7 @@ internal static class AcceptedSettings
         }
         else if (a.Length == 0)
         {
-            wrong = In(Integers, k) || k is "ssl-server-verify" or "tune.http.maxhdr"
-                ? $"'{k}' expects an integer argument."
-                : k.EndsWith("sigalgs", StringComparison.Ordinal)
-                ? $"global statement '{k}' expects signature algorithms as an arguments."
-                : k.EndsWith("-curves", StringComparison.Ordinal)
-                ? $"global statement '{k}' expects a curves suite as an arguments."
-                : k.Contains("-ciphers", StringComparison.Ordinal)
-                ? $"global statement '{k}' expects a cipher suite as an argument."
-                : k == "server-state-base" ? $"'{k}' expects one argument: a directory path." : null;
+            wrong = MissingArgumentError(k);
         }
 
         if (wrong is not null)
@@ -116,7 +115,35 @@ internal static class AcceptedSettings
         return wrong is null;
     }
 
-    /// <summary>What is kept of a line that has passed the check. A number is kept as plain digits.</summary>
+    /// <summary>Returns the message for a setting without an argument, or null if that is not an error.</summary>
+    private static string? MissingArgumentError(string k)
+    {
+        if (In(Integers, k) || k is "ssl-server-verify" or "tune.http.maxhdr")
+        {
+            return $"'{k}' expects an integer argument.";
+        }
+
+        if (k.EndsWith("sigalgs", StringComparison.Ordinal))
+        {
+            return $"global statement '{k}' expects signature algorithms as an arguments.";
+        }
+
+        if (k.EndsWith("-curves", StringComparison.Ordinal))
+        {
+            return $"global statement '{k}' expects a curves suite as an arguments.";
+        }
+
+        if (k.Contains("-ciphers", StringComparison.Ordinal))
+        {
+            return $"global statement '{k}' expects a cipher suite as an argument.";
+        }
+
+        return k == "server-state-base" ? $"'{k}' expects one argument: a directory path." : null;
+    }
+
+    /// <summary>
+    /// Returns the value to store for a line that has passed the check. A number is stored as plain digits.
+    /// </summary>
     public static string Value(LoadingContext context) => context.Words switch
     {
         [var k, var size] when In(Sizes, k) => $"{context.Size(size)}",
@@ -124,10 +151,21 @@ internal static class AcceptedSettings
         _ => string.Join(' ', context.Words.Skip(1)),
     };
 
-    /// <summary>Is it read here, and its value taken from what is kept (<see cref="TuningConfig"/>)?</summary>
-    public static bool Knows(string keyword) => In(Switches, keyword) || In(Integers, keyword) || In(OneWord, keyword)
-        || In(Others, keyword) || TlsParsers.OcspUpdateParser.Knows(keyword) || keyword == "acme.scheduler"
-        || TlsParsers.CertificateFiles.Knows(keyword) || keyword is "server-state-base" or "ssl-default-bind-options";
+    /// <summary>
+    /// Returns true if this class checks the keyword. Its value is stored as text and read later, for example by
+    /// <see cref="TuningConfig"/>.
+    /// </summary>
+    public static bool Knows(string keyword)
+    {
+        if (In(Switches, keyword) || In(Integers, keyword) || In(OneWord, keyword) || In(Others, keyword))
+        {
+            return true;
+        }
+
+        return TlsParsers.OcspUpdateParser.Knows(keyword)
+            || TlsParsers.CertificateFiles.Knows(keyword)
+            || keyword is "acme.scheduler" or "server-state-base" or "ssl-default-bind-options";
+    }
 
     private static bool In(string list, string word) => list.Contains($" {word} ", StringComparison.Ordinal);
 

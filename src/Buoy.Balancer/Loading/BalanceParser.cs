@@ -75,8 +75,8 @@ internal static class BalanceParser
 
         if (context[2] == "wt6")
         {
-            // Its definition is published nowhere but in the original's source. What it is for, an even spread of
-            // numbers, this does as well.
+            // wt6 is defined only in HAProxy's source. Its purpose is to spread numbers evenly, which crc32 with
+            // avalanche does too.
             context.Warning(
                 "'hash-type' : wt6 is replaced by crc32 with avalanche here: keys go to other servers than HAProxy's.");
             settings.HashType = new HashTypeConfig(consistent, HashFunction.Crc32, Avalanche: true);
@@ -107,8 +107,11 @@ internal static class BalanceParser
         if (context[1].Length == 0)
         {
             context.Alert("'hash-balance-factor' expects an integer argument.");
+            return;
         }
-        else if (context.Number(context[1]) is var factor && factor is not 0 and <= 100)
+
+        int factor = context.Number(context[1]);
+        if (factor is not 0 and <= 100)
         {
             context.Alert("'hash-balance-factor' must be 0 or greater than 100.");
         }
@@ -148,14 +151,16 @@ internal static class BalanceParser
             return balance with { Argument = context[2] };
         }
 
-        context.Alert(context[2].Length == 0 ? "balance hash requires a sample expression."
-            : $"balance hash takes no other argument (got '{context[3]}').");
+        string error = context[2].Length == 0
+            ? "balance hash requires a sample expression."
+            : $"balance hash takes no other argument (got '{context[3]}').";
+        context.Alert(error);
         return null;
     }
 
     /// <summary>
-    /// The expression of <c>balance hash</c>, once the section is read: of several lines the last one counts, and only
-    /// its expression must be right.
+    /// Parses the expression of <c>balance hash</c> after the whole section has been read. Only the last <c>balance</c>
+    /// line counts, so only its expression must be valid.
     /// </summary>
     public static void HashKey(LoadingContext context, ProxyBuilder proxy)
     {
@@ -194,7 +199,8 @@ internal static class BalanceParser
                 case "len" or "depth":
                     string what = context[i];
                     string text = context[++i];
-                    if (context.Number(text) is not (> 0 and var n))
+                    int n = context.Number(text);
+                    if (n <= 0)
                     {
                         context.Alert($"balance uri : '{what}' expects a positive integer (got '{text}').");
                         return null;

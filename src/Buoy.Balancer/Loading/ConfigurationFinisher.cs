@@ -10,8 +10,8 @@ using Buoy.Balancer.Rules.Actions;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// What can only be checked and numbered when all files are read: references between sections, mode against settings,
-/// time-outs, names, ids and indexes.
+/// Runs the checks and the numbering that need all files to have been read: references between sections, settings that
+/// do not fit the mode, timeouts, names, IDs and indexes.
 /// </summary>
 internal sealed class ConfigurationFinisher(
     LoadingContext context, List<ProxyBuilder> proxies, List<ResolversParser> resolvers, List<UserListParser> userLists)
@@ -56,12 +56,20 @@ internal sealed class ConfigurationFinisher(
             Number(proxy, servers, addresses);
         }
 
-        // Hidden servers come last, since use-server rules have counted the others already.
+        // Internal servers (for dispatch, transparent and services) come last, because use-server rules already refer
+        // to the others by index.
         foreach (var proxy in proxies)
         {
-            int? backend = proxy.Settings.DefaultBackend is { } name && proxy.HasFrontend
-                ? _byName.Backend(name)!.Index
-                : proxy.Kind == ProxyKind.Listen ? proxy.Index : null;
+            int? backend = null;
+            if (proxy.Settings.DefaultBackend is { } name && proxy.HasFrontend)
+            {
+                backend = _byName.Backend(name)!.Index;
+            }
+            else if (proxy.Kind == ProxyKind.Listen)
+            {
+                backend = proxy.Index;
+            }
+
             int dispatch = -1;
             if (proxy is { HasBackend: true, Settings: var s }
                 && (s.Dispatch ?? (s.Switch("transparent") ? Anywhere(proxy) : null)) is { } unseen)
@@ -97,7 +105,10 @@ internal sealed class ConfigurationFinisher(
         };
     }
 
-    /// <summary>The resolvers section of the system, unless one is called so (configuration manual 5.3.2).</summary>
+    /// <summary>
+    /// Returns the implicit "default" resolvers section, unless the configuration has one of that name (configuration
+    /// manual 5.3.2).
+    /// </summary>
     private ResolversConfig[] DefaultResolvers()
     {
         if (resolvers.TrueForAll(r => r.Name != "default") && ResolversParser.Default(context) is { } section)
@@ -109,7 +120,7 @@ internal sealed class ConfigurationFinisher(
     }
 
     /// <summary>
-    /// Numbers the sections as the original does: each one takes a number, also where it has an id of its own.
+    /// Assigns proxy IDs as HAProxy does: each section uses up a number, even if it has an explicit <c>id</c>.
     /// </summary>
     private Dictionary<ProxyBuilder, int> ProxyIds()
     {
@@ -135,7 +146,7 @@ internal sealed class ConfigurationFinisher(
         return ids;
     }
 
-    /// <summary>The sections that do-resolve names.</summary>
+    /// <summary>Finds the resolvers section of each do-resolve action, and sets the action's timeout from it.</summary>
     private void FindResolvers()
     {
         foreach (var proxy in proxies)
@@ -159,7 +170,10 @@ internal sealed class ConfigurationFinisher(
         }
     }
 
-    /// <summary>option transparent: the address the client connected to.</summary>
+    /// <summary>
+    /// Returns the internal server for <c>option transparent</c>, which stands for the address that the client
+    /// connected to.
+    /// </summary>
     private static ServerConfig Anywhere(ProxyBuilder proxy) => new()
     {
         Index = -1, Proxy = proxy.Index, Id = 0, Name = "", Host = "0.0.0.0", Port = 0, Place = proxy.Place,
@@ -184,9 +198,10 @@ internal sealed class ConfigurationFinisher(
                 id = next;
             }
 
-            if (proxy.Servers[i] is { MinConn: > 0 and var min } s && (s.MaxConn ?? 0) < min)
+            var server = proxy.Servers[i];
+            if (server.MinConn > 0 && (server.MaxConn ?? 0) < server.MinConn)
             {
-                proxy.Servers[i] = s with { MaxConn = min };
+                proxy.Servers[i] = server with { MaxConn = server.MinConn };
             }
 
             proxy.Servers[i] = proxy.Servers[i] with { Id = id, Index = servers.Count, Proxy = proxy.Index };
@@ -291,7 +306,9 @@ internal sealed class ConfigurationFinisher(
         }
     }
 
-    /// <summary>proto and check-proto: each mode and kind of check has those that it can use.</summary>
+    /// <summary>
+    /// Checks that <c>proto</c> fits the proxy's mode, and that <c>check-proto</c> fits the kind of health check.
+    /// </summary>
     private void Protocols(ProxyBuilder proxy)
     {
         string[] usable = proxy.Settings.Mode == ProxyMode.Http ? ["h1", "h2", "fcgi"] : ["none"];
@@ -416,9 +433,9 @@ internal sealed class ConfigurationFinisher(
     private void Timeouts(ProxyBuilder proxy)
     {
         var t = proxy.Settings.Timeouts;
-        bool missing = (proxy.HasFrontend && t.Client is null && proxy.Binds.Count > 0)
-            || (proxy.HasBackend && (t.Connect is null || t.Server is null) && proxy.Servers.Count > 0);
-        if (missing)
+        bool frontendMissesOne = proxy.HasFrontend && t.Client is null && proxy.Binds.Count > 0;
+        bool backendMissesOne = proxy.HasBackend && (t.Connect is null || t.Server is null) && proxy.Servers.Count > 0;
+        if (frontendMissesOne || backendMissesOne)
         {
             context.Add(Severity.Warning, $"config : missing timeouts for {proxy.TypeName} '{proxy.Name}'.\n"
                 + "   | While not properly invalid, you will certainly encounter various problems\n"

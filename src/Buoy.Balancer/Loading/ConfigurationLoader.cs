@@ -9,8 +9,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// Reads haproxy.cfg: files to lines, lines to words, words to sections, sections to one <see cref="BalancerConfig"/>.
-/// Never throws on what files hold; all that is wrong comes back as diagnostics with HAProxy's words.
+/// Reads haproxy.cfg into a <see cref="BalancerConfig"/>. It never throws because of a file's content: all errors are
+/// returned as diagnostics with HAProxy's messages.
 /// </summary>
 public sealed class ConfigurationLoader
 {
@@ -26,8 +26,8 @@ public sealed class ConfigurationLoader
         _context = new LoadingContext(options.Variable)
         {
             FindUser = name => options.FindUser(ByteText.ToSystem(name)),
-            FindGroup = name =>
-                options.FindGroup(ByteText.ToSystem(name)), Diagnosing = options.Diagnosing, CanHash = options.CanHash,
+            FindGroup = name => options.FindGroup(ByteText.ToSystem(name)),
+            Diagnosing = options.Diagnosing, CanHash = options.CanHash,
             Export = options.Export, PeerNamed = options.LocalPeer is not null, VersionBlocks = blocks,
             QuicProblem = options.QuicProblem, OnLine = options.OnLine, OnLuaModule = options.OnLuaModule,
         };
@@ -42,16 +42,23 @@ public sealed class ConfigurationLoader
             new GlobalParser(_context, _context.FindUser, _context.FindGroup) { VariableNames = options.VariableNames };
         _sections = new SectionDispatcher(_context, _global);
         _context.GlobalLogs = _global.Logs;
-
-        // Earlier releases looked in the current directory, whatever default-path said.
-        _context.Patterns.Locate = path => _context.FilePath(ByteText.FromSystem(path)) is var based
-            && (based == path || !File.Exists(path) || ReferencedFiles.Exists(based)) ? based : path;
+        _context.Patterns.Locate = LocatePatternFile;
         InternalSamples.AddTo(_context);
     }
 
     /// <summary>
-    /// Loads files and folders (all <c>*.cfg</c> of a folder by name) in order, as repeated <c>-f</c> do.
-    /// Host names of servers are not looked up here: see <see cref="InitialAddresses"/>.
+    /// Applies default-path, but falls back to the current directory, where earlier releases always looked.
+    /// </summary>
+    private string LocatePatternFile(string path)
+    {
+        string resolved = _context.FilePath(ByteText.FromSystem(path));
+        bool isOnlyInCurrentDirectory = resolved != path && File.Exists(path) && !ReferencedFiles.Exists(resolved);
+        return isOnlyInCurrentDirectory ? path : resolved;
+    }
+
+    /// <summary>
+    /// Loads files and directories in order, as repeated <c>-f</c> options do. A directory stands for its <c>*.cfg</c>
+    /// files, sorted by name. The servers' host names are not resolved here: see <see cref="InitialAddresses"/>.
     /// </summary>
     public static LoadResult Load(IReadOnlyList<string> paths, LoadOptions? options = null)
     {
@@ -71,7 +78,8 @@ public sealed class ConfigurationLoader
         var first = Attempt(paths, options, blocks);
         var result = first;
 
-        // As few blocks as possible are read as for 2.6: first those with a refused line, and only then all.
+        // After an error, retry with as few .if blocks as possible evaluated for HAProxy 2.6: first those with a
+        // refused line, and only then all whose result depends on the version.
         HashSet<SourcePlace> released = [];
         while (result.Config is null)
         {
@@ -82,10 +90,12 @@ public sealed class ConfigurationLoader
                 return first;
             }
 
-            result = Attempt(paths, options, blocks = new(released));
+            blocks = new(released);
+            result = Attempt(paths, options, blocks);
         }
 
-        // A pipe has nothing for a second attempt.
+        // A retry that saw no version-dependent block has read nothing, as happens with a pipe, so the first result
+        // stands.
         if (released.Count == 0 || blocks.Differing.Count == 0)
         {
             return first;
@@ -113,7 +123,7 @@ public sealed class ConfigurationLoader
         var result = loader.LoadAll(paths, options);
         LegacyPatterns.Warn = null;
 
-        // These would keep all of the parser alive.
+        // Drop the references that would keep the whole parser in memory.
         context.Patterns.Locate = static path => path;
         InternalSamples.RemoveFrom(context);
         while (result.Config is null && undo.TryPop(out var variable))
@@ -193,7 +203,7 @@ public sealed class ConfigurationLoader
         }
     }
 
-    /// <summary>Resolves what the sections say of each other.</summary>
+    /// <summary>Resolves the references between sections, and builds the configuration.</summary>
     private LoadResult Finish()
     {
         var proxies = _sections.Proxies.All;
@@ -225,20 +235,21 @@ public sealed class ConfigurationLoader
         Array.ForEach(_context.Extensions, e => e.Finish(proxies));
         var config = new ConfigurationFinisher(_context, proxies, _sections.Resolvers, _sections.UserLists)
             .Finish(_global.Build());
-        config = config is null ? null : config with
-        {
-            Rings = [.. _sections.Rings.Select(r => r.Build())],
-            LogForwards = [.. _sections.LogForwards.Select(f => f.Build())],
-            Caches = caches, Peers = peers, Mailers = _sections.Mailers.ConvertAll(m => m.Build()),
-            Programs = _sections.Programs.ConvertAll(p => p.Build()),
-            LogProfiles = _context.LogProfiles, UsesRequestNumber = _context.Samples.UsesRequestNumber,
-            OtherLogs = _context.OtherLogs, LoadBegunAt = _begunAt,
-            Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)], SkippedQuic = _context.Quic.Skipped,
-            AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),
-            Acme = _context.Ordered.ConvertAll(static o => o.Certificate),
-        };
         if (config is not null)
         {
+            config = config with
+            {
+                Rings = [.. _sections.Rings.Select(r => r.Build())],
+                LogForwards = [.. _sections.LogForwards.Select(f => f.Build())],
+                Caches = caches, Peers = peers, Mailers = _sections.Mailers.ConvertAll(m => m.Build()),
+                Programs = _sections.Programs.ConvertAll(p => p.Build()),
+                LogProfiles = _context.LogProfiles, UsesRequestNumber = _context.Samples.UsesRequestNumber,
+                OtherLogs = _context.OtherLogs, LoadBegunAt = _begunAt,
+                Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)],
+                SkippedQuic = _context.Quic.Skipped,
+                AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),
+                Acme = _context.Ordered.ConvertAll(static o => o.Certificate),
+            };
             LogProfileParser.Finish(_context, config);
             LogBackendFinisher.Finish(_context, config);
             TlsParsers.OcspUpdateParser.Finish(_context, new(config.Global.Kept));

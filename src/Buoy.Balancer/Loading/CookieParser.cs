@@ -91,10 +91,11 @@ internal static class CookieParser
         }
         else
         {
+            string httpOnlyFlag = httpOnly ? "; HttpOnly" : "";
+            string secureFlag = secure ? "; Secure" : "";
             settings.Cookie = cookie with
             {
-                Attributes = "; path=/" + domains + (httpOnly ? "; HttpOnly" : "") + (secure ? "; Secure" : "")
-                    + attributes,
+                Attributes = "; path=/" + domains + httpOnlyFlag + secureFlag + attributes,
             };
         }
     }
@@ -135,7 +136,7 @@ internal static class CookieParser
             return null;
         }
 
-        // A number alone is seconds here.
+        // A number without a unit means seconds here.
         bool plain = char.IsAsciiDigit(text[^1]);
         if (context.Time(plain ? text + "s" : text, out int ms, out string bad) != Units.TimeError.None)
         {

@@ -6,7 +6,7 @@ using Buoy.Balancer.Rules.Actions;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>A <c>filter</c> line. Name: of the cache, else empty.</summary>
+/// <summary>A <c>filter</c> line. <c>Name</c> is the cache's name for a cache filter, and otherwise empty.</summary>
 internal sealed record FilterLine(string Kind, string Name);
 
 /// <summary>The <c>compression</c> and <c>filter</c> lines of a section (configuration manual 4.2, 9).</summary>
@@ -46,14 +46,21 @@ internal static class FilterParser
             case "type" or "type-res":
                 config = config with { Types = [.. config.Types, .. words.Select(w => w.ToLowerInvariant())] };
                 break;
-            case "minsize-res" when words is [var size] && Units.Size(size, out string rest) is >= 0 and var bytes
-                && rest.Length == 0:
-                config = config with { Smallest = bytes };
-                break;
             case "minsize-res":
+                if (words is [var size])
+                {
+                    long bytes = Units.Size(size, out string rest);
+                    if (bytes >= 0 && rest.Length == 0)
+                    {
+                        config = config with { Smallest = bytes };
+                        break;
+                    }
+                }
+
                 context.Alert($"'compression {context[1]}' expects a size in bytes but got '{context[2]}'.");
                 return;
-            case "direction" when words is [("request" or "response" or "both") and var way]:
+            case "direction" when words is ["request" or "response" or "both"]:
+                string way = words[0];
                 config = config with { CompressesRequests = way != "response", CompressesResponses = way != "request" };
                 break;
             case "direction":
@@ -145,8 +152,8 @@ internal static class FilterParser
     }
 
     /// <summary>
-    /// trace: tells of the original's own steps, and has nothing to tell here. The first word that is not its own; -1 =
-    /// a name is missing.
+    /// Skips the options of <c>filter trace</c>, which traces HAProxy's internals and has no effect here. Returns the
+    /// index of the first word that is not such an option, or -1 if <c>name</c> has no value.
     /// </summary>
     private static int Trace(LoadingContext context)
     {
@@ -162,7 +169,9 @@ internal static class FilterParser
         return i;
     }
 
-    /// <summary>All sections are read: finds the caches, and looks at the order of filters.</summary>
+    /// <summary>
+    /// Called when all sections have been read. Resolves the cache names, and checks the order of the filters.
+    /// </summary>
     public static void Finish(
         LoadingContext context, IReadOnlyList<ProxyBuilder> proxies, IReadOnlyList<HttpCache> caches)
     {
@@ -210,7 +219,8 @@ internal static class FilterParser
                 }
             }
 
-            if (compression >= 0 && filters.FindLastIndex(f => f.Kind == "cache") is var cache && cache > compression)
+            int cache = filters.FindLastIndex(f => f.Kind == "cache");
+            if (compression >= 0 && cache > compression)
             {
                 Alert(p, "unable to enable the compression filter before any cache filter.");
                 Alert(p, $"unable to enable the compression filter before the cache '{filters[cache].Name}'.");

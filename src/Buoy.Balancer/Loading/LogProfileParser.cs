@@ -13,7 +13,8 @@ internal sealed class LogProfileParser
 
     public LogProfileParser(LoadingContext context, string name)
     {
-        (_context, _profile) = (context, new LogProfile(name));
+        _context = context;
+        _profile = new LogProfile(name);
         if (context.Words.Count != 2)
         {
             context.Alert("'log-profile' expects a name and nothing else.");
@@ -24,7 +25,9 @@ internal sealed class LogProfileParser
         }
     }
 
-    /// <summary>All sections are read: the profiles that targets name must be among them.</summary>
+    /// <summary>
+    /// Checks that every profile named on a <c>log</c> line exists. Called when all sections have been read.
+    /// </summary>
     public static void Finish(LoadingContext context, BalancerConfig config)
     {
         var targets = config.Global.Logs.Concat(config.Proxies.SelectMany(static p => p.Logs))
@@ -67,9 +70,12 @@ internal sealed class LogProfileParser
                 return;
             }
 
-            line = word == "drop" ? line with { Drops = true }
-                : word == "sd" ? line with { Structured = Format(_context[i]) }
-                : line with { Format = Format(_context[i]) };
+            line = word switch
+            {
+                "drop" => line with { Drops = true },
+                "sd" => line with { Structured = Format(_context[i]) },
+                _ => line with { Format = Format(_context[i]) },
+            };
         }
 
         _profile.Lines[step] = line;

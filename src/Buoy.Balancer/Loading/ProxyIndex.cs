@@ -32,17 +32,25 @@ internal sealed class ProxyIndex
         var (f, b) => f.Index < b.Index ? f : b,
     };
 
-    /// <summary>A TCP frontend's HTTP rules apply once a rule or the backend has changed the mode.</summary>
+    /// <summary>
+    /// Returns true if the proxy may handle HTTP. A TCP frontend's HTTP rules apply once a rule or the backend has
+    /// changed the mode.
+    /// </summary>
     public bool MaySeeHttp(ProxyBuilder proxy)
     {
         var s = proxy.Settings;
-        return s.Mode == ProxyMode.Http || s.Rules.SwitchesMode || (proxy.HasFrontend
-            && (IsHttp(s.DefaultBackend) || s.Rules.Backends.Any(r => r.Format is not null || IsHttp(r.Name))));
+        if (s.Mode == ProxyMode.Http || s.Rules.SwitchesMode)
+        {
+            return true;
+        }
+
+        return proxy.HasFrontend
+            && (IsHttp(s.DefaultBackend) || s.Rules.Backends.Any(r => r.Format is not null || IsHttp(r.Name)));
 
         bool IsHttp(string? name) => name is not null && Backend(name)?.Settings.Mode == ProxyMode.Http;
     }
 
-    /// <summary>Of several of the same name the first counts.</summary>
+    /// <summary>Adds a section. If several have the same name, the first is kept.</summary>
     public void Add(ProxyBuilder proxy)
     {
         if (proxy.HasFrontend)

@@ -19,7 +19,7 @@ internal sealed class ProxyParser(
     /// <summary>All sections so far, to find ids used twice.</summary>
     public IReadOnlyList<ProxyBuilder> Others { get; init; } = [];
 
-    /// <summary>defaults with a name may have rules.</summary>
+    /// <summary>Whether this is a named defaults section. Only those may have rules.</summary>
     public bool NamedDefaults { get; init; }
 
     public void Parse()
@@ -128,7 +128,7 @@ internal sealed class ProxyParser(
 
                 BindParser.Parse(context, proxy!, section);
                 break;
-            case "ssl-f-use" when !InDefaults(k) && !Misplaced(k, frontend: true):
+            case "ssl-f-use" when IsInProxyWithSide(k, frontend: true):
                 TlsParsers.FrontendCertificates.Parse(context, proxy!);
                 break;
             case "server" or "default-server":
@@ -153,7 +153,7 @@ internal sealed class ProxyParser(
                 DefaultBackend(a);
                 break;
             case "balance":
-                // The original tells what is wrong with it also where it is ignored.
+                // HAProxy reports errors in the line even where it is ignored.
                 _ = Misplaced(k, frontend: false);
                 BalanceParser.Parse(context, settings);
                 break;
@@ -251,7 +251,7 @@ internal sealed class ProxyParser(
             case "persist":
                 PersistRdp(a);
                 break;
-            case "dispatch" when !InDefaults(k) && !Misplaced(k, frontend: false):
+            case "dispatch" when IsInProxyWithSide(k, frontend: false):
                 Dispatch(a);
                 break;
             case "clitcpka-cnt" or "clitcpka-idle" or "clitcpka-intvl" when !Misplaced(k, frontend: true):
@@ -388,7 +388,12 @@ internal sealed class ProxyParser(
         return proxy is null;
     }
 
-    /// <summary>Warns and says true where the section has not the side the keyword is for.</summary>
+    /// <summary>Reports it and returns false if the keyword is in a defaults section or on the wrong side.</summary>
+    private bool IsInProxyWithSide(string k, bool frontend) => !InDefaults(k) && !Misplaced(k, frontend);
+
+    /// <summary>
+    /// Warns and returns true if the section lacks the frontend or backend capability that the keyword needs.
+    /// </summary>
     private bool Misplaced(string k, bool frontend)
     {
         if (proxy is null || (frontend ? proxy.HasFrontend : proxy.HasBackend))
@@ -506,7 +511,7 @@ internal sealed class ProxyParser(
 
     private void DefaultBackend(string a)
     {
-        // Ignored in a backend, but what it names is looked for all the same.
+        // In a backend the line is ignored, but the backend that it names must still exist.
         bool stray = Misplaced("default_backend", frontend: true);
         if (a.Length == 0)
         {
@@ -560,12 +565,14 @@ internal sealed class ProxyParser(
         var error = context.Time(value, out int ms, out string bad);
         if (error != Units.TimeError.None)
         {
-            context.Alert(value.Length == 0 ? $"'{name}' expects an integer value (in milliseconds)"
-                : error == Units.TimeError.Unexpected ? $"unexpected character '{bad}' in '{name}'"
-                : error == Units.TimeError.Overflow
-                ? $"timer overflow in argument '{value}' to '{name}' (maximum value is "
-                    + "2147483647 ms or ~24.8 days)"
-                : $"timer underflow in argument '{value}' to '{name}' (minimum value is 1 ms)");
+            context.Alert(error switch
+            {
+                _ when value.Length == 0 => $"'{name}' expects an integer value (in milliseconds)",
+                Units.TimeError.Unexpected => $"unexpected character '{bad}' in '{name}'",
+                Units.TimeError.Overflow =>
+                    $"timer overflow in argument '{value}' to '{name}' (maximum value is 2147483647 ms or ~24.8 days)",
+                _ => $"timer underflow in argument '{value}' to '{name}' (minimum value is 1 ms)",
+            });
             return;
         }
 

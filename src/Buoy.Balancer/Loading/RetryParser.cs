@@ -64,7 +64,7 @@ internal static class RetryParser
         }
     }
 
-    /// <summary>The bit of a status, None = it is never retried.</summary>
+    /// <summary>Returns the flag for an HTTP status, or None if that status is never retried.</summary>
     public static RetryOn OfStatus(int status) => status switch
     {
         401 => RetryOn.Status401, 403 => RetryOn.Status403, 404 => RetryOn.Status404, 408 => RetryOn.Status408,
@@ -78,6 +78,7 @@ internal static class RetryParser
         "conn-failure" => RetryOn.ConnectFailure, "empty-response" => RetryOn.EmptyResponse,
         "junk-response" => RetryOn.JunkResponse, "response-timeout" => RetryOn.ResponseTimeout,
         "0rtt-rejected" => RetryOn.EarlyDataRejected, "all-retryable-errors" => RetryOn.AllRetryable,
-        _ => int.TryParse(word, out int status) && OfStatus(status) is not RetryOn.None and var bit ? bit : null,
+        _ when int.TryParse(word, out int status) && OfStatus(status) != RetryOn.None => OfStatus(status),
+        _ => null,
     };
 }

@@ -62,7 +62,7 @@ internal sealed class RingParser(LoadingContext context, string name)
         }
     }
 
-    /// <summary>What can only be said at the end of the section.</summary>
+    /// <summary>Runs the checks that need the whole section.</summary>
     public void End()
     {
         if (_ring.MaxLength > _ring.Size)
@@ -86,7 +86,7 @@ internal sealed class RingParser(LoadingContext context, string name)
     {
         if (which is not ("connect" or "server"))
         {
-            return; // as in the original
+            return; // HAProxy silently ignores other timeouts too
         }
 
         if (context[2].Length == 0)
@@ -123,7 +123,8 @@ internal sealed class RingParser(LoadingContext context, string name)
                 context, text, range: false, names: false, portNeeded: false, descriptors: false);
             var line = context.Lines.ServerOptions(LineKind.RingServer, name, server, context.Words.Skip(3));
             const int SyslogPort = 514;
-            var end = a.Address is null ? null : new IPEndPoint(a.Address, a.Port == 0 ? SyslogPort : a.Port);
+            int port = a.Port == 0 ? SyslogPort : a.Port;
+            var end = a.Address is null ? null : new IPEndPoint(a.Address, port);
             _servers.Add(new(context.Lines.Link(name, line with { UnixPath = a.UnixPath }, end), line.CountsOctets));
         }
         catch (ConfigurationException e)

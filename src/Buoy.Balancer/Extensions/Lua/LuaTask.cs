@@ -2,13 +2,20 @@ using Buoy.Balancer.Engine;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>A function that runs by itself on a shard, and may wait: <c>core.register_task</c>.</summary>
+/// <summary>
+/// A Lua function from <c>core.register_task</c>. It runs on a shard, outside any request, and may yield.
+/// </summary>
 internal class LuaTask : SideLink
 {
     private readonly int _function;
 
     public LuaTask(ShardServices shard, LuaState state, int function)
-        : base(shard) => (State, _function, Call) = (state, function, new() { Shard = shard, Wake = WakeIfActive });
+        : base(shard)
+    {
+        State = state;
+        _function = function;
+        Call = new() { Shard = shard, Wake = WakeIfActive };
+    }
 
     protected LuaState State { get; }
 

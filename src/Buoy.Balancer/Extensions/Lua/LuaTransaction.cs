@@ -4,7 +4,7 @@ using Buoy.Balancer.Rules;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>
-/// What one state keeps of a request: the action that runs or waits, and the value of <c>set_priv</c>.
+/// The data that one Lua state keeps for a request: the running or waiting action, and the value of <c>set_priv</c>.
 /// </summary>
 internal sealed class LuaTransaction : StreamAttachment, IPendingAction
 {
@@ -22,7 +22,10 @@ internal sealed class LuaTransaction : StreamAttachment, IPendingAction
     {
         // The rules of an error page may run while an earlier action still waits.
         _call.Cancel();
-        (_action, _waker, _call.Run, _call.Scope) = (action, run.Waker, run, run.Scope);
+        _action = action;
+        _waker = run.Waker;
+        _call.Run = run;
+        _call.Scope = run.Scope;
         _call.Wake = mayWait ? _wake ??= () => _waker.Wake() : null;
         return _call;
     }
@@ -35,7 +38,7 @@ internal sealed class LuaTransaction : StreamAttachment, IPendingAction
 
     public void Cancel() => _call.Cancel();
 
-    /// <summary>A copy that stays in its place until the request ends.</summary>
+    /// <summary>Returns the address of a pinned copy of the bytes, which is valid until the request ends.</summary>
     public nint Keep(ReadOnlySpan<byte> bytes)
     {
         byte[] copy = GC.AllocateUninitializedArray<byte>(bytes.Length, pinned: true);
@@ -52,8 +55,9 @@ internal sealed class LuaTransaction : StreamAttachment, IPendingAction
 
     public void ReleasePrivate()
     {
-        if (Private is var (state, reference))
+        if (Private is { } privateValue)
         {
+            var (state, reference) = privateValue;
             using var entered = _call.Enter(state);
             state.Release(reference);
             Private = null;

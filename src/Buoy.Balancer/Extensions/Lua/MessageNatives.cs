@@ -10,7 +10,10 @@ using static Buoy.Linux.LuaLibrary;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>What api/txn.lua does to messages and buffers. Most take, first, whether they mean the response.</summary>
+/// <summary>
+/// The native functions with which api/txn.lua reads and changes HTTP messages and buffers. For most, the first
+/// argument is true for the response and false for the request.
+/// </summary>
 internal static unsafe class MessageNatives
 {
     private const string BadLine = "a line break or a NUL is not allowed in HTTP headers";
@@ -38,8 +41,8 @@ internal static unsafe class MessageNatives
 
     private static HttpMessage MessageOf(LuaCall call, LuaStack s)
     {
-        if ((s.IsTrue(1) ? SampleNatives.StreamOf(call).Response
-            : SampleNatives.StreamOf(call).Request) is not { Present: true } message)
+        var message = s.IsTrue(1) ? SampleNatives.StreamOf(call).Response : SampleNatives.StreamOf(call).Request;
+        if (message is not { Present: true })
         {
             throw new LuaException($"the HTTP {(s.IsTrue(1) ? "response" : "request")} is not available here");
         }
@@ -49,7 +52,8 @@ internal static unsafe class MessageNatives
 
     private static ReadOnlySpan<byte> Line(LuaStack s, int at)
     {
-        if (s.Bytes(at) is var text && !text.ContainsAny(LineEnds))
+        var text = s.Bytes(at);
+        if (!text.ContainsAny(LineEnds))
         {
             return text;
         }
@@ -57,7 +61,10 @@ internal static unsafe class MessageNatives
         throw new LuaFaultException(BadLine);
     }
 
-    /// <summary>What a fetch takes of the scope's memory lasts only as long as its expression.</summary>
+    /// <summary>
+    /// Copies the bytes to memory that lasts for the request. The scope's memory does not do for a Lua fetch: it is
+    /// released when the expression has been evaluated.
+    /// </summary>
     private static byte* Keep(LuaCall call, ReadOnlySpan<byte> bytes)
     {
         byte* copy = call.Run is { } run ? run.Keep(bytes) : (byte*)SampleNatives.TransactionOf(call).Keep(bytes);
@@ -69,7 +76,7 @@ internal static unsafe class MessageNatives
         return copy;
     }
 
-    /// <summary>A table by name, of tables whose values count from 0.</summary>
+    /// <summary>Pushes a table that maps each header name to a table of its values, indexed from 0.</summary>
     private static int Headers(LuaCall call, LuaStack s)
     {
         var message = MessageOf(call, s);
@@ -94,7 +101,9 @@ internal static unsafe class MessageNatives
         return 1;
     }
 
-    /// <summary>Then: name, value, and whether it replaces those of its name.</summary>
+    /// <summary>
+    /// Arguments after the first: the name, the value, and whether it replaces headers of the same name.
+    /// </summary>
     private static int AddHeader(LuaCall call, LuaStack s)
     {
         var message = MessageOf(call, s);
@@ -104,7 +113,10 @@ internal static unsafe class MessageNatives
             throw new LuaException(BadLine);
         }
 
-        _ = s.IsTrue(4) ? DeleteHeader(call, s) : 0;
+        if (s.IsTrue(4))
+        {
+            _ = DeleteHeader(call, s);
+        }
 
         // HAProxy too leaves out a header for which the buffer has no room.
         if (message.HeadSize() + name.Length + value.Length > call.Scope!.BufferSize)
@@ -128,8 +140,8 @@ internal static unsafe class MessageNatives
         _ = Ascii.ToLowerInPlace(new Span<byte>(lower, name.Length), out _);
 
         // Rules see a header with an invalid name. It is not sent, because its receiver would read another name.
-        var known = name.IsEmpty || name.ContainsAnyExcept(Token) ? KnownField.Dropped
-            : HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
+        bool isInvalidName = name.IsEmpty || name.ContainsAnyExcept(Token);
+        var known = isInvalidName ? KnownField.Dropped : HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
         if (message.HeadSize() + name.Length + value.Length + HeaderRewriter.Reserve < call.Scope!.BufferSize
             && message.Add(lower, name.Length, Keep(call, value), value.Length, known))
         {
@@ -167,7 +179,10 @@ internal static unsafe class MessageNatives
         }
     }
 
-    /// <summary>Then: what is rewritten, its new text, and a status or a header's name and pattern.</summary>
+    /// <summary>
+    /// Arguments after the first: the part to rewrite, its new text, and then either a status code or a header's name
+    /// and a regular expression.
+    /// </summary>
     private static int Rewrite(LuaCall call, LuaStack s)
     {
         _ = MessageOf(call, s);
@@ -179,8 +194,7 @@ internal static unsafe class MessageNatives
         var text = new Literal(Line(s, 3).ToArray());
         RuleAction action = s.Text(2) switch
         {
-            "status" when s.Integer(4) is >= 100 and <= 999 and var status => new StatusAction((int)status, text),
-            "status" => throw new LuaFaultException("a status is between 100 and 999"),
+            "status" => new StatusAction(StatusAt(s, 4), text),
             "header" or "value" => new ReplaceHeaderAction(s.Text(4),
                 call.State.Regexes.Find(s.Text(5), ignoreCase: false, out string error)
                 ?? throw new LuaException(error), text, values: s.Text(2) == "value"),
@@ -194,13 +208,23 @@ internal static unsafe class MessageNatives
         return s.Push(true);
     }
 
+    private static int StatusAt(LuaStack s, int at)
+    {
+        long status = s.Integer(at);
+        if (status is < 100 or > 999)
+        {
+            throw new LuaFaultException("a status is between 100 and 999");
+        }
+
+        return (int)status;
+    }
+
     /// <summary>Arguments: status, reason, body, and then the name and the value of each header.</summary>
     private static int WriteReply(LuaCall call, LuaStack s)
     {
         var run = call.Run ?? throw new LuaException("only an action can reply");
         var response = run.Scope.Response;
-        int status = s.Integer(1) is >= 100 and <= 999 and var given ? (int)given
-            : throw new LuaFaultException("a status is between 100 and 999");
+        int status = StatusAt(s, 1);
         byte* reason = Keep(call, Line(s, 2)), body = Keep(call, s.Bytes(3));
         response.Clear();
         response.Present = true;
@@ -222,34 +246,52 @@ internal static unsafe class MessageNatives
         return 0;
     }
 
-    /// <summary>Arguments: a setting of the stream, and its number.</summary>
+    /// <summary>Arguments: the name of a stream setting, and its new numeric value.</summary>
     private static int Adjust(LuaCall call, LuaStack s)
     {
         const int Class = PriorityAction.MaxClass, Offset = PriorityAction.MaxOffset;
         var run = call.Shard?.Streams.Run is { } own && own.Scope == call.Scope ? own : RulesOf(call);
         var stream = run.Scope.Stream!;
         long number = s.Integer(2);
-        _ = s.Text(1) switch
+        switch (s.Text(1))
         {
-            "loglevel" => stream.LogLevel = number is >= 0 and <= 7 ? (int)number : StreamRules.Silent,
-            "priority_class" => stream.PriorityClass = (int)Math.Clamp(number, -Class, Class),
-            "priority_offset" => stream.PriorityOffset = (int)Math.Clamp(number, -Offset, Offset),
-            "tos" or "fc_tos" => run.Tos = (byte)number,
-            _ => run.Mark = (uint)number,
-        };
+            case "loglevel":
+                stream.LogLevel = number is >= 0 and <= 7 ? (int)number : StreamRules.Silent;
+                break;
+            case "priority_class":
+                stream.PriorityClass = (int)Math.Clamp(number, -Class, Class);
+                break;
+            case "priority_offset":
+                stream.PriorityOffset = (int)Math.Clamp(number, -Offset, Offset);
+                break;
+            case "tos" or "fc_tos":
+                run.Tos = (byte)number;
+                break;
+            default:
+                run.Mark = (uint)number;
+                break;
+        }
+
         return 0;
     }
 
-    /// <summary>Gives how many bytes a channel holds, and the buffer's size. It works in both modes.</summary>
+    /// <summary>
+    /// Pushes the number of bytes in a channel, and the buffer size. Works in both TCP and HTTP mode.
+    /// </summary>
     private static int MeasureInput(LuaCall call, LuaStack s)
     {
-        // HAProxy counts its own form of a message: a fixed part of the start line, and no separators.
+        // HAProxy reports the size of its internal form of a message, which has a fixed overhead for the start line and
+        // no separators between headers.
         const int StartLine = 28, Separators = 4;
         var scope = SampleNatives.StreamOf(call);
         var (m, bytes) = s.IsTrue(1) ? (scope.Response, scope.ResponseLength) : (scope.Request, scope.RequestLength);
-        return s.Push(!scope.Http ? bytes
-            : m.Present ? StartLine + m.HeadSize() - (Separators * m.Count) + 1 + m.BodyLength : 0)
-            + s.Push(scope.BufferSize);
+        if (!scope.Http)
+        {
+            return s.Push(bytes) + s.Push(scope.BufferSize);
+        }
+
+        var length = m.Present ? StartLine + m.HeadSize() - (Separators * m.Count) + 1 + m.BodyLength : 0;
+        return s.Push(length) + s.Push(scope.BufferSize);
     }
 
     private static SampleScope TcpOf(LuaCall call)
@@ -262,15 +304,26 @@ internal static unsafe class MessageNatives
         return scope;
     }
 
-    /// <summary>Gives the bytes, and for how many ms more may come (or false).</summary>
+    /// <summary>
+    /// Pushes the buffered bytes, and then the milliseconds left to wait for more, or false if no more can be awaited.
+    /// </summary>
     private static int ReadBuffer(LuaCall call, LuaStack s)
     {
         var scope = TcpOf(call);
         bool isResponse = s.IsTrue(1);
-        _ = s.Push(isResponse ? new ReadOnlySpan<byte>(scope.ResponseBytes, scope.ResponseLength)
-            : new(scope.RequestBytes, scope.RequestLength));
-        _ = call.Run is { } run && !scope.Final && isResponse == scope.IsResponse
-            ? s.Push(run.Stream.Cursor.InspectUntil - scope.Now) : s.Push(false);
+        var bytes = isResponse
+            ? new ReadOnlySpan<byte>(scope.ResponseBytes, scope.ResponseLength)
+            : new ReadOnlySpan<byte>(scope.RequestBytes, scope.RequestLength);
+        _ = s.Push(bytes);
+        if (call.Run is { } run && !scope.Final && isResponse == scope.IsResponse)
+        {
+            _ = s.Push(run.Stream.Cursor.InspectUntil - scope.Now);
+        }
+        else
+        {
+            _ = s.Push(false);
+        }
+
         return 2;
     }
 

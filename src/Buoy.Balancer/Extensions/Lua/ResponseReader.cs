@@ -8,10 +8,15 @@ using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>Reads a response for <c>core.httpclient</c>, with the parsers that servers' responses pass.</summary>
+/// <summary>
+/// Reads a response for <c>core.httpclient</c>, with the same parsers as for responses from backend servers.
+/// </summary>
 internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
 {
-    /// <summary>The script gets the body as one string. Interim responses count too.</summary>
+    /// <summary>
+    /// The size limit of a response, including interim responses. It is needed because the script gets the body as one
+    /// string.
+    /// </summary>
     private const int MaxBytes = 256 << 20;
 
     [ThreadStatic]
@@ -22,12 +27,14 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
     private bool _hasHeaders;
     private long _bytes;
 
-    /// <summary>So many bytes must fit the socket's input.</summary>
+    /// <summary>
+    /// Returns the maximum size of the response headers. The socket's input buffer must hold that many bytes.
+    /// </summary>
     public static int LongestHeaders(BalancerConfig config) => Math.Max(65536, config.Global.BufferSize);
 
     /// <summary>
-    /// Pushes the next part: first the status and the headers as lines, then pieces of the body, then true. False: the
-    /// response is malformed or cut short. Nil: more bytes are needed.
+    /// Pushes the next part: first the status and the headers as lines, then pieces of the body, then true. Pushes
+    /// false if the response is malformed or truncated, and nil if more bytes are needed.
     /// </summary>
     public int Read(LuaStack s, ByteQueue input, bool hasEnded)
     {
@@ -36,9 +43,26 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
             return s.Push(_body.Done || _body.Kind == BodyKind.Close);
         }
 
+        if (_bytes > MaxBytes)
+        {
+            throw new LuaFaultException("a response is limited to 256 MB");
+        }
+
         int before = input.Length;
-        int pushed = _bytes > MaxBytes ? throw new LuaFaultException("a response is limited to 256 MB")
-            : !_hasHeaders ? ReadHeaders(s, input, hasEnded) : input.Length == 0 ? s.PushNil() : ReadBody(s, input);
+        int pushed;
+        if (!_hasHeaders)
+        {
+            pushed = ReadHeaders(s, input, hasEnded);
+        }
+        else if (input.Length == 0)
+        {
+            pushed = s.PushNil();
+        }
+        else
+        {
+            pushed = ReadBody(s, input);
+        }
+
         _bytes += before - input.Length;
         return pushed;
     }
@@ -61,7 +85,8 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
                     return s.Push(false);
                 }
 
-                if (_hasHeaders = head.Status >= 200)
+                _hasHeaders = head.Status >= 200;
+                if (_hasHeaders)
                 {
                     _body = isHead || head.Status is 204 or 304 ? BodyTracker.None : head.ResponseBody;
                     _ = s.Push(Lines(head, p));
@@ -100,7 +125,14 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
                 length += content.Length;
             }
 
-            _ = read < 0 ? s.Push(false) : s.Push(isChunked ? room.AsSpan(0, length) : input.Bytes[..read]);
+            if (read < 0)
+            {
+                _ = s.Push(false);
+            }
+            else
+            {
+                _ = s.Push(isChunked ? room.AsSpan(0, length) : input.Bytes[..read]);
+            }
         }
 
         ArrayPool<byte>.Shared.Return(room);

@@ -5,10 +5,12 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Extensions.Quic;
 
-/// <summary><c>show quic [FORMAT] [all | CONNECTION]</c>. What ngtcp2 does not report is a dash.</summary>
+/// <summary>
+/// <c>show quic [FORMAT] [all | CONNECTION]</c>. Values that ngtcp2 does not report are shown as a dash.
+/// </summary>
 internal static unsafe class QuicReport
 {
-    /// <summary>Shards respond within a turn.</summary>
+    /// <summary>How long to wait for the shards, which normally respond within one turn of their event loop.</summary>
     private const int TimeoutMs = 1000;
 
     private const string Usage = """
@@ -79,8 +81,10 @@ internal static unsafe class QuicReport
                 + $"{c.Remote,23} {c.UsedId} {theirs}\n";
         }
 
+        string state = c.IsEstablished ? "opened" : "handshake";
+        int goAway = c.IsLeaving ? 1 : 0;
         var text = new StringBuilder($"* {name}: scid={c.UsedId} dcid={theirs}\n"
-            + $"  st={(c.IsEstablished ? "opened" : "handshake")} goaway={(c.IsLeaving ? 1 : 0)}\n");
+            + $"  st={state} goaway={goAway}\n");
         var ours = QuicConnection.ParametersOf(c.Shard.Service.Settings, shard.Config.Global.BufferSize);
         foreach (string field in fields)
         {

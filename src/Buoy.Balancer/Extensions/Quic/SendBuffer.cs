@@ -4,7 +4,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
-/// A stream's bytes until they are acknowledged. ngtcp2 copies none and retransmits from here, so they never move.
+/// Holds a stream's bytes until they are acknowledged. ngtcp2 does not copy them and retransmits from here, so they
+/// must never move.
 /// </summary>
 internal unsafe struct SendBuffer
 {
@@ -25,11 +26,14 @@ internal unsafe struct SendBuffer
         {
             if (_newest == null)
             {
-                _oldest = _next = _newest = blocks.Rent(bytes.Length);
+                _newest = blocks.Rent(bytes.Length);
+                _next = _newest;
+                _oldest = _newest;
             }
             else if (_newest->Length == _newest->Capacity)
             {
-                _newest = _newest->Next = blocks.Rent(bytes.Length);
+                _newest->Next = blocks.Rent(bytes.Length);
+                _newest = _newest->Next;
             }
 
             int part = Math.Min(bytes.Length, _newest->Capacity - _newest->Length);
@@ -39,7 +43,7 @@ internal unsafe struct SendBuffer
         }
     }
 
-    /// <summary>Describes the first unsent bytes. Returns the number of vectors.</summary>
+    /// <summary>Fills the vectors with the first unsent bytes. Returns the number of vectors used.</summary>
     public readonly int Peek(Span<Ngtcp2.Vector> into, out bool isAll)
     {
         int count = 0, from = _sent;
@@ -65,7 +69,7 @@ internal unsafe struct SendBuffer
         }
     }
 
-    /// <summary>The oldest bytes have arrived.</summary>
+    /// <summary>Drops the oldest bytes, which the client has acknowledged.</summary>
     public void Acknowledge(int bytes, SendBlocks blocks)
     {
         Length -= bytes;
@@ -93,14 +97,17 @@ internal unsafe struct SendBuffer
     }
 }
 
-/// <summary>The bytes follow it in memory.</summary>
+/// <summary>The header of a block of output. The block's bytes follow it in memory.</summary>
 internal unsafe struct SendBlock
 {
     public SendBlock* Next;
     public int Length, Capacity;
 }
 
-/// <summary>One shard's blocks. Some large ones are kept, or malloc would hand their pages back each time.</summary>
+/// <summary>
+/// Allocates one shard's send blocks. Some large ones are pooled, because malloc would return their pages to the kernel
+/// each time.
+/// </summary>
 internal sealed unsafe class SendBlocks : IDisposable
 {
     private const int Small = 496, Large = 16384, MaxKept = 128;
@@ -113,14 +120,22 @@ internal sealed unsafe class SendBlocks : IDisposable
     public SendBlock* Rent(int wanted)
     {
         int capacity = wanted >= Large / 2 ? Large : Math.Max(Small, wanted);
-        var block = (SendBlock*)(capacity == Large && _kept.TryPop(out nint kept)
-            ? (void*)kept : NativeMemory.Alloc((nuint)(sizeof(SendBlock) + capacity)));
+        SendBlock* block;
+        if (capacity == Large && _kept.TryPop(out nint kept))
+        {
+            block = (SendBlock*)kept;
+        }
+        else
+        {
+            block = (SendBlock*)NativeMemory.Alloc((nuint)(sizeof(SendBlock) + capacity));
+        }
+
         *block = new SendBlock { Capacity = capacity };
         InUse += capacity;
         return block;
     }
 
-    /// <summary>Returns the block behind it.</summary>
+    /// <summary>Frees or pools the block, and returns the next one in its list.</summary>
     public SendBlock* Return(SendBlock* block)
     {
         var next = block->Next;

@@ -5,10 +5,16 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Extensions.Spoe;
 
-/// <summary>A connection to an agent, and the requests that it carries. A turn's frames leave in one send.</summary>
+/// <summary>
+/// A connection to an SPOE agent, with the requests in progress on it. All frames from one turn of the event loop are
+/// sent in one system call.
+/// </summary>
 internal sealed class AgentConnection : SideLink
 {
-    /// <summary>Some agents serve a connection's frames one after the other.</summary>
+    /// <summary>
+    /// The limit of pipelined requests on one connection. Some agents process a connection's frames one after the
+    /// other.
+    /// </summary>
     private const int MaxPipelined = 20;
     private readonly List<SpoeExchange> _exchanges = [];
     private readonly AgentPool _pool;
@@ -23,14 +29,17 @@ internal sealed class AgentConnection : SideLink
     public AgentConnection(AgentPool pool, ServerConfig server)
         : base(pool.Shard)
     {
-        (_pool, _server, _epoch) = (pool, server, Shard.Context.Servers[server.Index].Epoch);
+        _pool = pool;
+        _server = server;
+        _epoch = Shard.Context.Servers[server.Index].Epoch;
         int frameSize = Math.Min(pool.Agent.FrameSize, Shard.Context.Config.Global.BufferSize - 4);
         InputLimit += frameSize;
         _session = new(Output, frameSize, pool.Agent.Pipelines);
         _session.SendHello(pool.Agent.EngineId);
         pool.Count(server.Index, Counter.ConnectAttempts, 1);
         Shard.Connect(this, server, server.Tls.TrafficName?.Arguments[0]?.Text);
-        WakeAt(_connectUntil = Shard.Now + (pool.Backend.Timeouts.Connect ?? int.MaxValue));
+        _connectUntil = Shard.Now + (pool.Backend.Timeouts.Connect ?? int.MaxValue);
+        WakeAt(_connectUntil);
     }
 
     public bool HasCapacityFor(int server) => server == _server.Index && !_isRetired
@@ -39,7 +48,9 @@ internal sealed class AgentConnection : SideLink
 
     public void Add(SpoeExchange exchange)
     {
-        (exchange.Connection, exchange.Id, _usedAt) = (this, 0, Shard.Now);
+        exchange.Connection = this;
+        exchange.Id = 0;
+        _usedAt = Shard.Now;
         _exchanges.Add(exchange);
         if (_session.IsOpen)
         {
@@ -49,7 +60,8 @@ internal sealed class AgentConnection : SideLink
 
     private void Notify(SpoeExchange exchange)
     {
-        if (!_session.SendNotify(exchange.Id = ++_lastId, exchange.Bytes.Bytes))
+        exchange.Id = ++_lastId;
+        if (!_session.SendNotify(exchange.Id, exchange.Bytes.Bytes))
         {
             Take(exchange).Complete(SpoeExchange.ProtocolError + SpopStatus.TooBig);
         }
@@ -57,7 +69,10 @@ internal sealed class AgentConnection : SideLink
         WakeSoon();
     }
 
-    /// <summary>A request waits no longer. The agent may be stuck with it or gone, so no new one comes here.</summary>
+    /// <summary>
+    /// Called when a request stops waiting. If it was already sent, or connecting has timed out, the agent may be stuck
+    /// or gone, so this connection gets no new requests.
+    /// </summary>
     public void Abandon(SpoeExchange exchange)
     {
         _isRetired |= Take(exchange).Id != 0 || Shard.Now >= _connectUntil;
@@ -104,12 +119,14 @@ internal sealed class AgentConnection : SideLink
     }
 
     /// <summary>
-    /// An agent with one worker for each connection greets no more than <c>maxconn</c> of them, and other shards may
-    /// hold those without using them.
+    /// Closes idle connections to the server while this one waits for the agent's HELLO. An agent with one worker for
+    /// each connection answers no more than <c>maxconn</c> connections, and other shards may keep those open without
+    /// using them.
     /// </summary>
     private void MakeRoom()
     {
-        if (Shard.Context.Plane.Limit(_server.Index) is not (> 0 and var limit))
+        var limit = Shard.Context.Plane.Limit(_server.Index);
+        if (limit <= 0)
         {
             return;
         }
@@ -178,8 +195,14 @@ internal sealed class AgentConnection : SideLink
             }
 
             _pool.Count(_server.Index, WasConnected ? Counter.ResponseErrors : Counter.ConnectErrors, 1);
-            exchange.Complete(!WasConnected ? SpoeExchange.NoResponse
-                : SpoeExchange.ProtocolError + (_session.Status ?? SpopStatus.InputOutput));
+            if (WasConnected)
+            {
+                exchange.Complete(SpoeExchange.ProtocolError + (_session.Status ?? SpopStatus.InputOutput));
+            }
+            else
+            {
+                exchange.Complete(SpoeExchange.NoResponse);
+            }
         }
     }
 }

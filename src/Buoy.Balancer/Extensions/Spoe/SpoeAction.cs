@@ -7,14 +7,16 @@ using Buoy.Http.Http2;
 namespace Buoy.Balancer.Extensions.Spoe;
 
 /// <summary>Sends messages to an agent and waits: <c>send-spoe-group</c>, or an event.</summary>
-/// <param name="subject">For the log: GROUP:name or EVENT:name.</param>
+/// <param name="subject">The name in log lines: GROUP:name or EVENT:name.</param>
 internal sealed class SpoeAction(string subject) : RuleAction
 {
     public SpoeAgent Agent { get; set; } = null!;
 
     public SpoeMessage[] Messages { get; set; } = [];
 
-    /// <summary>A message's condition belongs to its event, so a group ignores it.</summary>
+    /// <summary>
+    /// Whether this action is an event. Only events evaluate a message's condition; a group ignores it.
+    /// </summary>
     public bool IsEvent { get; init; }
 
     public override bool KeepsMemory => false;
@@ -51,9 +53,23 @@ internal sealed class SpoeAction(string subject) : RuleAction
         {
             bool exists = expression.Evaluate(scope, out var s)
                 && (s.Type != SampleType.Method || SampleCasts.Apply(scope, ref s, SampleType.Str));
-            SpopWriter.Pair(into, name, !exists ? default : new SpopValue(
-                s.Type, s.Integer, s.IsText ? s.Bytes : s.Type is SampleType.Ipv4 or SampleType.Ipv6
-                    ? s.AddressSpan : []));
+            if (!exists)
+            {
+                SpopWriter.Pair(into, name, default(SpopValue));
+                continue;
+            }
+
+            scoped ReadOnlySpan<byte> bytes = [];
+            if (s.IsText)
+            {
+                bytes = s.Bytes;
+            }
+            else if (s.Type is SampleType.Ipv4 or SampleType.Ipv6)
+            {
+                bytes = s.AddressSpan;
+            }
+
+            SpopWriter.Pair(into, name, new SpopValue(s.Type, s.Integer, bytes));
         }
     }
 }

@@ -6,13 +6,15 @@ using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Extensions.Spoe;
 
-/// <summary>One request's dealings with one agent: a frame that is under way, and then its result.</summary>
+/// <summary>One request's exchange with one agent: first the frame that awaits its ACK, and then the result.</summary>
 internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
 {
-    /// <summary>Values of <c>set-on-error</c>. A status of the protocol is added to the last.</summary>
+    /// <summary>
+    /// Values for the <c>set-on-error</c> variable. An SPOP status code is added to <see cref="ProtocolError"/>.
+    /// </summary>
     public const int NoResponse = 1, ProtocolError = 256;
 
-    /// <summary>Not the agent but Buoy has failed, so the request must not go on.</summary>
+    /// <summary>An internal error of Buoy rather than of the agent. The request must not continue.</summary>
     public const int OwnFault = -1;
     private SpoeAgent _agent = null!;
     private AgentPool _pool = null!;
@@ -23,12 +25,12 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
     private int _retries, _redispatches;
     private int? _error;
 
-    /// <summary>The messages, and then the agent's actions.</summary>
+    /// <summary>The messages to send, which are later replaced by the agent's actions.</summary>
     public ByteQueue Bytes { get; } = new();
 
     public AgentConnection? Connection { get; set; }
 
-    /// <summary>Its stream on that connection; 0 until it is sent.</summary>
+    /// <summary>The SPOP stream ID on <see cref="Connection"/>, or 0 until the frame is sent.</summary>
     public ulong Id { get; set; }
 
     private SideRequest Request => field ??= new(Assign);
@@ -41,18 +43,28 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
             return RuleResult.Continue;
         }
 
-        (_agent, _pool, _waker, _subject) = (agent, agent.PoolOf(run.Scope.Shard), run.Waker, subject);
+        _agent = agent;
+        _pool = agent.PoolOf(run.Scope.Shard);
+        _waker = run.Waker;
+        _subject = subject;
         _begunAt = run.Scope.Now;
         _error = null;
         _retries = 0;
         _redispatches = 0;
         _retryAt = null;
         _deadline = _begunAt + (agent.Timeout ?? _pool.Backend.Timeouts.Server ?? int.MaxValue);
-        (Request.Backend, Request.Avoid) = (agent.Backend, -1);
+        Request.Backend = agent.Backend;
+        Request.Avoid = -1;
         run.Scope.IsParent = true;
-        Request.Hash = _pool.Backend.Rules?.HashKey is { } key
-            && key.Evaluate(run.Scope, SampleType.Bin, out var sample)
-            ? Engine.Balance.Hashes.Of(_pool.Backend.HashType, sample.Bytes) : null;
+        if (_pool.Backend.Rules?.HashKey is { } key && key.Evaluate(run.Scope, SampleType.Bin, out var sample))
+        {
+            Request.Hash = Engine.Balance.Hashes.Of(_pool.Backend.HashType, sample.Bytes);
+        }
+        else
+        {
+            Request.Hash = null;
+        }
+
         run.Scope.IsParent = false;
         _pool.Shard.Dispatch(Request);
         return run.Wait(this, _deadline - _begunAt);
@@ -71,8 +83,8 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
     }
 
     /// <summary>
-    /// Plans the next attempt after a failed one; false if none is left. The other servers are tried at once and
-    /// cost no retry, so that the retries still outlast a restart of all agents.
+    /// Schedules the next attempt after a failed one. Returns false if no retry is left. The other servers are tried at
+    /// once and use up no retry, so that the retries still outlast a restart of all agents.
     /// </summary>
     public bool Retry(int server, bool timedOut)
     {
@@ -83,9 +95,15 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
         }
 
         bool redispatches = ++_redispatches < backend.Servers.Count && _redispatches <= backend.Retries;
-        (_retries, _redispatches) = redispatches ? (_retries, _redispatches) : (_retries + 1, 0);
+        if (!redispatches)
+        {
+            _retries++;
+            _redispatches = 0;
+        }
+
         _retryAt = _pool.Shard.Now + (redispatches || timedOut ? 0 : Deadlines.RetryPause(backend.Timeouts.Connect));
-        (Request.Avoid, Request.Hash) = (server, null);
+        Request.Avoid = server;
+        Request.Hash = null;
         _waker.Wake();
         return true;
     }
@@ -118,18 +136,24 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
             return RuleResult.Error;
         }
 
-        // All actions are checked first: half a verdict is none.
+        // All actions are validated first, so that an invalid ACK is not applied in part.
         int error = _error ?? NoResponse;
         if (error == 0)
         {
             error = Apply(null);
         }
 
-        _error = error = error == 0 ? Apply(run.Scope) : error;
+        if (error == 0)
+        {
+            error = Apply(run.Scope);
+        }
+
+        _error = error;
         long ms = run.Scope.Now - _begunAt;
         Set(run.Scope, error == 0 ? null : _agent.ErrorVariable, error);
         Set(run.Scope, _agent.TimeVariable, ms);
-        Set(run.Scope, _agent.TotalTimeVariable, _totalMs += ms);
+        _totalMs += ms;
+        Set(run.Scope, _agent.TotalTimeVariable, _totalMs);
         _agent.Log(_pool.Shard.Context.Logs, _subject, run.Scope.RequestNumber, error, ms);
         return RuleResult.Continue;
     }
@@ -159,7 +183,7 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
             bool creates = action.Scope != VariableScope.Process || _agent.CreatesProcessVariables;
             var name = _pool.Variables.Find(_agent.Prefixes[(int)action.Scope], action.Name, creates, out _);
 
-            // A name that is unknown or invalid can be read by no rule, so it is skipped (SPOE.txt, 3.4).
+            // No rule can read a variable whose name is unknown or invalid, so it is skipped (SPOE.txt, 3.4).
             if (scope is not null && name is not null)
             {
                 Set(scope, name.Value, action.Value);

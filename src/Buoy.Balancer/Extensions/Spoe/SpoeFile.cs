@@ -9,11 +9,11 @@ using Buoy.Balancer.Logging;
 namespace Buoy.Balancer.Extensions.Spoe;
 
 /// <summary>Reads one engine's scope of an SPOE file (SPOE.txt, section 2).</summary>
-/// <param name="engine">The scope; null for a file that has none.</param>
+/// <param name="engine">The name of the scope to read, or null for a file without scopes.</param>
 internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, string? engine)
 {
-    /// <summary>In the order in which a stream meets them.</summary>
-    /// <remarks>In the order of <see cref="Rules.StreamEvent"/>.</remarks>
+    /// <summary>The names of the events, in the order in which they occur for a stream.</summary>
+    /// <remarks>The order must match that of <see cref="Rules.StreamEvent"/>.</remarks>
     public static readonly string[] Events =
     [
         "on-client-session", "on-frontend-tcp-request", "on-frontend-http-request", "on-backend-tcp-request",
@@ -210,8 +210,14 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
                 return null;
             case ["event", _] or ["event", _, "if" or "unless", ..] when Events.Contains(context[1]):
                 message.Event = context[1];
-                message.Condition = context.Words.Count == 2 ? null
-                    : AclParser.Condition(section, context.Words, 2, SamplePlaces.None, "event", out error);
+                if (context.Words.Count == 2)
+                {
+                    message.Condition = null;
+                    return error;
+                }
+
+                message.Condition =
+                    AclParser.Condition(section, context.Words, 2, SamplePlaces.None, "event", out error);
                 return error;
             default:
                 return $"'spoe-message' expects 'acl', 'args', or 'event' with one of {string.Join(", ", Events)}";

@@ -8,21 +8,21 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Host.Master;
 
 /// <summary>
-/// The master of master-worker mode (management manual chapters 3, 4 and 9.4): it starts a worker, watches it and, on a
-/// reload, starts the next, which fetches the listening sockets from the one before; only then is that one asked to
-/// finish.
+/// The master of master-worker mode (management manual chapters 3, 4 and 9.4). It starts a worker and watches it. On a
+/// reload it starts a new worker, which fetches the listening sockets from the old one. Only then is the old one asked
+/// to stop.
 /// <code>
-///                 reload                    ready                     it ends
-///   (none) ─────────────────► loading ─────────────────► current ───────────────► all ended: the master too
-///                                │ ends first               │ reload: the next is ready
+///                 reload                    ready                     it exits
+///   (none) ─────────────────► loading ─────────────────► current ───────────────► all exited: the master too
+///                                │ exits first              │ reload: the next is ready
 ///                                └► the others stay         └► former (SIGUSR1, after mworker-max-reloads SIGTERM)
 /// </code>
-/// The original executes itself anew for a reload; here the master stays and a new worker runs the program that is then
-/// at its path.
+/// HAProxy's master executes itself again for a reload. Here the master keeps running, and the new worker runs the
+/// executable that is then at the master's path.
 /// </summary>
 internal sealed class MasterProcess : IDisposable
 {
-    /// <summary>Exit codes that mean a worker was asked to go.</summary>
+    /// <summary>The exit codes of a worker that was asked to stop by a signal.</summary>
     private const int ByTerm = 128 + ProcessControl.SigTerm, ByInt = 128 + ProcessControl.SigInt;
 
     private readonly EventLoop _loop = new();
@@ -68,13 +68,13 @@ internal sealed class MasterProcess : IDisposable
     /// <summary>Time in ms since the start.</summary>
     public long Uptime => EventLoop.Now - _begun;
 
-    /// <summary>All workers, the youngest first.</summary>
+    /// <summary>The workers that have become ready, the newest first.</summary>
     public IEnumerable<Worker> Workers => _workers.Where(w => w.Ready).OrderByDescending(w => w.Begun);
 
     /// <summary>Processes of program sections.</summary>
     public IEnumerable<MasterPrograms.Running> Programs => _programs.All;
 
-    /// <summary>Runs to the end; returns the exit code.</summary>
+    /// <summary>Runs the master until it stops, and returns the exit code.</summary>
     public int Run()
     {
         ProcessControl.Ignore(ProcessControl.SigPipe);
@@ -104,7 +104,7 @@ internal sealed class MasterProcess : IDisposable
         return _code;
     }
 
-    /// <summary>Starts the next worker; the present ones go on until it is ready.</summary>
+    /// <summary>Starts a new worker. The existing ones keep serving until it is ready.</summary>
     public void Reload(bool hard = false, Action<bool>? done = null)
     {
         _next ??= new ReloadRequest();
@@ -161,7 +161,8 @@ internal sealed class MasterProcess : IDisposable
 
     private bool Start()
     {
-        (_workerMessages, _ownMessagesFrom) = ("", _messages.Written.Length);
+        _workerMessages = "";
+        _ownMessagesFrom = _messages.Written.Length;
         var (ours, theirs) = DescriptorPassing.SocketPair();
         var (read, write) = ProcessControl.Pipe();
         int former = _workers.Find(w => !w.Former)?.Channel
@@ -200,7 +201,9 @@ internal sealed class MasterProcess : IDisposable
         return true;
     }
 
-    /// <summary>The environment without what is the master's own.</summary>
+    /// <summary>
+    /// Returns the environment for a worker, without the variables that are meant only for the master.
+    /// </summary>
     private static List<string> Variables(WorkerRole role)
     {
         var all = new List<string>();
@@ -217,7 +220,10 @@ internal sealed class MasterProcess : IDisposable
         return all;
     }
 
-    /// <summary>A report: it accepts connections. The end without one: it is about to end.</summary>
+    /// <summary>
+    /// Reads the worker's pipe. A report means that it accepts connections. If the pipe closes without one, the worker
+    /// is about to exit.
+    /// </summary>
     private void OnReport(Worker worker)
     {
         var bytes = new List<byte>();
@@ -300,7 +306,15 @@ internal sealed class MasterProcess : IDisposable
         {
             if (!_served)
             {
-                _code = _stopping && code == ByTerm ? 0 : code == 0 ? 1 : code;
+                if (_stopping && code == ByTerm)
+                {
+                    _code = 0;
+                }
+                else
+                {
+                    _code = code == 0 ? 1 : code;
+                }
+
                 _loop.Stop();
                 return;
             }
@@ -310,22 +324,24 @@ internal sealed class MasterProcess : IDisposable
         }
 
         string how = end.Signalled ? ProcessControl.SignalText(end.Code) : "Exit";
-        _messages.Write(
-            worker.Former || code == 0 ? Severity.Warning : Severity.Alert,
-            $"{(worker.Former ? "Former" : "Current")} worker ({worker.Pid}) exited with code {code} ({how})");
+        var severity = worker.Former || code == 0 ? Severity.Warning : Severity.Alert;
+        string which = worker.Former ? "Former" : "Current";
+        _messages.Write(severity, $"{which} worker ({worker.Pid}) exited with code {code} ({how})");
         OnEnd(code, worker.Former);
     }
 
     private void OnProgramEnd(MasterPrograms.Running program, int code, string how)
     {
+        var severity = program.Former ? Severity.Warning : Severity.Alert;
+        string which = program.Former ? "Former" : "Current";
         _messages.Write(
-            program.Former ? Severity.Warning : Severity.Alert,
-            $"{(program.Former ? "Former" : "Current")} program '{program.Name}' ({program.Process.Pid}) "
-            + $"exited with code {code} ({how})");
+            severity, $"{which} program '{program.Name}' ({program.Process.Pid}) exited with code {code} ({how})");
         OnEnd(code, program.Former);
     }
 
-    /// <summary>A worker or a program ended. The first exit code that nobody asked for becomes the master's.</summary>
+    /// <summary>
+    /// Called when a worker or a program has exited. The first unexpected exit code becomes the master's own.
+    /// </summary>
     private void OnEnd(int code, bool former)
     {
         bool failed = code is not (0 or ByTerm or ByInt) && !former;
@@ -357,7 +373,7 @@ internal sealed class MasterProcess : IDisposable
     private void LoadingFailed()
     {
         Failed++;
-        _messages.Started(); // its worker said the version before it said why
+        _messages.Started(); // the failed worker has already printed the version
         _messages.Write(Severity.Warning, "Loading failure!");
         Notify(string.Create(CultureInfo.InvariantCulture, $"READY=1\nMAINPID={Environment.ProcessId}"));
         EndLoading(success: false);
@@ -396,7 +412,7 @@ internal sealed class MasterProcess : IDisposable
         _messages.Write(Severity.Warning, "Exiting Master process...");
         foreach (var w in _workers)
         {
-            // One that is not ready yet has no handler for a soft stop: it has nothing to finish either.
+            // A worker that is not ready has no handler for a soft stop yet, and no connections to finish.
             w.Process.Signal(w.Ready || signal == ProcessControl.SigInt ? signal : ProcessControl.SigTerm);
         }
 
