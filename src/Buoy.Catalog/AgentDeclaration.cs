@@ -4,28 +4,29 @@ using System.Xml.Linq;
 
 namespace Buoy.Catalog;
 
-/// <summary>An operation of an agent, with the time-out and the interval that it advises, seconds.</summary>
+/// <summary>An operation of an agent, with the recommended timeout and interval in seconds.</summary>
 public sealed record AgentOperation(string Name, int Timeout, int? Interval = null);
 
 /// <summary>
-/// A built-in agent as users see it: the agent reads its parameters by this, the shell checks and completes by it.
+/// The metadata of a built-in agent. The agent uses it to read its parameters, and the shell for validation and
+/// completion.
 /// </summary>
 /// <param name="Type">Its name among the agents of its provider.</param>
-/// <param name="Short">A few words.</param>
-/// <param name="Long">What it does.</param>
-/// <param name="Parameters">All that it reads.</param>
-/// <param name="Operations">All that it answers to.</param>
+/// <param name="Short">The short description.</param>
+/// <param name="Long">The long description.</param>
+/// <param name="Parameters">All parameters that the agent reads.</param>
+/// <param name="Operations">All operations that the agent supports.</param>
 public sealed record AgentDeclaration(
     string Type, string Short, string Long, IReadOnlyList<AgentParameter> Parameters,
         IReadOnlyList<AgentOperation> Operations)
 {
-    /// <summary>heartbeat for an agent that replaces one of that provider.</summary>
+    /// <summary>The OCF provider. It is heartbeat for an agent that replaces one of that provider.</summary>
     public string Provider { get; init; } = "heartbeat";
 
-    /// <summary>CLASS:PROVIDER:TYPE.</summary>
+    /// <summary>The full name, as CLASS:PROVIDER:TYPE.</summary>
     public string Name => $"ocf:{Provider}:{Type}";
 
-    /// <summary>A parameter by its name; one that is not declared is a fault of the program.</summary>
+    /// <summary>The parameter of that name. Asking for one that is not declared is a programming error.</summary>
     public AgentParameter this[string parameter] => Parameters.FirstOrDefault(p => p.Name == parameter)
         ?? throw new ArgumentException($"{Name} declares no parameter {parameter}", nameof(parameter));
 

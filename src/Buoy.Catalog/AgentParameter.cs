@@ -17,9 +17,9 @@ public enum ParameterType
 }
 
 /// <summary>A parameter that a built-in agent takes.</summary>
-/// <param name="Default">In force where the parameter is not given; null: none.</param>
-/// <param name="Short">A few words, for lists.</param>
-/// <param name="Long">All that a user must know.</param>
+/// <param name="Default">The value that applies if the parameter is not given, or null if there is none.</param>
+/// <param name="Short">The short description, for lists.</param>
+/// <param name="Long">The full description.</param>
 public sealed record AgentParameter(string Name, ParameterType Type, string? Default, string Short, string Long)
 {
     /// <summary>The agent does not start without it.</summary>
@@ -32,15 +32,15 @@ public sealed record AgentParameter(string Name, ParameterType Type, string? Def
     public bool IsReloadable { get; init; }
 
     /// <summary>
-    /// Why a parameter of the original agent does nothing here: only a value that turns it off is taken. Null: it
-    /// works.
+    /// Why this parameter of the replaced OCF agent is not supported, or null if it is. Only a value that turns such a
+    /// parameter off is accepted.
     /// </summary>
     public string? Unavailable { get; init; }
 
-    /// <summary>It has no effect outside a clone, so only a clone is refused for it.</summary>
+    /// <summary>The parameter has no effect outside a clone, so it is refused only in a clone.</summary>
     public bool IsForClones { get; init; }
 
-    /// <summary>What users read about it.</summary>
+    /// <summary>The description that users see.</summary>
     public string Explanation
     {
         get

@@ -1,9 +1,14 @@
 namespace Buoy.Catalog;
 
-/// <summary>What the parameters conffile and extraconf of the balancer's agent stand for.</summary>
+/// <summary>
+/// Turns the parameters conffile and extraconf of the balancer's agent into arguments and file names.
+/// </summary>
 public static class BalancerArguments
 {
-    /// <summary>extraconf is a list of arguments, or else one more file.</summary>
+    /// <summary>
+    /// Returns the arguments for extraconf. It is a list of arguments if it begins with a hyphen, and else one more
+    /// configuration file.
+    /// </summary>
     public static string[] Extra(string? text) => text switch
     {
         null => [],

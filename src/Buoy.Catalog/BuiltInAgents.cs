@@ -3,7 +3,9 @@ namespace Buoy.Catalog;
 /// <summary>The agents that are part of the program, and all that their users may set.</summary>
 public static class BuiltInAgents
 {
-    /// <summary>Ends a node attribute's value that the nodes of all releases read, so it is never reworded.</summary>
+    /// <summary>
+    /// The suffix of a node attribute's value. Nodes of all releases read it, so it must never be reworded.
+    /// </summary>
     public const string UnresponsiveBgpDaemon = "does not respond";
 
     public const string BalancerFile = "/etc/haproxy/haproxy.cfg";
@@ -256,10 +258,10 @@ public static class BuiltInAgents
         Provider = "buoy",
     };
 
-    /// <summary>All of them, by name.</summary>
+    /// <summary>All built-in agents.</summary>
     public static IReadOnlyList<AgentDeclaration> All { get; } = [IpAddress, Haproxy, Check, Notify];
 
-    /// <summary>The agent of a name (CLASS:PROVIDER:TYPE); null: it is not built in.</summary>
+    /// <summary>Returns the agent of that name (CLASS:PROVIDER:TYPE), or null if it is not built in.</summary>
     public static AgentDeclaration? Find(string name) => All.FirstOrDefault(a => a.Name == name);
 
     private static IEnumerable<AgentParameter> Reloadable(params AgentParameter[] parameters) =>

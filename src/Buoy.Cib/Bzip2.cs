@@ -3,12 +3,12 @@ using ICSharpCode.SharpZipLib.BZip2;
 
 namespace Buoy.Cib;
 
-/// <summary>Files packed by bzip2, as Pacemaker keeps its scheduler's inputs.</summary>
+/// <summary>Reads files that are compressed with bzip2, such as Pacemaker's saved scheduler inputs.</summary>
 public static class Bzip2
 {
     public static bool Is(ReadOnlySpan<byte> data) => data.StartsWith("BZh"u8);
 
-    /// <summary>What was packed, from one or several streams. Throws <see cref="InvalidDataException"/>.</summary>
+    /// <summary>Decompresses one or several concatenated streams. Throws <see cref="InvalidDataException"/>.</summary>
     public static byte[] Decompress(byte[] data)
     {
         using var packed = new MemoryStream(data);

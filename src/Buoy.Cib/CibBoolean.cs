@@ -10,7 +10,7 @@ public static class CibBoolean
         _ => null,
     };
 
-    /// <summary>The agents' shell functions know two more words.</summary>
+    /// <summary>Parses an agent's parameter. The OCF shell functions also accept "ja" and "nein".</summary>
     public static bool? OfParameter(string? text) =>
         text?.ToLowerInvariant() switch { "ja" => true, "nein" => false, _ => Parse(text) };
 

@@ -8,7 +8,9 @@ namespace Buoy.Cib;
 /// <summary>Operations with cibadmin(8)'s semantics.</summary>
 public sealed partial class CibDocument
 {
-    /// <summary>Made for the operations of one call, where the first of them names an object by its path.</summary>
+    /// <summary>
+    /// An index for the operations of one call. It is built when the first of them selects an object by XPath.
+    /// </summary>
     private ObjectIndex? _objects;
 
     /// <summary>The sections below <c>configuration</c>, in the order Pacemaker's schema names them.</summary>
@@ -28,8 +30,8 @@ public sealed partial class CibDocument
             || (o.Section is null && o.XPath is null && o.Xml is not null && IsStatusElement(o.Xml))));
 
     /// <summary>
-    /// Carries out all operations, or none: where one fails the document is as before and a <see cref="CibException"/>
-    /// tells why (105 no such object, 108 exists, 78 not valid). Versions are not changed here; see
+    /// Applies all operations, or none. If one fails, the document is restored and a <see cref="CibException"/> gives
+    /// the reason (105 no such object, 108 exists, 78 not valid). Versions are not changed here; see
     /// <see cref="BumpEpoch"/>, <see cref="BumpUpdates"/>.
     /// </summary>
     public void Apply(IReadOnlyList<CibOperation> operations)
@@ -60,13 +62,15 @@ public sealed partial class CibDocument
     }
 
     /// <summary>
-    /// Hands the root to a caller that owns this copy, for edits that are too many or too small for operations (a
-    /// daemon recording results). Versions are the caller's business.
+    /// Passes the root to a caller that owns this copy, for edits that are too many or too small for operations, such
+    /// as a daemon's recording of results. The caller must update the versions.
     /// </summary>
     public void Edit(Action<XElement> edit) => edit(Root);
 
-    /// <summary>The configuration changed: epoch + 1, num_updates = 0, and who did it.</summary>
-    /// <param name="at">When; written in Pacemaker's form (local time, as ctime(3)).</param>
+    /// <summary>
+    /// Records a change of the configuration: increments epoch, resets num_updates, and notes who made the change.
+    /// </summary>
+    /// <param name="at">The time of the change. It is written in Pacemaker's form (local time, as ctime(3)).</param>
     public void BumpEpoch(string origin, string client, string user, DateTimeOffset at)
     {
         CibVersion v = Version;
@@ -78,7 +82,7 @@ public sealed partial class CibDocument
         Root.SetAttributeValue("update-user", user);
     }
 
-    /// <summary>The status changed: num_updates + 1.</summary>
+    /// <summary>Records a change of the status by incrementing num_updates.</summary>
     public void BumpUpdates() => Root.SetAttributeValue("num_updates", Version.NumUpdates + 1);
 
     /// <summary>
@@ -93,8 +97,8 @@ public sealed partial class CibDocument
     public string ToXml() => CibText.Format(Root);
 
     /// <summary>
-    /// The element of a section, or null where the CIB has none yet. <c>configuration</c>, <c>status</c>, or one of
-    /// <see cref="Sections"/>.
+    /// Returns a section's element, or null if the CIB has none yet. The name is <c>configuration</c>, <c>status</c>,
+    /// or one of <see cref="Sections"/>.
     /// </summary>
     public XElement? Section(string? name) => name switch
     {
@@ -251,7 +255,7 @@ public sealed partial class CibDocument
     private static IEnumerable<(XName, string?)> Ids(IEnumerable<XElement> elements) =>
         elements.Select(e => (e.Name, e.Id));
 
-    /// <summary>As <see cref="Select"/>, quick where a path begins with an object.</summary>
+    /// <summary>Works like <see cref="Select"/>, but uses an index if the path begins with an object's id.</summary>
     private IReadOnlyList<XElement> Targets(string xpath)
     {
         if (_objects?.IsOf(Root.Element("configuration")) != true)
@@ -385,7 +389,7 @@ public sealed partial class CibDocument
         {
             string? before = (string?)target.Attribute(a.Name);
             string value = a.Value;
-            // cibadmin's own notation: NAME="NAME++" counts up.
+            // In cibadmin's notation, NAME="NAME++" increments the attribute.
             if (value == a.Name.LocalName + "++")
             {
                 value = (long.TryParse(before, out long n) ? n + 1 : 1).ToString(CultureInfo.InvariantCulture);

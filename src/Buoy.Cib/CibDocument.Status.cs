@@ -5,7 +5,7 @@ namespace Buoy.Cib;
 /// <summary>Typed helpers for the status section and single attributes.</summary>
 public sealed partial class CibDocument
 {
-    /// <summary>The <c>node_state</c> of a node, made where there is none.</summary>
+    /// <summary>Returns a node's <c>node_state</c>, and creates it if there is none.</summary>
     public XElement NodeState(string id, string uname)
     {
         XElement status = Root.Element("status") ?? AddTo(Root, new XElement("status"));
@@ -44,7 +44,9 @@ public sealed partial class CibDocument
         }
     }
 
-    /// <summary>Pacemaker's form of a name inside an id: what an XML id cannot hold becomes a full stop.</summary>
+    /// <summary>
+    /// Makes a name usable inside an id, as Pacemaker does: each character that an XML id cannot hold becomes a dot.
+    /// </summary>
     public static string SafeId(string name) =>
         string.Concat(name.Select(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' ? c : '.'));
 
@@ -53,7 +55,7 @@ public sealed partial class CibDocument
         (Section("nodes")?.Elements("node") ?? []).Select(n => (n.Id ?? "",
             n.NodeName ?? ""));
 
-    /// <summary>The value that counts for a cluster property, by either of its names.</summary>
+    /// <summary>Returns the effective value of a cluster property, by its current or its former name.</summary>
     public string? Property(string name) => ClusterProperties.Value(Root, name);
 
     private static XElement AddTo(XElement parent, XElement child)

@@ -3,16 +3,16 @@ using Buoy.Cib.Schema;
 
 namespace Buoy.Cib;
 
-/// <summary>The rules of structure that every CIB must keep, and older ones brought up to date.</summary>
+/// <summary>Validates a CIB against the schema, and upgrades CIBs of older schemas.</summary>
 public sealed partial class CibDocument
 {
     /// <summary>
-    /// What is wrong with the configuration, one line each with element, id and rule; empty when nothing is, or when
-    /// <c>validate-with="none"</c> asks for no check.
+    /// Returns one line for each problem of the configuration, with element, id and rule. The list is empty if there
+    /// are none, or if <c>validate-with="none"</c> turns the check off.
     /// </summary>
     public IReadOnlyList<string> Validate() => [.. Problems().Select(p => p.ToString())];
 
-    /// <summary>As <see cref="Validate"/>, in parts.</summary>
+    /// <summary>Returns the problems of <see cref="Validate"/> as records.</summary>
     public IReadOnlyList<CibProblem> Problems()
     {
         string? schema = (string?)Root.Attribute("validate-with");
@@ -21,7 +21,8 @@ public sealed partial class CibDocument
             return [];
         }
 
-        // A CIB made by hand may lack what the cluster itself adds to the outermost element.
+        // Only the configuration is validated, because a hand-written CIB may omit the attributes that the cluster
+        // itself adds to the cib element.
         if (Root.Element("configuration") is not { } configuration)
         {
             return [new CibProblem("cib", null, "element configuration is missing inside", 0)];
@@ -30,7 +31,7 @@ public sealed partial class CibDocument
         return CibSchema.Validate(configuration, CibSchema.VersionOf(schema) is { Major: < 3 });
     }
 
-    /// <summary>Brings a CIB of an older schema to the newest one. False where it is that already.</summary>
+    /// <summary>Upgrades a CIB of an older schema to the newest one. Returns false if it needs no upgrade.</summary>
     public bool Upgrade()
     {
         string? schema = (string?)Root.Attribute("validate-with");

@@ -3,8 +3,9 @@ using System.Xml.Linq;
 namespace Buoy.Cib;
 
 /// <summary>
-/// A CIB: Pacemaker's XML, status section included, with its version. The XML is the model's storage, so that nothing a
-/// user wrote is lost; typed readers of single objects stand beside it. Not thread-safe: one owner changes it.
+/// A CIB: Pacemaker's XML, including the status section and the version. The XML itself is the storage, so that nothing
+/// a user wrote is lost. Separate classes give typed access to single objects. It is not thread-safe: one owner changes
+/// it.
 /// </summary>
 public sealed partial class CibDocument
 {
@@ -16,7 +17,7 @@ public sealed partial class CibDocument
 
     private CibDocument(XElement root) => Root = root;
 
-    /// <summary>The <c>cib</c> element. Readers may look, only this class changes it.</summary>
+    /// <summary>The <c>cib</c> element. Others may read it, but only this class changes it.</summary>
     public XElement Root { get; private set; }
 
     /// <summary>admin_epoch.epoch.num_updates; absent ones count as 0.</summary>
@@ -54,7 +55,7 @@ public sealed partial class CibDocument
         throw new CibException(78, $"expected a <cib> element, found <{root.Name}>");
     }
 
-    /// <summary>A document over an element that the caller owns; changes go to that element.</summary>
+    /// <summary>Wraps an element that the caller owns. Changes are made in that element.</summary>
     public static CibDocument Over(XElement root)
     {
         if (root.Name == "cib")
@@ -65,7 +66,7 @@ public sealed partial class CibDocument
         throw new CibException(78, $"expected a <cib> element, found <{root.Name}>");
     }
 
-    /// <summary>A copy that shares nothing.</summary>
+    /// <summary>Returns a deep copy.</summary>
     public CibDocument Clone() => new(new XElement(Root));
 
     private long Number(string name) => long.TryParse((string?)Root.Attribute(name), out long n) ? n : 0;

@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Buoy.Cib;
 
-/// <summary>XML files as users have them: compressed by bzip2 or not, in the encoding that they name.</summary>
+/// <summary>
+/// Reads users' XML files, which may be compressed with bzip2 and may declare any supported encoding.
+/// </summary>
 public static partial class CibFile
 {
     public const int MaxMebibytes = 256;
@@ -37,7 +39,9 @@ public static partial class CibFile
         }
     }
 
-    /// <summary>The rest of a pipe. Throws <see cref="IOException"/> if that is too much.</summary>
+    /// <summary>
+    /// Reads a pipe to its end. Throws <see cref="IOException"/> if the input exceeds the size limit.
+    /// </summary>
     public static string ReadToEnd(TextReader input)
     {
         var text = new StringBuilder();
@@ -54,7 +58,7 @@ public static partial class CibFile
     }
 
     /// <summary>
-    /// As <see cref="ReadText"/>, piece by piece where that is possible: a CIB may have many megabytes.
+    /// Works like <see cref="ReadText"/>, but streams the file where possible, because a CIB may have many megabytes.
     /// </summary>
     public static TextReader OpenText(string path)
     {
@@ -78,7 +82,7 @@ public static partial class CibFile
         return new StreamReader(path, Encoding.UTF8, true, Piece);
     }
 
-    /// <summary>The text of what a file holds. Throws <see cref="InvalidDataException"/>.</summary>
+    /// <summary>Decompresses and decodes a file's content. Throws <see cref="InvalidDataException"/>.</summary>
     public static string Decode(byte[] data)
     {
         if (Bzip2.Is(data))
@@ -86,14 +90,17 @@ public static partial class CibFile
             data = Bzip2.Decompress(data);
         }
 
-        // A byte-order mark says more than the declaration (XML 1.0, appendix F).
+        // A byte-order mark takes precedence over the declaration (XML 1.0, appendix F).
         string start = Encoding.Latin1.GetString(data, 0, Math.Min(data.Length, DeclarationLength));
         using var reader =
             new StreamReader(new MemoryStream(data), Named(start), detectEncodingFromByteOrderMarks: true);
         return reader.ReadToEnd();
     }
 
-    /// <summary>A device or a compressed file does not tell its size beforehand.</summary>
+    /// <summary>
+    /// Checks the size limit while it copies, because the size of a device or of compressed data is not known in
+    /// advance.
+    /// </summary>
     internal static void Copy(Stream from, MemoryStream to)
     {
         byte[] buffer = new byte[1 << 14];

@@ -9,7 +9,9 @@ public static class CibNesting
 
     public static string TooDeepText => $"elements are nested more than {MaxLevels} levels deep";
 
-    /// <summary>Names the first element that lies too deep; null: none does.</summary>
+    /// <summary>
+    /// Returns a message about the first element that is nested too deeply, or null if there is none.
+    /// </summary>
     public static string? TooDeep(XElement root)
     {
         if (root.Descendants().FirstOrDefault(static e => e.Ancestors().Skip(MaxLevels).Any()) is { } deep)
@@ -20,7 +22,7 @@ public static class CibNesting
         return null;
     }
 
-    /// <summary>One sentence for each rule whose references lead in a circle, or too far.</summary>
+    /// <summary>Returns a message for each rule whose references form a cycle or too long a chain.</summary>
     public static IEnumerable<string> RuleProblems(XElement cib)
     {
         var rules = cib.Descendants("rule").Where(static r => r.Attribute("id") is not null).ToList();
@@ -39,7 +41,7 @@ public static class CibNesting
             $"{PlaceOf(r)}: its id-refs lead in a circle, or through more than {MaxLevels} rules");
     }
 
-    /// <summary>The nearest element that has an id.</summary>
+    /// <summary>Describes the nearest enclosing element that has an id, for messages.</summary>
     public static string PlaceOf(XElement e)
     {
         if (e.AncestorsAndSelf().Attributes("id").FirstOrDefault() is { } id)

@@ -36,9 +36,9 @@ public enum CibOperationKind
 /// crm_config, nodes, resources, constraints, rsc_defaults, op_defaults, tags, acls, alerts, fencing-topology,
 /// configuration, status; null = the whole CIB.
 /// </param>
-/// <param name="XPath">Selects instead of section and id, where given.</param>
+/// <param name="XPath">If given, it selects the target in place of section and id.</param>
 /// <param name="Xml">The element, as text.</param>
-/// <param name="AllowCreate">Modify: make what is absent.</param>
+/// <param name="AllowCreate">Lets <see cref="CibOperationKind.Modify"/> create an element that does not exist.</param>
 public sealed record CibOperation(
     CibOperationKind Kind, string? Section = null, string? XPath = null, string? Xml = null, bool AllowCreate = false);
 

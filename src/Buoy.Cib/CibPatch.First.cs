@@ -3,8 +3,9 @@ using System.Xml.Linq;
 namespace Buoy.Cib;
 
 /// <summary>
-/// Patches of format 1, as older tools wrote them: two trees, one of what goes and one of what comes. An element with
-/// the mark <c>removed:top</c> or <c>added:top</c> goes or comes whole; of others only the attributes that are named.
+/// Patches of format 1, as older tools wrote them. They have one tree of removals and one of additions. An element
+/// marked <c>removed:top</c> or <c>added:top</c> is removed or added as a whole. In other elements only the named
+/// attributes change.
 /// </summary>
 public static partial class CibPatch
 {

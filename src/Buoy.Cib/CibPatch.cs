@@ -4,8 +4,8 @@ using System.Xml.Linq;
 namespace Buoy.Cib;
 
 /// <summary>
-/// The difference of two CIBs as a patch set (crm_diff(8)). Made in format 2: what went away, then from the outside in
-/// what changed or is new, then what stands elsewhere. Formats 1 and 2 apply.
+/// The difference of two CIBs as a patch set (crm_diff(8)). Patches are created in format 2: first the deletions, then
+/// the changes and additions from the outside in, then the moves. Formats 1 and 2 can be applied.
 /// </summary>
 public static partial class CibPatch
 {
@@ -14,14 +14,17 @@ public static partial class CibPatch
     private static readonly string[] Marks = ["cib-last-written", "update-origin", "update-client", "update-user"];
 
     /// <summary>
-    /// The patch that makes <paramref name="after"/> of <paramref name="before"/>; null where there is no difference.
+    /// Returns the patch that turns <paramref name="before"/> into <paramref name="after"/>, or null if they do not
+    /// differ.
     /// </summary>
-    /// <param name="versions">Whether versions and the marks of the last change count.</param>
+    /// <param name="versions">
+    /// Whether to compare the versions and the attributes that say who made the last change and when.
+    /// </param>
     /// <param name="digest">Whether the patch names the digest of its result.</param>
     public static XElement? Make(CibDocument before, CibDocument after, bool versions, bool digest = false) =>
         Make(before.Root, after.Root, versions, digest);
 
-    /// <summary>The same for any two elements of one name.</summary>
+    /// <summary>Returns the patch between any two elements of the same name, or null if they do not differ.</summary>
     public static XElement? Make(XElement before, XElement after, bool versions, bool digest = false)
     {
         List<XElement> deleted = [], changed = [], moved = [];
@@ -48,8 +51,8 @@ public static partial class CibPatch
     }
 
     /// <summary>
-    /// Applies a patch to a copy. Throws <see cref="CibException"/> (78) for what is no patch, (105) where a path finds
-    /// nothing.
+    /// Applies a patch to a copy of the CIB. Throws <see cref="CibException"/> with 78 if the patch is invalid, and
+    /// with 105 if a path selects nothing.
     /// </summary>
     public static CibDocument Apply(CibDocument cib, XElement patch)
     {
@@ -78,7 +81,7 @@ public static partial class CibPatch
         return copy;
     }
 
-    /// <summary>What replaces the sections in which two CIBs differ.</summary>
+    /// <summary>Returns the operations that replace each section in which two CIBs differ.</summary>
     public static IReadOnlyList<CibOperation> Replacements(CibDocument before, CibDocument after)
     {
         var operations = new List<CibOperation>();
@@ -115,8 +118,8 @@ public static partial class CibPatch
         to.Deleted.AddRange(old.Where(o => !after.Contains(Key(o))).Select(o =>
             new XElement("change", new XAttribute("operation", "delete"), new XAttribute("path", $"{path}/{Key(o)}"))));
 
-        // What is in both must stand in the order of the new one. From the first that does not, all are put in their
-        // place one after the other, so that what was created between them comes to stand right too.
+        // Children that are in both must end up in the new order. From the first one that is out of order, every child
+        // gets a move, so that those created between them also end up in the right position.
         List<string> order = [.. old.Select(Key).Where(after.Contains)];
         bool moving = false;
         for (int place = 0; place < fresh.Count; place++)
@@ -203,7 +206,7 @@ public static partial class CibPatch
         }
     }
 
-    /// <summary>Without what only lays out the text.</summary>
+    /// <summary>Returns a copy without comments and white space.</summary>
     private static XElement Bare(XElement e)
     {
         var copy = new XElement(e);

@@ -29,10 +29,10 @@ public sealed class CibResources
     /// <summary>The element <c>resources</c>; an empty one if the CIB has none.</summary>
     public XElement Section { get; }
 
-    /// <summary>In the order of the CIB, also those in groups, clones and bundles.</summary>
+    /// <summary>All primitives in the order of the CIB, including those in groups, clones and bundles.</summary>
     public IReadOnlyList<CibPrimitive> Primitives { get; }
 
-    /// <summary>The primitive with this id; null: there is none.</summary>
+    /// <summary>Returns the primitive with this id, or null if there is none.</summary>
     public CibPrimitive? Find(string? id) => id is null ? null : _byId.GetValueOrDefault(id);
 }
 
@@ -70,7 +70,7 @@ public sealed class CibPrimitive
     /// <summary>Only this kind of floating IP has a lease, early takeover and connection protection.</summary>
     public bool IsBuiltInFloatingIp => IsHeartbeat("IPaddr2");
 
-    /// <summary>A floating IP with a route, in a clone: all nodes are active.</summary>
+    /// <summary>It is a cloned floating IP with <c>announce=route</c>, which is active on all nodes.</summary>
     public bool IsSharedFloatingIp => IsBuiltInFloatingIp && Element.Ancestors("clone").Any()
         && "route".Equals(Value("announce"), StringComparison.OrdinalIgnoreCase);
 
@@ -78,7 +78,7 @@ public sealed class CibPrimitive
     public bool IsCloudAgent => Class == "ocf" && Type is "awsvip" or "awseip" or "aws-vpc-move-ip" or "azure-lb"
         or "gcp-ilb" or "gcp-vpc-move-ip" or "gcp-vpc-move-route" or "gcp-vpc-move-vip" or "aliyun-vpc-move-ip";
 
-    /// <summary>Its agent is the built-in one of the balancer, whichever program that starts.</summary>
+    /// <summary>It uses the built-in haproxy agent, whether that runs Buoy's balancer or HAProxy.</summary>
     public bool IsBalancer => IsHeartbeat("haproxy");
 
     /// <summary>Its agent keeps the result of a health check in the node attribute that has its id.</summary>
@@ -108,24 +108,27 @@ public sealed class CibPrimitive
         where op.NameAttribute == "monitor"
         select op.Interval ?? "0";
 
-    /// <summary>Its target-role is Stopped, and neither a rule nor another value makes that doubtful.</summary>
+    /// <summary>Its target-role is Stopped in every set that has one, and none of those sets has a rule.</summary>
     public bool IsDisabled => Pairs("meta_attributes")["target-role"].ToList() is [_, ..] roles
         && roles.TrueForAll(static r => !r.HasRule && r.Value.Equals("Stopped", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The <see cref="Values"/> of each name.</summary>
     public ILookup<string, ResourceParameter> Parameters => field ??= Pairs("instance_attributes");
 
-    /// <summary>Whether it has this id, or its group or clone has.</summary>
+    /// <summary>Returns whether the primitive, its group or its clone has this id.</summary>
     public bool IsWithin(string? id) =>
         id is not null && Element.AncestorsAndSelf().Any(e => e.Id == id);
 
-    /// <summary>The first of <see cref="Values"/>; null: not set.</summary>
+    /// <summary>Returns the first of <see cref="Values"/>, or null if the parameter is not set.</summary>
     public string? Value(string name) => Values(name).Select(static p => p.Value).FirstOrDefault();
 
-    /// <summary>Its own values come first, then its template's, its group's and its clone's. None is empty.</summary>
+    /// <summary>
+    /// Returns a parameter's non-empty values: the primitive's own first, then its template's, its group's and its
+    /// clone's.
+    /// </summary>
     public IEnumerable<ResourceParameter> Values(string name) => Parameters[name];
 
-    /// <summary>A meta attribute, inherited like a parameter; null: not set.</summary>
+    /// <summary>Returns a meta attribute, which is inherited like a parameter, or null if it is not set.</summary>
     public string? Meta(string name) => Pairs("meta_attributes")[name].Select(static p => p.Value).FirstOrDefault();
 
     private ILookup<string, ResourceParameter> Pairs(string kind) => (

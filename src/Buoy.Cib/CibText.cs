@@ -39,7 +39,9 @@ public static class CibText
     /// <summary>
     /// MD5 (hex) as Pacemaker's tools print it: of the text in the order of the document.
     /// </summary>
-    /// <param name="versioned">The form that daemons compare: without the marks of the last change.</param>
+    /// <param name="versioned">
+    /// Selects the form that daemons compare, which omits the attributes that say who made the last change and when.
+    /// </param>
     public static string PacemakerDigest(XElement e, bool versioned)
     {
         XElement of = e;
@@ -139,7 +141,7 @@ public static class CibText
         b.Append('"');
     }
 
-    /// <summary>Between elements only what would be read as markup is written otherwise.</summary>
+    /// <summary>Escapes an element's text, where only markup characters need it.</summary>
     private static void EscapeText(StringBuilder b, string text) =>
         b.Append(text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;"));
 

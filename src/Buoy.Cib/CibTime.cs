@@ -20,7 +20,9 @@ public static class CibTime
         return null;
     }
 
-    /// <summary>Milliseconds: a number with unit (bare = seconds) or an ISO 8601 duration.</summary>
+    /// <summary>
+    /// Parses a number with a unit (seconds if it has none) or an ISO 8601 duration, and returns milliseconds.
+    /// </summary>
     public static long? Signed(string? text)
     {
         if (string.IsNullOrWhiteSpace(text))
@@ -69,7 +71,7 @@ public static class CibTime
         };
     }
 
-    /// <summary>ISO 8601 without the P; a missing T is forgiven, as Pacemaker does.</summary>
+    /// <summary>Parses an ISO 8601 duration after its P. A missing T is accepted, as in Pacemaker.</summary>
     private static long? IsoDuration(ReadOnlySpan<char> s)
     {
         long total = 0;
@@ -118,13 +120,17 @@ public static class CibTime
         return total;
     }
 
-    /// <summary>Milliseconds of so many units, and <paramref name="plus"/> more.</summary>
+    /// <summary>
+    /// Returns <paramref name="count"/> units in milliseconds, plus <paramref name="plus"/>. The result saturates.
+    /// </summary>
     public static long Scale(long count, long unitMs, long plus = 0) =>
         (long)Int128.Clamp(((Int128)count * unitMs) + plus, -MaxMs, MaxMs);
 
     public static DateTimeOffset FromUnix(double seconds) => Add(DateTimeOffset.UnixEpoch, seconds);
 
-    /// <summary>It stops at the calendar's ends.</summary>
+    /// <summary>
+    /// Adds to a date. The result saturates at the minimum and maximum of <see cref="DateTimeOffset"/>.
+    /// </summary>
     public static DateTimeOffset Add(DateTimeOffset from, double seconds, double years = 0, double months = 0)
     {
         const double MonthSeconds = 30 * 86_400;

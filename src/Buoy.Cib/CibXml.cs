@@ -3,7 +3,9 @@ using System.Xml.Linq;
 
 namespace Buoy.Cib;
 
-/// <summary>Parses a user's XML within limits. Building a tree takes time with the square of its depth.</summary>
+/// <summary>
+/// Parses a user's XML with a limit on depth, because the time to build a tree grows with the square of its depth.
+/// </summary>
 public static class CibXml
 {
     /// <summary>More than <see cref="CibNesting.MaxLevels"/>, because a patch wraps the elements of a CIB.</summary>

@@ -4,20 +4,25 @@ using System.Xml.Linq;
 namespace Buoy.Cib;
 
 /// <summary>
-/// The options in <c>crm_config</c>: their names, and which value counts (scheduler.md, "Options"). Whoever acts on an
-/// option asks here, so that no two parts of a node disagree about it.
+/// The options in <c>crm_config</c>: their names and their effective values (scheduler.md, "Options"). All code that
+/// acts on an option reads it here, so that no two parts of a node disagree about it.
 /// </summary>
 public static class ClusterProperties
 {
     public const string FencingEnabled = "fencing-enabled";
 
-    /// <summary>The set that comes before all others.</summary>
+    /// <summary>The id of the property set that takes precedence over all others.</summary>
     public const string Bootstrap = "cib-bootstrap-options";
 
-    /// <summary>A transient attribute: the votes of the other nodes and of a quorum device are a majority.</summary>
+    /// <summary>
+    /// A transient node attribute that is set if the other nodes and a quorum device together have a majority of the
+    /// votes.
+    /// </summary>
     public const string CanBeOutvoted = "#can-be-outvoted";
 
-    /// <summary>What Pacemaker 3.0 has renamed: the new name, then those before.</summary>
+    /// <summary>
+    /// The options that Pacemaker 3.0 has renamed. Each has its new name first, then its former names.
+    /// </summary>
     private static readonly string[][] s_renamed =
     [
         [FencingEnabled, "stonith-enabled"], ["fencing-action", "stonith-action"],
@@ -27,7 +32,7 @@ public static class ClusterProperties
         ["cancel-removed-actions", "stop-orphan-actions", "stop-removed-actions"],
     ];
 
-    /// <summary>All names of the option that has this one, in the order in which they count.</summary>
+    /// <summary>Returns all names of an option, in their order of precedence.</summary>
     public static IReadOnlyList<string> Names(string name)
     {
         foreach (string[] names in s_renamed)
@@ -41,14 +46,16 @@ public static class ClusterProperties
         return [name];
     }
 
-    /// <summary>The value that counts, whichever name is asked; null: not set. Rules are taken to hold.</summary>
+    /// <summary>
+    /// Returns an option's effective value by any of its names, or null if it is not set. Rules are assumed to match.
+    /// </summary>
     public static string? Value(XElement cib, string name) => Find(cib, name)?.Value
         ?? (name == "no-quorum-policy" && ServesAlone(cib) ? "ignore" : null);
 
     /// <summary>
-    /// Whether no-quorum-policy defaults to ignore: serve-alone is on, no majority can serve elsewhere, and no resource
-    /// can damage data by running in two partitions. The guard still keeps a floating IP from two owners.
-    /// "always" relies on that guard with any number of nodes.
+    /// Returns whether no-quorum-policy defaults to ignore. It does if serve-alone is on, no majority can serve
+    /// elsewhere, and no resource can damage data by running in two partitions. The floating IP's guard still prevents
+    /// split brain. serve-alone=always relies on that guard with any number of nodes.
     /// </summary>
     public static bool ServesAlone(XElement cib) =>
         ((AsksToServeAlone(cib) && !HasThirdVote(cib)) || AlwaysServesAlone(cib))
@@ -60,8 +67,8 @@ public static class ClusterProperties
     public static bool AsksToServeAlone(XElement cib) => CibBoolean.IsTrue(Value(cib, "serve-alone"));
 
     /// <summary>
-    /// Whether a majority can serve without some node. That node cannot tell a dead majority from one that it does not
-    /// reach, after a boot no more than before.
+    /// Returns whether a majority can serve without one of the nodes. That node cannot distinguish a dead majority from
+    /// an unreachable one, not even after a reboot.
     /// </summary>
     public static bool HasThirdVote(XElement cib) =>
         cib.Elements("configuration").Elements("nodes").Elements("node")
@@ -69,7 +76,7 @@ public static class ClusterProperties
         || cib.Elements("status").Elements("node_state").Elements("transient_attributes").Descendants("nvpair")
             .Any(static p => p.NameAttribute == CanBeOutvoted);
 
-    /// <summary>The value that counts, with the name that it was given by.</summary>
+    /// <summary>Returns an option's effective value, with the name under which it is set.</summary>
     public static (string Name, string Value)? Find(XElement cib, string name)
     {
         foreach (string each in Names(name))
@@ -86,10 +93,12 @@ public static class ClusterProperties
         return null;
     }
 
-    /// <summary>Whether nodes are fenced: unless the option says no.</summary>
+    /// <summary>Returns whether fencing is enabled, which it is unless the option is false.</summary>
     public static bool Fences(XElement cib) => !CibBoolean.IsFalse(Value(cib, FencingEnabled));
 
-    /// <summary>Whether a set with a rule names the option: only the scheduler knows when that one holds.</summary>
+    /// <summary>
+    /// Returns whether a set with a rule contains the option. Only the scheduler knows when such a rule matches.
+    /// </summary>
     public static bool DependsOnRule(XElement cib, string name) => Sets(cib)
         .Any(set => set.Element("rule") is not null && Names(name).Any(each => In(cib, set, each) is not null));
 

@@ -8,9 +8,9 @@ namespace Buoy.Cib;
 /// </summary>
 public static class IsoDateTime
 {
-    /// <summary>Null where the text is none.</summary>
-    /// <param name="text">What was written.</param>
-    /// <param name="now">Its offset is that of local times; it gives the day where only a time is said.</param>
+    /// <summary>Returns null if the text is not a valid date or time.</summary>
+    /// <param name="text">The text to parse.</param>
+    /// <param name="now">Supplies the offset of local times, and the day if the text has only a time.</param>
     public static DateTimeOffset? Parse(string? text, DateTimeOffset now)
     {
         string s = text?.Trim() ?? "";
@@ -45,7 +45,7 @@ public static class IsoDateTime
         }
         catch (ArgumentException)
         {
-            // Before year 1 or after 9999 in UTC, or a zone with seconds.
+            // The time is before year 1 or after 9999 in UTC, or its zone offset has seconds.
             return null;
         }
     }
@@ -126,7 +126,7 @@ public static class IsoDateTime
         return (time, text[zone] == '-' ? -away : away);
     }
 
-    /// <summary>HH, HH:MM, HH:MM:SS, HHMM, HHMMSS; 24:00:00 is the day's end.</summary>
+    /// <summary>Parses HH, HH:MM, HH:MM:SS, HHMM or HHMMSS. 24:00:00 is the end of the day.</summary>
     private static TimeSpan? Span(string text)
     {
         string[] p = text.Contains(':') ? text.Split(':')

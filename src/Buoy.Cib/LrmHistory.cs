@@ -5,11 +5,13 @@ namespace Buoy.Cib;
 /// <summary>Reads the operations in a node_state without the scheduler.</summary>
 public static class LrmHistory
 {
-    /// <summary>The states of the members that run a resource.</summary>
+    /// <summary>Returns the <c>node_state</c> elements of the members that run a resource.</summary>
     public static IEnumerable<XElement> OwnersOf(XElement cib, string resource) => cib.Elements("status")
         .Elements("node_state").Where(n => (string?)n.Attribute("in_ccm") is not "false" && RanLast(n, resource));
 
-    /// <summary>After its last single operation, as far as the history tells, the resource runs there.</summary>
+    /// <summary>
+    /// Returns whether the last non-recurring operation in a node's history left the resource running there.
+    /// </summary>
     public static bool RanLast(XElement node, string resource) =>
         node.Element("lrm")?.Element("lrm_resources")?.Elements("lrm_resource")
             .FirstOrDefault(r => r.Id == resource)?.Elements("lrm_rsc_op")

@@ -6,8 +6,8 @@ using System.Text;
 namespace Buoy.Cib;
 
 /// <summary>
-/// MD5 (RFC 1321) for digests of CIBs and parameters, which protect nothing. Not the library's, because that loads
-/// OpenSSL: a sixth of the time that a command like <c>crm_simulate</c> takes in all.
+/// MD5 (RFC 1321) for digests of CIBs and parameters, which have no security purpose. .NET's implementation is not used
+/// because it loads OpenSSL, which takes a sixth of the whole run time of a command like <c>crm_simulate</c>.
 /// </summary>
 public static class Md5
 {
@@ -17,7 +17,7 @@ public static class Md5
     private static readonly uint[] Sines =
         [.. Enumerable.Range(1, Block).Select(static i => (uint)(Math.Abs(Math.Sin(i)) * 4294967296.0))];
 
-    /// <summary>By how many bits each of the four rounds turns, four steps long.</summary>
+    /// <summary>The rotation amounts in bits: four for each of the four rounds.</summary>
     private static ReadOnlySpan<byte> Shifts => [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21];
 
     /// <summary>The digest of a text in UTF-8, 32 lower-case hexadecimal digits.</summary>
@@ -33,7 +33,7 @@ public static class Md5
             Add(state, data);
         }
 
-        // A one, as many zeros as it takes, and the length in bits at the end of a block.
+        // The padding is a 1 bit, then zeros, then the length in bits at the end of a block.
         Span<byte> last = stackalloc byte[2 * Block];
         last.Clear();
         data.CopyTo(last);

@@ -4,11 +4,16 @@ using System.Xml.Linq;
 
 namespace Buoy.Cib;
 
-/// <summary>Changes a node_state, for the daemon and for its forecasts. Each method returns whether it did.</summary>
+/// <summary>
+/// Changes a <c>node_state</c>, for the daemon and for its simulations. Methods that change it return whether anything
+/// changed.
+/// </summary>
 public static class NodeState
 {
-    /// <summary>No member: its transient attributes end; its history stays until it comes back. <c>expected</c> stays
-    /// too.</summary>
+    /// <summary>
+    /// Marks a node as having left the cluster, and removes its transient attributes. Its operation history stays until
+    /// it returns. <c>expected</c> stays too.
+    /// </summary>
     public static bool Gone(XElement node)
     {
         bool changed = Change(node, ("in_ccm", "false"), ("crmd", "offline"), ("join", "down"));
@@ -24,7 +29,7 @@ public static class NodeState
     }
 
     /// <summary>Sets a transient attribute, or removes it (null).</summary>
-    /// <param name="set">Id of its attribute set; null: the usual one, which is the first.</param>
+    /// <param name="set">The id of the attribute set, or null for the default set, which is the first.</param>
     public static bool Set(XElement node, string name, string? value, string? set = null)
     {
         string id = node.Id!;
@@ -63,7 +68,7 @@ public static class NodeState
     public static bool SetVotes(XElement node, int own, int expected) =>
         Set(node, ClusterProperties.CanBeOutvoted, 2 * own < expected ? "1" : null);
 
-    /// <summary>An id as XML allows it: what a name may not hold becomes a dot.</summary>
+    /// <summary>Makes a text usable as an XML id by replacing each forbidden character with a dot.</summary>
     public static string XmlId(string text)
     {
         var b = new StringBuilder(text.Length);

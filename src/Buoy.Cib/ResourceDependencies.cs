@@ -2,7 +2,9 @@ using System.Xml.Linq;
 
 namespace Buoy.Cib;
 
-/// <summary>What groups and constraints tie together, over any number of steps. It does not follow later changes.
+/// <summary>
+/// Finds the resources that groups and constraints tie together, directly or indirectly. It does not follow later
+/// changes of the CIB.
 /// </summary>
 public sealed class ResourceDependencies
 {
@@ -10,7 +12,9 @@ public sealed class ResourceDependencies
     private readonly HashSet<string> _parents;
     private readonly Dictionary<string, HashSet<string>> _found = [];
 
-    /// <param name="onOneNode">Only what must run on one node, and so moves together.</param>
+    /// <param name="onOneNode">
+    /// Counts only ties that force resources onto the same node, so that they move together.
+    /// </param>
     public ResourceDependencies(XElement cib, bool onOneNode = false)
     {
         var configuration = cib.Elements("configuration");
@@ -31,7 +35,10 @@ public sealed class ResourceDependencies
                  select (id, tie)).ToLookup(static t => t.id, static t => t.tie);
     }
 
-    /// <summary>The primitives that are tied to one, and itself. All of them get the same object.</summary>
+    /// <summary>
+    /// Returns the primitives that are tied to a resource, including itself. The same set object is returned for each
+    /// of them.
+    /// </summary>
     public IReadOnlySet<string> Of(string resource)
     {
         if (_found.TryGetValue(resource, out var tied))

@@ -14,7 +14,7 @@ public static class SbdDisks
     public static bool IsAgent(string? type, string? plugin) =>
         (type == "fence_legacy" ? plugin : type)?.Split('/')[^1] is "fence_sbd" or "sbd";
 
-    /// <summary>One sentence for each primitive or template with such an agent.</summary>
+    /// <summary>Returns a message for each primitive or template with such an agent.</summary>
     public static IEnumerable<string> Problems(XElement cib) => cib.Elements("configuration").Elements("resources")
         .Descendants().Where(static e => e.AgentClass == "stonith" && IsAgent(
             e.TypeAttribute, e.Descendants("nvpair")

@@ -39,19 +39,19 @@ internal enum RingMessageKind : byte
     /// <summary>The QUIC clients of a node.</summary>
     Quic = 14,
 
-    /// <summary>What becomes of the clients of a node's floating IPs.</summary>
+    /// <summary>Traffic reports about the clients of a node's floating IPs.</summary>
     Traffic = 20,
 
     /// <summary>A drill's probes from another node.</summary>
     Probe = 21,
 
-    /// <summary>What has failed in a node's daemon and balancers.</summary>
+    /// <summary>Reports of failures in a node's daemon and balancers.</summary>
     Faults = 30,
 
     /// <summary>A part of a large message of the controller.</summary>
     Part = 31,
 
-    /// <summary>What a node sees of its balancers and of its next boot.</summary>
+    /// <summary>A node's observations about its balancers and its next boot.</summary>
     Evidence = 32,
 
     /// <summary>The results of a node's probes.</summary>
@@ -62,8 +62,9 @@ internal enum RingMessageKind : byte
 }
 
 /// <summary>
-/// Releases up to 0.3.0 log a warning for each message of a kind that they do not know. Behind this prefix they take it
-/// for a process group's, with an impossible length of the name, and skip it in silence.
+/// Wraps a message so that old releases skip it silently. Releases up to 0.3.0 log a warning for each message of an
+/// unknown kind. With this prefix they take it for a process group's message with an impossible name length, and ignore
+/// it.
 /// </summary>
 internal static class OptionalMessage
 {
@@ -71,7 +72,9 @@ internal static class OptionalMessage
 
     public static byte[] Wrap(byte[] message) => [.. Prefix, .. message];
 
-    /// <summary>A kind of a later release stays wrapped, and so is skipped in the same way.</summary>
+    /// <summary>
+    /// Removes the prefix. A message of a kind from a later release stays wrapped, and so is skipped in the same way.
+    /// </summary>
     public static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> message)
     {
         if (message.StartsWith(Prefix) && message[Prefix.Length..] is [var kind, ..] inner

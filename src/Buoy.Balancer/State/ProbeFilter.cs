@@ -9,7 +9,7 @@ internal sealed class ProbeFilter(ProbeFlows flows)
     private readonly HashSet<UInt128> _sources = [.. flows.Sources.Select(NumberOf)];
     private readonly HashSet<(UInt128, int)> _targets = [.. flows.Targets.Select(t => (NumberOf(t.Address), t.Port))];
 
-    /// <summary>Null: there are no probes.</summary>
+    /// <summary>Returns null if no probes are configured.</summary>
     public static ProbeFilter? For(ProbeFlows flows) => flows.Targets.Count == 0 ? null : new(flows);
 
     public bool Contains(UInt128 source, UInt128 address, int port) =>

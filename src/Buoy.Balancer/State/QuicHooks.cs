@@ -8,19 +8,22 @@ namespace Buoy.Balancer.State;
 /// </summary>
 public interface IQuicObserver
 {
-    /// <summary>The handshake is done, or the client's proved address or the ID that it uses has changed.</summary>
-    /// <param name="connection">Unique in this process.</param>
-    /// <param name="resetToken">Of the ID that the client uses.</param>
+    /// <summary>
+    /// Called when the handshake is done, and when the client's validated address or the connection ID that it uses has
+    /// changed.
+    /// </summary>
+    /// <param name="connection">An ID that is unique in this process.</param>
+    /// <param name="resetToken">The stateless reset token of the connection ID that the client uses.</param>
     void OnPath(long connection, IPEndPoint local, IPEndPoint client, ReadOnlySpan<byte> resetToken);
 
-    /// <summary>Comes once for each connection that was reported.</summary>
+    /// <summary>Called once for each connection that was reported to <see cref="OnPath"/>.</summary>
     void OnClosed(long connection);
 }
 
-/// <summary>What a cluster needs of a balancer's QUIC. It is there even if no bind has QUIC.</summary>
+/// <summary>The cluster's interface to a balancer's QUIC connections. It exists even if no bind has QUIC.</summary>
 public sealed class QuicHooks(IReadOnlyList<string> skipped)
 {
-    /// <summary>To be set before the data plane starts.</summary>
+    /// <summary>Must be set before the data plane starts.</summary>
     public IQuicObserver? Observer { get; set; }
 
     /// <summary>
@@ -30,7 +33,7 @@ public sealed class QuicHooks(IReadOnlyList<string> skipped)
     public IReadOnlyList<string> Skipped =>
         [.. skipped, .. Unbound.Select(static f => $"bind {f.Bind.Text}: {f.Error}")];
 
-    /// <summary>Those that the loader accepted, and that got no socket.</summary>
+    /// <summary>The QUIC binds that the configuration loader accepted, but that got no socket.</summary>
     internal List<(Configuration.BindConfig Bind, string Error)> Unbound { get; set; } = [];
 
     /// <summary>At least one QUIC bind listens.</summary>
@@ -38,10 +41,12 @@ public sealed class QuicHooks(IReadOnlyList<string> skipped)
 
     internal Action<IPAddress, bool>? Closer { get; set; }
 
-    /// <summary>Ends the connections to a local address with CONNECTION_CLOSE. Any thread; it does not wait.</summary>
+    /// <summary>
+    /// Closes the connections to a local address with CONNECTION_CLOSE. Any thread may call it, and it does not wait.
+    /// </summary>
     /// <param name="onlyIdle">
-    /// Only those without a request. They first get GOAWAY, so that a request on its way is still served. That takes
-    /// two round trips, or 2 s if the client is silent.
+    /// Closes only connections without a request. They first get GOAWAY, so that a request in flight is still served.
+    /// That takes two round trips, or 2 s if the client does not respond.
     /// </param>
     public void Close(IPAddress local, bool onlyIdle) => Closer?.Invoke(local, onlyIdle);
 }

@@ -3,19 +3,19 @@ using Buoy.Balancer.Expressions.Samples;
 
 namespace Buoy.Balancer.State;
 
-/// <summary>The balancer that a scope belongs to, for fetches and actions that look into it.</summary>
+/// <summary>Gives fetches and actions access to the balancer that a sample scope belongs to.</summary>
 internal static class ScopeOfBalancer
 {
     extension(SampleScope scope)
     {
-        /// <summary>What is configured; null in a test without it.</summary>
+        /// <summary>The balancer's configuration, or null in a test that has none.</summary>
         public BalancerConfig? Config
         {
             get => (BalancerConfig?)scope.Settings;
             set => scope.Settings = value;
         }
 
-        /// <summary>Counters, servers and tables; null where nothing runs.</summary>
+        /// <summary>The counters, servers and tables, or null if no balancer is running.</summary>
         public BalancerState? State
         {
             get => (BalancerState?)scope.Running;

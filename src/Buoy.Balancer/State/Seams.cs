@@ -4,7 +4,9 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.State;
 
-/// <summary>What the parts of a running balancer share. Immutable but for the tables it points to.</summary>
+/// <summary>
+/// The state that the parts of a running balancer share. It is immutable, except for the tables that it points to.
+/// </summary>
 public sealed record BalancerState(BalancerConfig Config, Counters Counters, ServerTable Servers, int Shards)
     : Expressions.Samples.IRunningBalancer
 {
@@ -41,7 +43,7 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
     void Expressions.Samples.IRunningBalancer.ReportFailure(int proxy, string reason) =>
         ReportInternalError($"Internal error{(proxy < 0 ? "" : $" in '{Config.Proxies[proxy].Name}'")}: {reason}.");
 
-    /// <summary>When the process began, on the clock of the event loop.</summary>
+    /// <summary>When the process started, on the clock of the event loop.</summary>
     internal long Begun { get; } = Linux.EventLoop.Now;
 
     public QuicHooks Quic { get; } = new(Config.SkippedQuic);
@@ -55,53 +57,62 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
     /// <summary>The process waits for a takeover, and does not listen.</summary>
     public bool StandsBy { get; set; }
 
-    /// <summary>When a reload in a cluster started this process, in Unix ms; null: something else did.</summary>
+    /// <summary>
+    /// When a reload in a cluster started this process, in Unix ms. Null if it was not started by such a reload.
+    /// </summary>
     public long? ReloadedAt { get; set; }
 
-    /// <summary>The process is on its way out and accepts nothing new.</summary>
+    /// <summary>The process is shutting down and accepts no new connections.</summary>
     public bool Stopping { get; set; }
 
-    /// <summary>A server's current limit of connections, once the data plane is there.</summary>
+    /// <summary>Returns a server's current connection limit. It is set once the data plane exists.</summary>
     internal Func<int, int>? ServerLimit { get; set; }
 
     /// <summary>
-    /// Asks a resolvers section for a name: section, name, IPv4 first, who is told (null = no address).
+    /// Resolves a name through a resolvers section. The arguments are the section, the name, whether IPv4 is preferred,
+    /// and a callback, which gets null if there is no address.
     /// </summary>
     internal Action<string, string, bool, Action<System.Net.IPAddress?>>? Resolve { get; set; }
 
     /// <summary>How many warnings the process has printed.</summary>
     public Func<int> Warnings { get; set; } = static () => 0;
 
-    /// <summary>What the process said while it started.</summary>
+    /// <summary>Returns the messages that the process printed while it started.</summary>
     public Func<string> StartupLogs { get; init; } = () => "";
 
-    /// <summary>Bad requests and answers.</summary>
+    /// <summary>Captured invalid requests and responses.</summary>
     internal CapturedErrors Errors { get; } = new(Config.Proxies.Count);
 
     /// <summary>
-    /// Tells a sink of events (its name, a line): stdout, stderr or a ring; null where there are none.
+    /// Writes a line (second argument) to the named event sink (first argument): stdout, stderr or a ring. Null if
+    /// there are no sinks.
     /// </summary>
     public Action<string, string>? Events { get; set; }
 
-    /// <summary>Says something on the standard error, from any thread; null where nobody listens.</summary>
+    /// <summary>Writes a message to standard error, from any thread. Null if no handler is attached.</summary>
     public Action<Severity, string>? Console { get; set; }
 
-    /// <summary>By proxy: cookies made of servers' addresses; null for those without a cookie.</summary>
+    /// <summary>
+    /// The cookies that are derived from servers' addresses, by proxy index. A proxy without a cookie has null.
+    /// </summary>
     internal DynamicCookies?[] DynamicCookies { get; } =
         [.. Config.Proxies.Select(p => p.Cookie is null ? null : new DynamicCookies(p))];
 
     /// <summary>Sessions and requests per second.</summary>
     internal EventRates Rates { get; } = new(Counters);
 
-    /// <summary>Counts the errors of the traffic; null where no server observes.</summary>
+    /// <summary>Counts errors in live traffic. Null if no server has <c>observe</c>.</summary>
     public TrafficObserver? Observer { get; internal set; } = TrafficObserver.For(Config, Servers.Count);
 
-    /// <summary>How far servers are, and which are silent; null: nobody asks another one meanwhile.</summary>
+    /// <summary>
+    /// Tracks how fast servers accept connections, and which are unresponsive. Null if hedged connects (trying a second
+    /// server while the first has not answered) are turned off.
+    /// </summary>
     public ServerLatency? Reach { get; } = ServerLatency.Open(Servers.Count);
 }
 
-/// <summary>A listening socket on its way between processes.</summary>
-/// <param name="Interface">The interface it is bound to, empty = any.</param>
+/// <summary>A listening socket that is passed from one process to another.</summary>
+/// <param name="Interface">The interface that it is bound to. Empty means any.</param>
 public readonly record struct ListeningSocket(int Fd, string Interface);
 
 /// <summary>
@@ -110,34 +121,36 @@ public readonly record struct ListeningSocket(int Fd, string Interface);
 public interface IDataPlane : IDisposable
 {
     /// <summary>
-    /// Opens and binds all listeners. Returns one message per failure in HAProxy's words ("cannot bind socket (Address
-    /// already in use) for [0.0.0.0:6443]"), empty = all bound.
+    /// Opens and binds all listeners. Returns one message per failure in HAProxy's wording ("cannot bind socket
+    /// (Address already in use) for [0.0.0.0:6443]"). The list is empty if all are bound.
     /// </summary>
     IReadOnlyList<(ProxyConfig Proxy, BindConfig Bind, string Error)> Bind();
 
-    /// <summary>Tries again those that <see cref="Bind()"/> could not open, and returns what still fails.</summary>
+    /// <summary>
+    /// Retries the binds that <see cref="Bind()"/> could not open, and returns those that still fail.
+    /// </summary>
     IReadOnlyList<(ProxyConfig Proxy, BindConfig Bind, string Error)> Bind(IEnumerable<BindConfig> binds) => Bind();
 
     /// <summary>
-    /// Before <see cref="Bind()"/>: listening sockets of an older process. They are used where a bind line means their
-    /// address and closed where none does.
+    /// Takes over the listening sockets of an older process. Call it before <see cref="Bind()"/>. A socket is used if a
+    /// bind line has its address, and is closed otherwise.
     /// </summary>
     void Adopt(IReadOnlyList<ListeningSocket> sockets)
     {
     }
 
     /// <summary>
-    /// The listening sockets, to be handed over to a younger process; empty after <see cref="StopListening"/>.
+    /// The listening sockets, to be handed over to a newer process. Empty after <see cref="StopListening"/>.
     /// </summary>
     IReadOnlyList<ListeningSocket> Listening => [];
 
-    /// <summary>Starts the shards' threads and accepts.</summary>
+    /// <summary>Starts the shards' threads and begins to accept connections.</summary>
     void Start();
 
-    /// <summary>Slots of <see cref="BalancerState.Servers"/> changed: every shard looks anew.</summary>
+    /// <summary>Makes every shard read <see cref="BalancerState.Servers"/> again, because slots have changed.</summary>
     void ServersChanged();
 
-    /// <summary>Before its slot is published: a server that was added at run time.</summary>
+    /// <summary>Called for a server that was added at run time, before its slot is published.</summary>
     void ServerAdded(ServerConfig server)
     {
     }
@@ -145,20 +158,27 @@ public interface IDataPlane : IDisposable
     /// <summary>
     /// Closes all connections to a server (on-marked-down shutdown-sessions, <c>shutdown sessions server</c>).
     /// </summary>
-    /// <param name="server">Its index.</param>
-    /// <param name="asked">Somebody asked for it; else the server went down. The log tells them apart.</param>
+    /// <param name="server">The server's index.</param>
+    /// <param name="asked">
+    /// True if the shutdown was requested, false if the server went down. The log distinguishes the two.
+    /// </param>
     void ShutdownSessions(int server, bool asked);
 
-    /// <summary>Soft stop: closes the listeners; connections live on.</summary>
+    /// <summary>Closes the listeners for a soft stop. Established connections stay open.</summary>
     void StopListening();
 
-    /// <summary>From now on, the HTTP clients of just these addresses leave after their next response.</summary>
-    /// <param name="closesIdle">Those that stay idle are closed, as in a soft stop.</param>
+    /// <summary>
+    /// From this call on, HTTP connections to these addresses, and only these, are closed after their next response.
+    /// </summary>
+    /// <param name="closesIdle">Also closes connections that stay idle, as in a soft stop.</param>
     void DrainAddresses(IPAddress[] moved, bool closesIdle)
     {
     }
 
-    /// <summary>After a soft stop: whether a kept HTTP client could still send a request. Any thread answers.</summary>
+    /// <summary>
+    /// Reports, after a soft stop, whether an HTTP keep-alive client could still send a request. The callback may run
+    /// on any thread.
+    /// </summary>
     void FindKeptClients(Action<bool> reply) => reply(false);
 
     /// <summary>Names the limit on connections that keeps a bind from accepting; null if none does.</summary>
@@ -167,43 +187,43 @@ public interface IDataPlane : IDisposable
     /// <summary>Pauses or resumes one proxy's listeners (disable/enable frontend).</summary>
     void SetFrontend(int proxy, bool enabled);
 
-    /// <summary>Sets the limit of connections of a frontend, or with -1 of the process.</summary>
+    /// <summary>Sets a frontend's connection limit, or the process's if <paramref name="proxy"/> is -1.</summary>
     void SetMaxConn(int proxy, int maxConn)
     {
     }
 
-    /// <summary>Sets how many connections per second the process takes, 0 = any number.</summary>
+    /// <summary>Sets how many connections per second the process accepts. 0 means no limit.</summary>
     void SetAcceptRate(int perSecond)
     {
     }
 
-    /// <summary>Likewise for connections with TLS.</summary>
+    /// <summary>Sets how many TLS connections per second the process accepts. 0 means no limit.</summary>
     void SetTlsAcceptRate(int perSecond)
     {
     }
 
-    /// <summary>Asks all shards for their streams; the answer comes on any thread.</summary>
+    /// <summary>Collects the streams of all shards. The callback may run on any thread.</summary>
     void Sessions(Action<IReadOnlyList<SessionInfo>> reply) => reply([]);
 
-    /// <summary>Ends one stream; the answer, on any thread, is whether it was still there.</summary>
+    /// <summary>Closes one stream. The callback, on any thread, gets whether the stream still existed.</summary>
     void ShutdownSession(long id, Action<bool> reply) => reply(false);
 
-    /// <summary>Connections open now, clients' side.</summary>
+    /// <summary>The number of open client connections.</summary>
     int ActiveConnections { get; }
 
     /// <summary>The callback runs, on any thread, when every shard has done what it was asked before.</summary>
     void Ping(Action allAnswered);
 
     /// <summary>
-    /// The heartbeat, one at a time: a shard answers between two connections, however long its turn is. One that has
-    /// too much to do does not hang.
+    /// Sends a heartbeat to all shards. Only one may be outstanding at a time. A shard responds between two
+    /// connections, however long its loop iteration takes, so that an overloaded shard does not count as hung.
     /// </summary>
-    /// <param name="wakes">False: a shard that sleeps for lack of work counts as having answered.</param>
+    /// <param name="wakes">If false, a shard that sleeps because it is idle counts as having responded.</param>
     void Pulse(Action allAnswered, bool wakes = true) => Ping(allAnswered);
 }
 
 /// <summary>
-/// A request in HTTP mode that the balancer answers itself. Complete head, and the body where there is a short one.
+/// A request in HTTP mode that the balancer answers itself. It has all headers, and the body if that is short.
 /// </summary>
 public sealed record LocalRequest(
     int Proxy, string Method, string Target, IReadOnlyList<KeyValuePair<string, string>> Headers, byte[] Body,
@@ -212,17 +232,20 @@ public sealed record LocalRequest(
     /// <summary>A rule lets this client act on servers (<c>stats admin</c>).</summary>
     public bool Admin { get; init; }
 
-    /// <summary>It came in HTTP/1.0, which knows no chunks.</summary>
+    /// <summary>The request came in HTTP/1.0, which has no chunked encoding.</summary>
     public bool Old { get; init; }
 }
 
 /// <summary>
-/// Answers requests that do not go to a server: the stats page. Called on shards (decide) and on the control thread
-/// (answer).
+/// Answers requests that do not go to a server, such as those for the stats page. The shards match the requests, and
+/// the control thread responds to them.
 /// </summary>
 public interface ILocalService
 {
-    /// <summary>On a shard, must be quick: is this request (its target as received) answered locally?</summary>
+    /// <summary>
+    /// Returns whether a request with this target, as received, is answered locally. It runs on a shard and must be
+    /// quick.
+    /// </summary>
     bool Matches(int proxy, ReadOnlySpan<byte> target);
 
     /// <summary>
@@ -231,7 +254,9 @@ public interface ILocalService
     /// </summary>
     void Respond(LocalRequest request, Action<byte[], bool> reply);
 
-    /// <summary>Likewise for the Prometheus exporter. A part of its response is valid until the next is read.</summary>
+    /// <summary>
+    /// Responds to a request for the Prometheus exporter. Each part of the response is valid until the next is read.
+    /// </summary>
     void Scrape(LocalRequest request, Action<IEnumerable<ReadOnlyMemory<byte>>> reply) =>
         throw new NotSupportedException();
 }

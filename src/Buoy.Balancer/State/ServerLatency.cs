@@ -1,34 +1,41 @@
 namespace Buoy.Balancer.State;
 
 /// <summary>
-/// What connections tell of the way to each server: how long its answer takes, and whether one fails to come. All
-/// shards write it; an update that gets lost comes again with the next connection.
+/// Tracks for each server how long it takes to accept a connection, and whether it fails to. All shards write to it. A
+/// lost update does no harm, since the next connection repeats it.
 /// </summary>
 public sealed class ServerLatency(int room)
 {
-    /// <summary><c>off</c>: a stream asks one server at a time, as the original does.</summary>
+    /// <summary>
+    /// The environment variable that, if <c>off</c>, makes a stream connect to one server at a time, as HAProxy does.
+    /// </summary>
     public const string Variable = "BUOY_HEDGE";
 
-    /// <summary>An answer that takes so many times the usual is not waited for alone.</summary>
+    /// <summary>A second server is tried when a connect takes this many times as long as usual.</summary>
     private const int RoundTrips = 3;
 
-    /// <summary>The shortest patience, ms: switches, interrupts and virtual machines have their moments.</summary>
+    /// <summary>
+    /// The minimum wait before a second server is tried, in ms. Switches, interrupts and virtual machines cause brief
+    /// delays.
+    /// </summary>
     private const int MinDelayMs = 30;
 
-    /// <summary>The patience with a server that has not answered yet, ms.</summary>
+    /// <summary>The wait before a second server is tried if the first has never answered yet, in ms.</summary>
     private const int First = 300;
 
-    /// <summary>The kernel repeats a connect after that time, ms: a later answer says nothing of the way.</summary>
+    /// <summary>
+    /// The kernel retransmits a SYN after this many ms, so a slower connect does not show the network's latency.
+    /// </summary>
     private const int Repeated = 1000;
 
-    /// <summary>So long, ms, a server without an answer is asked only where the balancing wants it.</summary>
+    /// <summary>For this many ms, an unresponsive server is tried only if the balancing algorithm picks it.</summary>
     private const int SilenceMs = 5000;
 
     private readonly int[] _responseMs = new int[room];
     private readonly long[] _unresponsiveUntil = new long[room];
     private long _replacements;
 
-    /// <summary>Null where it is turned off.</summary>
+    /// <summary>Returns null if <see cref="Variable"/> turns hedging off.</summary>
     public static ServerLatency? Open(int room)
     {
         if (Environment.GetEnvironmentVariable(Variable) == "off")
@@ -39,10 +46,12 @@ public sealed class ServerLatency(int room)
         return new ServerLatency(room);
     }
 
-    /// <summary>Streams that another server took since the process started, because theirs was silent.</summary>
+    /// <summary>
+    /// How many streams another server has served since the process started, because the chosen one did not respond.
+    /// </summary>
     public long Replacements => Interlocked.Read(ref _replacements);
 
-    /// <summary>How long, in ms, an answer of this server is waited for before another one is asked.</summary>
+    /// <summary>Returns how many ms to wait for this server before another one is tried.</summary>
     public int HedgeDelay(int server, long now)
     {
         if (IsUnresponsive(server, now))
@@ -58,10 +67,12 @@ public sealed class ServerLatency(int room)
         return First;
     }
 
-    /// <summary>It did not answer in time, or did not take a connection, and has taken none since.</summary>
+    /// <summary>
+    /// Returns true if the server recently was late or refused a connection, and has accepted none since.
+    /// </summary>
     public bool IsUnresponsive(int server, long now) => now < Volatile.Read(ref _unresponsiveUntil[server]);
 
-    /// <summary>It took a connection, after that time in ms.</summary>
+    /// <summary>Records that the server accepted a connection after <paramref name="after"/> ms.</summary>
     public void OnConnected(int server, long after)
     {
         if (Volatile.Read(ref _unresponsiveUntil[server]) != 0)
@@ -71,19 +82,20 @@ public sealed class ServerLatency(int room)
 
         int known = Volatile.Read(ref _responseMs[server]);
 
-        // What is nearer than the shortest patience tells apart is all the same, and is not written again and again.
+        // All times below this bound give the minimum delay. Rounding them up avoids writing the shared value again and
+        // again.
         int seen = (int)Math.Max(after, MinDelayMs / RoundTrips);
         if (seen != known && after < Repeated)
         {
-            // Further at once, nearer by and by.
+            // The estimate rises at once and falls gradually.
             Volatile.Write(
                 ref _responseMs[server], seen > known || known == 0 ? seen : known - ((known - seen + 7) / 8));
         }
     }
 
-    /// <summary>It did not answer in time, or took no connection.</summary>
+    /// <summary>Records that the server did not respond in time, or did not accept a connection.</summary>
     public void Missed(int server, long now) => Volatile.Write(ref _unresponsiveUntil[server], now + SilenceMs);
 
-    /// <summary>A stream went to another server.</summary>
+    /// <summary>Counts a stream that went to another server.</summary>
     public void CountReplacement() => Interlocked.Increment(ref _replacements);
 }

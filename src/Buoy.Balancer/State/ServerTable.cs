@@ -10,11 +10,11 @@ namespace Buoy.Balancer.State;
 [StructLayout(LayoutKind.Explicit, Size = 64)]
 public unsafe struct ServerSlot
 {
-    /// <summary>1 = takes new connections.</summary>
+    /// <summary>1 if the server accepts new connections.</summary>
     [FieldOffset(0)]
     public int Eligible;
 
-    /// <summary>Effective weight, 0 = takes only what persistence sends there.</summary>
+    /// <summary>The effective weight. With 0 the server gets only the traffic that persistence sends to it.</summary>
     [FieldOffset(4)]
     public int Weight;
 
@@ -22,11 +22,11 @@ public unsafe struct ServerSlot
     [FieldOffset(8)]
     public int Generation;
 
-    /// <summary>AF_UNIX (1), AF_INET (2), AF_INET6 (10), 0 = no address.</summary>
+    /// <summary>AF_UNIX (1), AF_INET (2), AF_INET6 (10), or 0 if the server has no address.</summary>
     [FieldOffset(12)]
     public int Family;
 
-    /// <summary>Host byte order.</summary>
+    /// <summary>The port, in host byte order.</summary>
     [FieldOffset(16)]
     public int Port;
 
@@ -34,19 +34,19 @@ public unsafe struct ServerSlot
     [FieldOffset(20)]
     public fixed byte Address[16];
 
-    /// <summary>Limit of concurrent connections, 0 = none.</summary>
+    /// <summary>The limit of concurrent connections, or 0 for no limit.</summary>
     [FieldOffset(36)]
     public int MaxConn;
 
-    /// <summary>1 = used only when no other server of its backend is eligible.</summary>
+    /// <summary>1 if the server is used only when no other server of its backend is eligible.</summary>
     [FieldOffset(40)]
     public int Backup;
 
-    /// <summary>1 = <see cref="Port"/> is added to the one that the client connected to.</summary>
+    /// <summary>1 if <see cref="Port"/> is an offset that is added to the port that the client connected to.</summary>
     [FieldOffset(44)]
     public int MapPort;
 
-    /// <summary>1 = the address is the one that the client connected to.</summary>
+    /// <summary>1 if the server's address is the one that the client connected to.</summary>
     [FieldOffset(48)]
     public int AnyAddress;
 
@@ -63,11 +63,15 @@ public unsafe struct ServerSlot
     [FieldOffset(60)]
     public bool InMaintenance;
 
-    /// <summary>It went down with <c>shutdown-sessions</c>, and still is. An initial state does not count.</summary>
+    /// <summary>
+    /// The server went down with <c>shutdown-sessions</c>, and is still down. An initial state does not count.
+    /// </summary>
     [FieldOffset(61)]
     public bool HasEndedSessions;
 
-    /// <summary>Likewise it came up with <c>shutdown-backup-sessions</c>.</summary>
+    /// <summary>
+    /// The server came up with <c>shutdown-backup-sessions</c>, and is still up. An initial state does not count.
+    /// </summary>
     [FieldOffset(62)]
     public bool HasEndedBackups;
 
@@ -81,9 +85,9 @@ public sealed unsafe class ServerTable : IDisposable
     private readonly ServerSlot* _slots;
 
     /// <summary>
-    /// Slots beyond those of the configuration, for servers that are added at run time. With 64 bytes here and 384 of
-    /// counters per shard that are not touched before they are used it costs next to nothing; a farm that grows by more
-    /// than a thousand members wants its configuration written anew.
+    /// The number of extra slots for servers that are added at run time. They cost next to nothing: 64 bytes here and
+    /// 384 bytes of counters per shard, which are not touched before they are used. A farm that grows by more than a
+    /// thousand servers should have its configuration rewritten.
     /// </summary>
     public const int Spare = 1024;
 
@@ -95,13 +99,15 @@ public sealed unsafe class ServerTable : IDisposable
         NativeMemory.Clear(_slots, bytes);
     }
 
-    /// <summary>Servers there is room for.</summary>
+    /// <summary>The number of slots.</summary>
     public int Count { get; }
 
     /// <summary>The slot, to read on a shard or to write on the control thread.</summary>
     public ref ServerSlot this[int server] => ref _slots[server];
 
-    /// <summary>Control thread only: puts an address into a slot (null = none) and grows its generation.</summary>
+    /// <summary>
+    /// Sets a slot's address (null for none) and increments its generation. Only the control thread may call it.
+    /// </summary>
     public void SetAddress(int server, IPAddress? address, int port)
     {
         ref var s = ref _slots[server];
@@ -128,10 +134,15 @@ public sealed unsafe class ServerTable : IDisposable
         }
     }
 
-    /// <summary>Control thread only, after the change: connections that are open now get no new request.</summary>
+    /// <summary>
+    /// Keeps new requests off the connections that are open at this point. Only the control thread may call it, after
+    /// it has changed the server.
+    /// </summary>
     public void RetireConnections(int server) => Interlocked.Increment(ref _slots[server].Epoch);
 
-    /// <summary>Control thread only: the server is a Unix socket, whose path its configuration has.</summary>
+    /// <summary>
+    /// Marks the server as a Unix socket, whose path is in its configuration. Only the control thread may call it.
+    /// </summary>
     public void SetUnix(int server)
     {
         _slots[server].Family = UnixFamily;
@@ -141,7 +152,7 @@ public sealed unsafe class ServerTable : IDisposable
     /// <summary>AF_UNIX as <see cref="ServerSlot.Family"/>.</summary>
     public const int UnixFamily = 1;
 
-    /// <summary>The address in a slot; null = none.</summary>
+    /// <summary>Returns the address in a slot, or null if there is none.</summary>
     public IPAddress? AddressOf(int server)
     {
         byte* a = _slots[server].Address;

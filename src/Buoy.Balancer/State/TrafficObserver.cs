@@ -3,20 +3,21 @@ using Buoy.Balancer.Configuration;
 namespace Buoy.Balancer.State;
 
 /// <summary>
-/// Counts consecutive errors of the traffic to servers with <c>observe</c> (configuration manual 5.2). Shards report;
-/// at a server's <c>error-limit</c> the control thread is told, once. Where no server observes there is none of it.
+/// Counts consecutive errors of the traffic to servers with <c>observe</c> (configuration manual 5.2). The shards
+/// report errors, and the control thread is notified once when a server reaches its <c>error-limit</c>. No instance
+/// exists if no server has <c>observe</c>.
 /// </summary>
 public sealed class TrafficObserver
 {
-    /// <summary>error-limit where none is given.</summary>
+    /// <summary>The default of <c>error-limit</c>.</summary>
     public const int DefaultLimit = 10;
 
     private readonly ObserveMode[] _modes;
     private readonly int[] _limits;
     private readonly int[] _errors;
 
-    /// <summary>Nobody observes yet.</summary>
-    /// <param name="room">Servers there is room for.</param>
+    /// <summary>Creates an observer that watches no server yet.</summary>
+    /// <param name="room">The maximum number of servers.</param>
     public TrafficObserver(int room)
     {
         _modes = new ObserveMode[room];
@@ -24,7 +25,7 @@ public sealed class TrafficObserver
         _errors = new int[room];
     }
 
-    /// <summary>Control thread only, before the server takes connections.</summary>
+    /// <summary>Registers a server before it takes connections. Only the control thread may call it.</summary>
     public void Add(ServerConfig server)
     {
         _limits[server.Index] = server.ErrorLimit ?? DefaultLimit;
@@ -32,10 +33,12 @@ public sealed class TrafficObserver
         _modes[server.Index] = server.Observe;
     }
 
-    /// <summary>Server, and what its last error was. Called on shards.</summary>
+    /// <summary>
+    /// Called on a shard when a server reaches its <c>error-limit</c>, with the server's index and its last error.
+    /// </summary>
     public Action<int, string>? Reached { get; set; }
 
-    /// <summary>Null where no server observes.</summary>
+    /// <summary>Returns null if no server has <c>observe</c>.</summary>
     public static TrafficObserver? For(BalancerConfig config, int room)
     {
         if (!config.Servers.Any(s => s.Observe != ObserveMode.None))
@@ -70,7 +73,7 @@ public sealed class TrafficObserver
         }
     }
 
-    /// <summary>A response came: 5xx but 501 and 505 are errors.</summary>
+    /// <summary>Records a response. A 5xx status other than 501 and 505 is an error.</summary>
     public void OnResponse(int server, int status)
     {
         if (Mode(server) != ObserveMode.Layer7)
@@ -88,7 +91,7 @@ public sealed class TrafficObserver
         }
     }
 
-    /// <summary>No response came: why.</summary>
+    /// <summary>Records that no response came, with the reason.</summary>
     public void OnNoResponse(int server, string why)
     {
         if (Mode(server) == ObserveMode.Layer7)

@@ -8,14 +8,16 @@ namespace Buoy.Balancer.Stats;
 
 /// <summary>
 /// The cluster's state for the statistics page. A balancer faces the network, so it gets no connection to the cluster
-/// daemon. It opens two files before its chroot: a byte in one asks, and the daemon has the panel's HTML written into
-/// the other. Both outlive a restart of the daemon.
+/// daemon. It opens two files before its chroot. Writing a byte to one requests the panel, and the daemon has the
+/// panel's HTML written into the other. Both files outlive a restart of the daemon.
 /// </summary>
 public sealed class ClusterPanel : IDisposable
 {
     public const string RequestFile = "overview.request";
 
-    /// <summary>A panel is served for so long, ms: page views cannot make the daemon work more often.</summary>
+    /// <summary>
+    /// A panel is reused for this many ms, so that page views cannot make the daemon work more often.
+    /// </summary>
     public const int FreshMs = 1000;
 
     private const string PanelFile = "overview.panel";
@@ -31,7 +33,9 @@ public sealed class ClusterPanel : IDisposable
         _request = File.OpenHandle(Path.Combine(directory, RequestFile), FileMode.Open, FileAccess.Write, Shared);
     }
 
-    /// <summary>For the daemon. Files that exist stay, since balancers hold them open.</summary>
+    /// <summary>
+    /// Creates the two files, for the daemon. Existing files are kept, since balancers hold them open.
+    /// </summary>
     public static void MakeFiles(string directory)
     {
         Directory.CreateDirectory(directory);
@@ -39,7 +43,10 @@ public sealed class ClusterPanel : IDisposable
         OpenToWrite(directory, RequestFile).Dispose();
     }
 
-    /// <summary>For the daemon. The time stands first and last, so a reader knows a half-written file.</summary>
+    /// <summary>
+    /// Writes the panel, for the daemon. The time stamp is written before and after the HTML, so that a reader can
+    /// detect a half-written file.
+    /// </summary>
     public static void Publish(string directory, string html)
     {
         using var file = OpenToWrite(directory, PanelFile);
@@ -55,7 +62,10 @@ public sealed class ClusterPanel : IDisposable
         _request.Dispose();
     }
 
-    /// <summary>Null: the daemon of that run folder is older and offers none.</summary>
+    /// <summary>
+    /// Returns null if the files cannot be opened, as when the daemon of that run directory is too old to offer a
+    /// panel.
+    /// </summary>
     internal static ClusterPanel? Open(string directory)
     {
         try
@@ -68,7 +78,10 @@ public sealed class ClusterPanel : IDisposable
         }
     }
 
-    /// <summary>Gives a fresh panel, or null where the daemon does not answer. On the loop's thread.</summary>
+    /// <summary>
+    /// Calls <paramref name="done"/> with a fresh panel, or with null if the daemon does not respond. It runs on the
+    /// loop's thread.
+    /// </summary>
     internal void Ask(EventLoop loop, Action<string?> done)
     {
         _waiting.Add(done);
@@ -115,7 +128,7 @@ public sealed class ClusterPanel : IDisposable
         }
         catch (IOException)
         {
-            // A full /run must not end the balancer; the page says that the state is unknown.
+            // A full /run must not crash the balancer. The page then shows that the state is unknown.
         }
 
         return null;

@@ -3,18 +3,19 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Stats;
 
-/// <summary>Responses of the built-in pages (statistics, metrics), framed as the original frames them.</summary>
+/// <summary>Responses of the built-in pages (statistics, metrics), framed as HAProxy frames them.</summary>
 internal static class PageReply
 {
-    /// <summary>Does the client end the connection behind the answer?</summary>
+    /// <summary>Returns whether the client asked to close the connection after the response.</summary>
     public static bool Closes(LocalRequest request) => request.Headers.Any(h =>
         h.Key.Equals("connection", StringComparison.OrdinalIgnoreCase)
             && h.Value.Contains("close", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>
-    /// A page that was made while it was sent: in chunks, where the client knows them. To HEAD its length is not told.
+    /// Frames a page as one that is generated while it is sent: chunked, if the client supports that. The response to
+    /// HEAD has no length.
     /// </summary>
-    /// <param name="more">Further field lines, each with its line end.</param>
+    /// <param name="more">Additional header lines, each with its line end.</param>
     public static byte[] Page(LocalRequest request, string type, string body, string more = "")
     {
         byte[] content = ByteText.Bytes(body);
@@ -22,7 +23,7 @@ internal static class PageReply
         return request.Method == "HEAD" ? before : [.. before, .. content, .. after];
     }
 
-    /// <summary>Likewise for a body that comes in parts.</summary>
+    /// <summary>Frames a page in the same way, for a body that comes in parts.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> Page(
         LocalRequest request, string type, IEnumerable<ReadOnlyMemory<byte>> body, long length)
     {
@@ -43,7 +44,7 @@ internal static class PageReply
         return (ByteText.Bytes(headers + before), ByteText.Bytes(after));
     }
 
-    /// <summary>An error's page.</summary>
+    /// <summary>Returns a response with an error page.</summary>
     public static byte[] Error(LocalRequest request, string status, string text, string more = "")
     {
         string body = $"<html><body><h1>{status}</h1>\n{text}\n</body></html>\n";

@@ -7,8 +7,9 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Stats;
 
-/// <summary>The process's figures (<c>show info</c>, management manual 9.3). 0 where the notion does not exist
-/// here.</summary>
+/// <summary>
+/// The process's figures (<c>show info</c>, management manual 9.3). A figure that does not apply to Buoy is 0.
+/// </summary>
 public sealed class ProcessInfo(BalancerState state, ControlOptions options, string node)
 {
     private readonly FrequencyCounter _connections = new(), _sessions = new(), _bytes = new();
@@ -18,11 +19,11 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
     private readonly long _bootMs = EventLoop.Now - state.Config.LoadBegunAt;
     private readonly long _startTime = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
-    /// <summary>What lies outside: asked on every print.</summary>
+    /// <summary>Figures that other components hold. They are collected again for each output.</summary>
     public sealed record ExternalState(
         int CurrentConnections, int Listeners, bool Stopping, long DroppedLogs, long FailedResolutions, int MaxConn)
     {
-        /// <summary>Connections per second that are taken, 0 = any number.</summary>
+        /// <summary>The limit of accepted connections per second, or 0 for no limit.</summary>
         public int ConnectionRateLimit { get; init; }
 
         /// <inheritdoc cref="ConnectionRateLimit"/>
@@ -31,20 +32,24 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
         /// <inheritdoc cref="ConnectionRateLimit"/>
         public int TlsRateLimit { get; init; }
 
-        /// <summary>Connections to the runtime API since the start: the original counts them as any other.</summary>
+        /// <summary>
+        /// Connections to the runtime API since the start. HAProxy counts them like any other connection.
+        /// </summary>
         public long ControlSessions { get; init; }
 
         /// <summary>Peers that are connected.</summary>
         public int Peers { get; init; }
 
-        /// <summary>Messages that log-forward sections took.</summary>
+        /// <summary>The number of messages that log-forward sections have received.</summary>
         public long ReceivedLogs { get; init; }
     }
 
     /// <summary>Processor time of the process, in microseconds.</summary>
     private static long ProcessorTime => (long)Environment.CpuUsage.TotalTime.TotalMicroseconds;
 
-    /// <summary>A limit of the global section that is only told; 0 = none.</summary>
+    /// <summary>
+    /// Returns a limit of the global section that is only reported and not enforced, or 0 if it is not set.
+    /// </summary>
     private long Limit(string name)
     {
         if (!state.Config.Global.Kept.TryGetValue(name, out string? text))
@@ -65,7 +70,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
     /// <summary>One figure.</summary>
     public sealed record Item(int Position, string Name, string Tags, string Type, string Value, string Description);
 
-    /// <summary>Once a second.</summary>
+    /// <summary>Updates the rates. Called once a second.</summary>
     public void Tick(long now)
     {
         _connections.Tick(Sum(Counter.ConnectionsTotal), now);
@@ -78,7 +83,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
         _processor.Tick(ProcessorTime, now);
     }
 
-    /// <summary>"clear counters".</summary>
+    /// <summary>Resets the peak rates, for <c>clear counters</c>.</summary>
     public void ClearMax()
     {
         _connections.ClearMax();
@@ -202,7 +207,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
         return list;
     }
 
-    /// <summary>As <c>show info</c> prints it.</summary>
+    /// <summary>Formats the figures as <c>show info</c> prints them.</summary>
     public static string Print(IEnumerable<Item> items, bool typed, bool json, bool description)
     {
         var s = new StringBuilder();
@@ -237,7 +242,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
     private long TlsConnections => state.Config.Binds.Where(static b => b.Tls is { IsOn: true })
         .Sum(b => state.Counters.Sum(state.Counters.Bind(b.Index), Counter.SessionsCurrent));
 
-    /// <summary>A counter over the frontend sides of all proxies.</summary>
+    /// <summary>Sums a counter over the frontend sides of all proxies.</summary>
     internal long Sum(Counter counter)
     {
         long sum = 0;

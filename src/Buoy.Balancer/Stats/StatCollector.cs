@@ -8,18 +8,17 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Stats;
 
-/// <summary>One row: the columns that hold for its object, null where a column does not.</summary>
+/// <summary>One row of the statistics. A column that does not apply to the row's object is null.</summary>
 public sealed class StatRow(StatObject type, ProxyConfig proxy, int id, string?[]? cells = null)
 {
     private readonly string?[] _values = cells ?? new string?[StatFields.All.Count];
 
-    /// <summary>What it is about.</summary>
+    /// <summary>Whether the row describes a frontend, backend, server or listener.</summary>
     public StatObject Type => type;
 
-    /// <summary>Its proxy.</summary>
     public ProxyConfig Proxy => proxy;
 
-    /// <summary>The server's id, 0 for the others.</summary>
+    /// <summary>The ID of the server or listener, or 0 in other rows.</summary>
     public int Id => id;
 
     /// <summary>A column by position.</summary>
@@ -45,14 +44,14 @@ public sealed class StatRow(StatObject type, ProxyConfig proxy, int id, string?[
 /// <summary>Makes the rows of the statistics out of the counters and the servers' state.</summary>
 public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntime> proxies)
 {
-    /// <summary>By proxy; null until it is asked for.</summary>
+    /// <summary>The default <c>fullconn</c> of each proxy. It is computed on first use.</summary>
     private int[]? _fullConn;
 
     /// <summary>All rows, in HAProxy's order: frontend, servers, backend of each proxy.</summary>
-    /// <param name="now">ms.</param>
-    /// <param name="details">Addresses, cookies and algorithms too: for operators and <c>show-legends</c>.</param>
-    /// <param name="only">Null: all proxies.</param>
-    /// <param name="areKept">False: a row is valid only until the next one, which saves its memory.</param>
+    /// <param name="now">The current time in ms.</param>
+    /// <param name="details">Includes addresses, cookies and algorithms, for operators and <c>show-legends</c>.</param>
+    /// <param name="only">The one proxy to report, or null for all.</param>
+    /// <param name="areKept">If false, a row is valid only until the next one is read, which saves memory.</param>
     public IEnumerable<StatRow> Rows(
         long now, bool details, ProxyRuntime? only = null, bool areKept = true, bool withServers = true)
     {
@@ -92,7 +91,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         _ => p.Config.SocketStats ? Listener(p, p.Config.Binds.First(b => b.Id == id), details: true) : null,
     };
 
-    /// <summary>Remembers the largest numbers of sessions and moves the rates on: once a second.</summary>
+    /// <summary>Records the peak numbers of sessions and updates the rates. Called once a second.</summary>
     public void Tick(long now)
     {
         var c = state.Counters;
@@ -207,7 +206,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set($"h3{what}", http3);
     }
 
-    /// <summary>The modules' columns that stand for HTTP/2.</summary>
+    /// <summary>Sets the columns of the HTTP/2 statistics module.</summary>
     private void Http2(StatRow r, int frontend)
     {
         var c = state.Counters;
@@ -217,7 +216,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("h2_rst_stream_rcvd", c.Sum(frontend, Counter.Http2Resets));
         r.Set("h2_goaway_rcvd", c.Sum(frontend, Counter.Http2GoAways));
 
-        // Each error is answered: that of a connection by GOAWAY, that of a stream by a reset.
+        // Each connection error is answered with GOAWAY and each stream error with a reset, so the counts are equal.
         r.Set("h2_detected_conn_protocol_errors", c.Sum(frontend, Counter.Http2ConnectionErrors));
         r.Set("h2_goaway_resp", c.Sum(frontend, Counter.Http2ConnectionErrors));
         r.Set("h2_detected_strm_protocol_errors", c.Sum(frontend, Counter.Http2StreamErrors));
@@ -228,7 +227,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("h2_backend_total_streams", c.Sum(frontend, Counter.Http2Streams));
     }
 
-    /// <summary>The modules' columns that stand for HTTP/1.</summary>
+    /// <summary>Sets the columns of the HTTP/1 statistics module.</summary>
     private void Http1(StatRow r, Counter open, int e, Counter connections, long streams, Counter read, Counter written)
     {
         var c = state.Counters;
@@ -364,7 +363,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         return r;
     }
 
-    /// <summary>The value that a cookie has by the server's address; null where there is none.</summary>
+    /// <summary>Returns the cookie value that is derived from the server's address, or null if there is none.</summary>
     private string? DynamicCookie(ServerRuntime s)
     {
         if (state.DynamicCookies[s.Backend.Config.Index]?.Now is { Enabled: true, Key: { } key }
@@ -463,7 +462,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         Times(r, e);
         if (details)
         {
-            // "unknown" as the original.
+            // HAProxy also prints "unknown" for the random algorithm.
             r["algo"] = p.Config.Balance.Algorithm is "random" ? "unknown" : p.Config.Balance.Algorithm;
             r["cookie"] = p.Config.Cookie?.Name;
         }
@@ -485,7 +484,10 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         return r;
     }
 
-    /// <summary>fullconn: a tenth of the sum of the maxconn of the frontends that lead here, at least 1.</summary>
+    /// <summary>
+    /// Returns <c>fullconn</c>. Its default is a tenth of the summed <c>maxconn</c> of the frontends that use this
+    /// backend, and at least 1.
+    /// </summary>
     private long FullConn(ProxyRuntime p)
     {
         if (p.Config.FullConn is > 0 and var given)
@@ -497,7 +499,9 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         return _fullConn[p.Config.Index];
     }
 
-    /// <summary>The column <c>status</c> of a server. One that tracks another shows that one's counters.</summary>
+    /// <summary>
+    /// Returns a server's <c>status</c> column. A server that tracks another shows the check counters of that one.
+    /// </summary>
     public static string Status(ServerRuntime s)
     {
         var h = s.Health;
@@ -631,8 +635,9 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     }
 
     /// <summary>
-    /// The largest number at once lies between the largest of one shard and the sum over the shards; sums are sampled,
-    /// so a peak spread over shards and shorter than the time between two samples is seen too low, never too high.
+    /// Returns the peak of concurrent sessions. The true peak lies between the largest peak of one shard and the sum
+    /// over the shards. The sum is only sampled, so a short peak that is spread over shards may be reported too low,
+    /// but never too high.
     /// </summary>
     private long Largest(long known, int e) => Math.Max(known, Math.Max(
         state.Counters.Max(e, Counter.SessionsMax), state.Counters.Sum(e, Counter.SessionsCurrent)));

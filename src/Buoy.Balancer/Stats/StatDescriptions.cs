@@ -1,18 +1,20 @@
 namespace Buoy.Balancer.Stats;
 
 /// <summary>
-/// What <c>show info desc</c> and <c>show stat typed desc</c> say of each figure. A figure that is a metric has
-/// the metric's help text; the tables here have the others.
+/// The descriptions that <c>show info desc</c> and <c>show stat typed desc</c> print. A figure that is a metric has the
+/// metric's help text. The tables here describe the others.
 /// </summary>
 internal static class StatDescriptions
 {
     private static readonly Dictionary<string, string> OfInfo = Parse(Metrics.MetricTable.Process, InfoTable);
     private static readonly Dictionary<string, string> OfStat = Parse(Metrics.MetricTable.Proxies, StatTable);
 
-    /// <summary>About a figure of <c>show info</c>; null = HAProxy has none of that name.</summary>
+    /// <summary>
+    /// Returns the description of a <c>show info</c> figure, or null if HAProxy has none of that name.
+    /// </summary>
     public static string? Info(string name) => OfInfo.GetValueOrDefault(name);
 
-    /// <summary>About a column of the statistics.</summary>
+    /// <summary>Returns the description of a statistics column.</summary>
     public static string? Stat(string name) => OfStat.GetValueOrDefault(name);
 
     private static Dictionary<string, string> Parse(string metrics, string others)

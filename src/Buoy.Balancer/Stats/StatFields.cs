@@ -2,7 +2,9 @@ using System.Collections.Frozen;
 
 namespace Buoy.Balancer.Stats;
 
-/// <summary>What a row of statistics is about; the numbers are the CSV's <c>type</c>.</summary>
+/// <summary>
+/// The kind of object that a statistics row describes. The numbers are the values of the CSV's <c>type</c> column.
+/// </summary>
 public enum StatObject
 {
     Frontend = 0,
@@ -14,14 +16,15 @@ public enum StatObject
 }
 
 /// <summary>One column of the statistics.</summary>
-/// <param name="Name">As in the CSV's header.</param>
+/// <param name="Name">The name in the CSV's header.</param>
 /// <param name="Tags">Origin, nature and scope (management manual 9.2).</param>
-/// <param name="BackendTags">The same for a backend's row.</param>
-/// <param name="Type">str, u32, s32, u64.</param>
+/// <param name="BackendTags">The tags to use in a backend's row.</param>
+/// <param name="Type">One of str, u32, s32 and u64.</param>
 public sealed record StatField(string Name, string Tags, string BackendTags, string Type);
 
-/// <summary>The columns, in HAProxy 2.6's order (management manual 9.1); a hole of the process's own build is
-/// kept.</summary>
+/// <summary>
+/// The columns, in HAProxy 2.6's order (management manual 9.1). A column that Buoy does not fill keeps its place.
+/// </summary>
 public static class StatFields
 {
     /// <summary>Position of the first column after the "-" that separates the modules' columns in the CSV.</summary>
@@ -34,7 +37,7 @@ public static class StatFields
         return new StatField(p[0], p[1], p.Length > 3 ? p[3] : p[1], p[2]);
     })];
 
-    /// <summary>Position of a column.</summary>
+    /// <summary>The position of each column, by name.</summary>
     public static FrozenDictionary<string, int> Position { get; } =
         All.Select((f, i) => (f.Name, i)).ToFrozenDictionary(x => x.Name, x => x.i, StringComparer.Ordinal);
 
@@ -69,7 +72,8 @@ public static class StatFields
         "h1_total_connections MCP u64", "h1_total_streams MCP u64", "h1_bytes_in MCP u64", "h1_bytes_out MCP u64",
         "h1_spliced_bytes_in MCP u64", "h1_spliced_bytes_out MCP u64",
 
-        // HAProxy 3.2 has these before the modules' columns. Released columns keep their positions.
+        // HAProxy 3.2 has these before the modules' columns. Here they come last, so that the columns of earlier Buoy
+        // releases keep their positions.
         "srid MCP u32", "sess_other MCP u64", "h1sess MCP u64", "h2sess MCP u64", "h3sess MCP u64", "req_other MCP u64",
         "h1req MCP u64", "h2req MCP u64", "h3req MCP u64", "proto SGP str",
         "ssl_ocsp_staple MCP u64", "ssl_failed_ocsp_staple MCP u64",

@@ -5,7 +5,7 @@ namespace Buoy.Balancer.Stats;
 /// <summary>Prints rows as CSV, typed lines or JSON (management manual 9.1, 9.2; <c>show schema json</c>).</summary>
 public static class StatFormats
 {
-    /// <summary>By column: numbers need no quotes.</summary>
+    /// <summary>Whether each column holds text. Numbers never need quotes.</summary>
     private static readonly bool[] IsText = [.. StatFields.All.Select(f => f.Type == "str")];
 
     /// <summary>The CSV's first line.</summary>
@@ -42,7 +42,7 @@ public static class StatFormats
         s.Append('\n');
     }
 
-    /// <summary>One line per column that holds.</summary>
+    /// <summary>Appends one line for each column that has a value.</summary>
     public static void Typed(StringBuilder s, StatRow r, bool description = false)
     {
         char type = r.Type switch { StatObject.Frontend => 'F', StatObject.Backend => 'B',

@@ -4,13 +4,13 @@ using System.Text;
 namespace Buoy.Balancer.Stats;
 
 /// <summary>
-/// What stands behind a number of the statistics page and has no column: shown when the pointer rests on it.
+/// The tooltips of the statistics page, which show details of a number that have no column of their own.
 /// </summary>
 internal static class StatTooltips
 {
     private const int Percent = 100;
 
-    /// <summary>Lines of text; empty where a column has nothing more to tell.</summary>
+    /// <summary>Returns the tooltip's lines, or an empty string if the column has no details.</summary>
     public static string Of(StatRow r, string field)
     {
         var s = new StringBuilder();

@@ -7,12 +7,12 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Stats;
 
 /// <summary>
-/// What the form of the statistics page does (configuration manual 4.2, <c>stats admin</c>): actions on checked
-/// servers. The answer is a redirection to the page, whose target says what came of it (<c>;st=DONE</c>).
+/// Runs the actions of the statistics page's form on the selected servers (configuration manual 4.2, <c>stats
+/// admin</c>). The response redirects to the page, with the result in the URL (<c>;st=DONE</c>).
 /// </summary>
 internal static class StatsAdmin
 {
-    /// <summary>Action to its title in the form; the order is the form's.</summary>
+    /// <summary>The actions and their titles, in the order of the form.</summary>
     public static IReadOnlyList<(string Action, string Title)> Actions { get; } =
     [
         ("ready", "Set state to READY"), ("drain", "Set state to DRAIN"), ("maint", "Set state to MAINT"),
@@ -22,7 +22,7 @@ internal static class StatsAdmin
         ("shutdown", "Kill Sessions"),
     ];
 
-    /// <summary>What a result says on the page: its kind (a row's class) and text, as HTML.</summary>
+    /// <summary>Returns the CSS class and the HTML text with which the page shows a result.</summary>
     public static (string Kind, string Html)? Message(string? result) => result switch
     {
         null => null,
@@ -44,7 +44,9 @@ internal static class StatsAdmin
         _ => ("off", "Unexpected result."),
     };
 
-    /// <summary>May this request act? The first condition of the section that holds says yes.</summary>
+    /// <summary>
+    /// Returns whether the request may act on servers. Any matching <c>stats admin</c> rule allows it.
+    /// </summary>
     public static bool Allowed(StatsConfig stats, LocalRequest request)
     {
         return request.Admin || stats.Admin.Any(rule => Holds(rule.Condition) != rule.Unless);
@@ -57,7 +59,10 @@ internal static class StatsAdmin
         };
     }
 
-    /// <summary>A form of another site must not act with the credentials that a browser has stored.</summary>
+    /// <summary>
+    /// Returns false if Origin or Referer names another site. A form of another site must not act with the credentials
+    /// that a browser has stored.
+    /// </summary>
     public static bool IsSameSite(LocalRequest request)
     {
         return (Field("origin") ?? Field("referer")) is not { } from || (from.Split("://", 2) is [_, var rest]
@@ -130,7 +135,10 @@ internal static class StatsAdmin
         string? Last(string key) => fields.FindLast(f => f.Key == key).Value;
     }
 
-    /// <summary>Has the server what the action is about: health checks, agent checks, another state?</summary>
+    /// <summary>
+    /// Returns whether the action applies to the server: it has health checks or agent checks, or is not yet in the
+    /// requested state.
+    /// </summary>
     private static bool Concerns(string action, ServerRuntime server) => action switch
     {
         "enable" or "disable" => server.Health.InMaintenance == (action == "enable"),
@@ -139,7 +147,7 @@ internal static class StatsAdmin
         _ => true,
     };
 
-    /// <summary>The command of the runtime API that does the same; null = there is no such action.</summary>
+    /// <summary>Returns the equivalent command of the runtime API, or null if the action is unknown.</summary>
     private static string[]? Command(string action, string server) => action switch
     {
         "ready" or "drain" or "maint" => ["set", "server", server, "state", action],

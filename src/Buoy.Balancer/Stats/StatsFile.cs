@@ -3,8 +3,8 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Stats;
 
 /// <summary>
-/// <c>stats-file</c> and <c>dump stats-file</c>: the totals of all that has a GUID, in HAProxy's format. Rates, ages
-/// and the counts of health checks start afresh.
+/// Implements <c>stats-file</c> and <c>dump stats-file</c>: the totals of every object that has a GUID, in HAProxy's
+/// format. Rates, ages and the counts of health checks are not saved.
 /// </summary>
 internal static class StatsFile
 {
@@ -29,7 +29,8 @@ internal static class StatsFile
             $"{one.Guid},{string.Join(',', Columns.Values.Select(c => state.Counters.Sum(one.Entity, c)))},\n"))));
 
     /// <summary>
-    /// Before the shards run. A file that is missing or damaged causes warnings, and the start continues.
+    /// Loads the counters before the shards run, and returns warnings. A missing or damaged file does not stop the
+    /// start.
     /// </summary>
     public static List<string> Load(BalancerState state, string path)
     {

@@ -6,8 +6,10 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Stats;
 
-/// <summary>The statistics page: the columns that HAProxy users know, in a layout of our own. Its scripts
-/// keep the reader's place over a refresh, show tooltips on a phone, and fetch the cluster's state.</summary>
+/// <summary>
+/// The statistics page: the columns that HAProxy users know, in Buoy's own layout. Its scripts keep the scroll position
+/// over a refresh, show tooltips on a phone, and fetch the cluster's state.
+/// </summary>
 internal static class StatsPage
 {
     private const string Style = """
@@ -43,7 +45,9 @@ internal static class StatsPage
         #buoy-tip{position:fixed;inset:auto 0 0;padding:.6rem 1rem;background:var(--card);white-space:pre-line}
         """;
 
-    /// <summary>A refresh would put tables that are wider than the window back to their beginning.</summary>
+    /// <summary>
+    /// Restores the scroll positions, since a refresh would scroll wide tables back to their beginning.
+    /// </summary>
     private const string KeepPlace = """
         <script>{const k="place"+location.pathname,t=()=>[...document.querySelectorAll(".wrap")];
         const p=JSON.parse(sessionStorage.getItem(k)||"[]");
@@ -52,14 +56,15 @@ internal static class StatsPage
         ()=>sessionStorage.setItem(k,JSON.stringify([scrollY,...t().map(w=>w.scrollLeft)])))}</script>
         """;
 
-    /// <summary>A finger cannot rest on a cell as a pointer does.</summary>
+    /// <summary>Shows a cell's tooltip on a tap, since a touch screen has no pointer that could hover.</summary>
     private const string TipOnTap = """
         <div id="buoy-tip" hidden></div><script>document.body.onclick=e=>{const t=document.getElementById("buoy-tip");
         t.hidden=!(t.textContent=e.target.matches("td")?e.target.title:"")}</script>
         """;
 
     /// <summary>
-    /// The last panel holds the place of the next, so the tables do not jump; it turns grey if the next one is late.
+    /// Fetches the cluster panel. The previous panel is shown meanwhile, so that the tables do not jump, and it turns
+    /// grey if the new one is late.
     /// </summary>
     private const string Cluster = """
         <div id="buoy-cluster"></div><script>{const c=document.getElementById("buoy-cluster"),l=location;
@@ -278,7 +283,7 @@ internal static class StatsPage
         _ => r[StatFields.Position[field]] ?? "",
     };
 
-    /// <summary>Seconds in the two largest units.</summary>
+    /// <summary>Formats a number of seconds in its two largest units.</summary>
     private static string Ago(string seconds)
     {
         var t = TimeSpan.FromSeconds(long.Parse(seconds, CultureInfo.InvariantCulture));
@@ -291,9 +296,7 @@ internal static class StatsPage
         };
     }
 
-    /// <summary>
-    /// Text with what HTML would take for its own as references; bytes beyond ASCII stay as they are.
-    /// </summary>
+    /// <summary>Escapes the characters that are special in HTML. Bytes beyond ASCII stay as they are.</summary>
     private static string Text(string s)
     {
         if (s.AsSpan().IndexOfAny("&<>\"'") < 0)

@@ -11,8 +11,8 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Stats;
 
 /// <summary>
-/// The statistics over HTTP (configuration manual 4.2, <c>stats uri</c>, <c>stats auth</c>, …): the page, and with
-/// options after a ';' CSV, JSON or typed lines.
+/// Serves the statistics over HTTP (configuration manual 4.2, <c>stats uri</c>, <c>stats auth</c>, …). Options after a
+/// ';' select CSV, JSON or typed lines in place of the page.
 /// </summary>
 public sealed class StatsService : ILocalService
 {
@@ -31,10 +31,10 @@ public sealed class StatsService : ILocalService
         _uris = [.. plane.State.Config.Proxies.Select(p => p.Stats is { } s ? ByteText.Bytes(s.Uri) : null)];
     }
 
-    /// <summary>What the part of the target behind the uri asks for.</summary>
+    /// <summary>The options that follow the <c>stats uri</c> in a request's target.</summary>
     internal sealed record Request(string Format, bool NoRefresh, bool Up, bool NoMaintenance, string? Scope)
     {
-        /// <summary>What came of the action before: <c>;st=DONE</c>.</summary>
+        /// <summary>The result of the preceding admin action, as in <c>;st=DONE</c>.</summary>
         public string? Result { get; init; }
     }
 
@@ -65,7 +65,10 @@ public sealed class StatsService : ILocalService
     internal static ClusterPanel? PanelOf(ControlPlane plane, StatsConfig stats) =>
         stats.Scopes.Count == 0 ? plane.Options.Cluster : null;
 
-    /// <summary><c>;cluster</c>, which the page fetches itself: its tables never wait for the cluster daemon.</summary>
+    /// <summary>
+    /// Answers <c>;cluster</c>, and returns false for other requests. The page fetches the panel separately, so that
+    /// its tables never wait for the cluster daemon.
+    /// </summary>
     private bool RespondWithPanel(LocalRequest request, Action<byte[], bool> reply)
     {
         var proxy = _plane.State.Config.Proxies[request.Proxy];
@@ -102,7 +105,7 @@ public sealed class StatsService : ILocalService
         {
             string result = admin && StatsAdmin.IsSameSite(request)
                 ? StatsAdmin.Act(_plane, proxy, ByteText.Of(request.Body)) : "DENY";
-            // The original does not keep a scope of one letter.
+            // HAProxy does not keep a scope of one letter.
             string scope = wanted.Scope is { Length: > 1 } part
                 ? "?scope=" + Uri.EscapeDataString(ByteText.ToSystem(part)) : "";
             return (ByteText.Bytes(

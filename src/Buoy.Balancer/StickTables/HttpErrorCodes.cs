@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.StickTables;
 
 /// <summary>
-/// Whose fault a server's status is: the client's (http_err_cnt, <c>http-err-codes</c>) or its own (http_fail_cnt,
-/// <c>http-fail-codes</c>).
+/// Says which response statuses count as the client's fault (http_err_cnt, <c>http-err-codes</c>) and which as the
+/// server's (http_fail_cnt, <c>http-fail-codes</c>).
 /// </summary>
 internal sealed class HttpErrorCodes
 {
@@ -18,7 +18,10 @@ internal sealed class HttpErrorCodes
 
     public StickEvents this[int status] => (uint)status <= Last ? _events[status] : StickEvents.None;
 
-    /// <summary>Takes one word, <c>[+-]FROM[-TO],…</c>; without a sign it replaces all. False: it is none.</summary>
+    /// <summary>
+    /// Applies one argument, <c>[+-]FROM[-TO],…</c>. Without a sign it replaces all codes. Returns false if it is
+    /// invalid.
+    /// </summary>
     public bool Change(StickEvents kind, string word)
     {
         bool signed = word is ['+' or '-', ..];

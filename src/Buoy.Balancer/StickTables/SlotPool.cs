@@ -3,8 +3,9 @@ using System.Runtime.InteropServices;
 namespace Buoy.Balancer.StickTables;
 
 /// <summary>
-/// Slots of one size in native memory, which the collector does not scan. A slot never moves and stays readable until
-/// <see cref="FreeAll"/>, so a walk can pause anywhere. A free slot is zero but for its first word.
+/// Slots of one size in native memory, which the garbage collector does not scan. A slot never moves and stays readable
+/// until <see cref="FreeAll"/>, so an iteration can pause anywhere. A free slot is all zeros, except for the free-list
+/// pointer at its start.
 /// </summary>
 internal sealed unsafe class SlotPool(int slotBytes)
 {
@@ -13,12 +14,12 @@ internal sealed unsafe class SlotPool(int slotBytes)
     private readonly List<nint> _chunks = [];
     private void** _free;
 
-    /// <summary>Slots that are or were in use.</summary>
+    /// <summary>The number of slots that are or were in use.</summary>
     public int Count { get; private set; }
 
     public void* this[int index] => (byte*)_chunks[index / _perChunk] + (index % _perChunk * slotBytes);
 
-    /// <summary>A slot of zeros.</summary>
+    /// <summary>Returns a zeroed slot.</summary>
     public void* Take()
     {
         if (_free != null)

@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Buoy.Balancer.StickTables;
 
 /// <summary>
-/// Sorts any number of keys in short steps: runs are sorted as they fill, and merged as they are read. A run is two
-/// arrays, whatever its keys.
+/// Sorts any number of keys in short steps: runs are sorted as they fill, and merged as they are read. A run takes only
+/// two arrays, however many keys it has.
 /// </summary>
 internal sealed class SortedKeys
 {
@@ -14,7 +14,7 @@ internal sealed class SortedKeys
     private readonly PriorityQueue<Run, ReadOnlyMemory<byte>> _runs =
         new(Comparer<ReadOnlyMemory<byte>>.Create(static (a, b) => a.Span.SequenceCompareTo(b.Span)));
 
-    /// <summary>Only copies, so a lock may be held.</summary>
+    /// <summary>Adds a key. It only copies the bytes, so the caller may hold a lock.</summary>
     public void Add(ReadOnlySpan<byte> key)
     {
         _keys.Add(_bytes.WrittenCount..(_bytes.WrittenCount + key.Length));

@@ -3,7 +3,9 @@ namespace Buoy.Balancer.StickTables;
 /// <summary>Facts about <see cref="StickData"/>.</summary>
 internal static class StickDataTypes
 {
-    /// <summary>Elements of an array at most, so that one entry's update fits into a message to peers.</summary>
+    /// <summary>
+    /// The maximum number of elements in an array, so that one entry's update fits into a message to peers.
+    /// </summary>
     public const int MaxArray = 100;
 
     private static readonly string[] Names =
@@ -23,20 +25,23 @@ internal static class StickDataTypes
     /// <summary>The type of that name, null = there is none.</summary>
     public static StickData? Find(string name) => Array.IndexOf(Names, name) is >= 0 and var i ? (StickData)i : null;
 
-    /// <summary>Frequencies: measured over a period.</summary>
+    /// <summary>Returns whether the type is a rate, which is measured over a period.</summary>
     public static bool IsRate(this StickData data) => data is StickData.GpcRate
         or StickData.Gpc0Rate or StickData.Gpc1Rate or StickData.ConnRate or StickData.SessRate or StickData.HttpReqRate
         or StickData.HttpErrRate or StickData.HttpFailRate or StickData.BytesInRate or StickData.BytesOutRate
         or StickData.GlitchRate;
 
-    /// <summary>It is set, not counted.</summary>
+    /// <summary>Returns whether the type is a general purpose tag, which is set and not counted.</summary>
     public static bool IsTag(this StickData data) => data is StickData.Gpt or StickData.Gpt0;
 
     public static bool IsArray(this StickData data) => data is StickData.Gpt or StickData.Gpc or StickData.GpcRate;
 
-    /// <summary>64 bits; the other numbers have 32.</summary>
+    /// <summary>Returns whether the type has 64 bits. The other numbers have 32.</summary>
     public static bool IsWide(this StickData data) => data is StickData.BytesInCnt or StickData.BytesOutCnt;
 
-    /// <summary>The server's id and key stand in fields of their own, not among the numbers.</summary>
+    /// <summary>
+    /// Returns whether the type is the server's ID or key. These are stored in fields of their own, not among the
+    /// entry's numbers.
+    /// </summary>
     public static bool IsServer(this StickData data) => data is StickData.ServerId or StickData.ServerKey;
 }

@@ -1,7 +1,9 @@
 namespace Buoy.Balancer.StickTables;
 
-/// <summary>The keys that a stream's stick rules gave, kept until a server has answered; used again for each
-/// stream.</summary>
+/// <summary>
+/// Holds the keys that a stream's stick rules produced until a server has responded. It is reused from stream to
+/// stream.
+/// </summary>
 internal sealed class StickKeyStore
 {
     private byte[] _bytes = [];
@@ -9,7 +11,7 @@ internal sealed class StickKeyStore
     private int _rules;
     private int _used;
 
-    /// <summary>Forgets all; so many rules may give keys.</summary>
+    /// <summary>Drops all keys, and makes room for the given number of rules.</summary>
     public void Reset(int rules)
     {
         if (_keys.Length < rules)
@@ -34,7 +36,7 @@ internal sealed class StickKeyStore
         _used += key.Length;
     }
 
-    /// <summary>The key of a rule; false where it gave none.</summary>
+    /// <summary>Gets a rule's key. Returns false if the rule produced none.</summary>
     public bool TryGet(int rule, out ReadOnlySpan<byte> key)
     {
         var (offset, length) = rule < _rules ? _keys[rule] : (-1, 0);

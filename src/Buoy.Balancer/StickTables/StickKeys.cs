@@ -8,8 +8,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.StickTables;
 
 /// <summary>
-/// Keys of tables: made of samples and of text, and shown. Numbers are kept with their lowest byte first: entries are
-/// shown in the order of their bytes, which is the original's on such a machine.
+/// Makes table keys from samples and from text, and formats them. Integers are stored little-endian, because entries
+/// are listed in the order of their bytes and HAProxy has that order on a little-endian machine.
 /// </summary>
 internal static unsafe class StickKeys
 {
@@ -24,8 +24,8 @@ internal static unsafe class StickKeys
     };
 
     /// <summary>
-    /// The key that a sample is in a table: text cut to the table's length, bytes cut or filled up with zeros. It
-    /// lives as long as the sample. False where the sample cannot be a key there.
+    /// Converts a sample to a key of the table. Text is cut to the table's length, and binary data is cut or padded
+    /// with zeros. The key is valid as long as the sample. Returns false if the sample cannot be converted.
     /// </summary>
     public static bool Make(SampleScope scope, StickTableConfig table, ref Sample sample, out ReadOnlySpan<byte> key)
     {
@@ -51,7 +51,7 @@ internal static unsafe class StickKeys
         }
     }
 
-    /// <summary>As the runtime API shows it.</summary>
+    /// <summary>Formats a key as the runtime API shows it.</summary>
     public static string Show(StickKeyType type, ReadOnlySpan<byte> key) => type switch
     {
         StickKeyType.Ip or StickKeyType.Ipv6 => new IPAddress(key).ToString(),
@@ -60,7 +60,7 @@ internal static unsafe class StickKeys
         _ => Convert.ToHexString(key),
     };
 
-    /// <summary>Reads what the runtime API was given; false where that is no key of the table.</summary>
+    /// <summary>Parses a key from the runtime API. Returns false if the text is not a valid key of the table.</summary>
     public static bool Read(StickTableConfig table, string text, out byte[] key)
     {
         key = [];
@@ -90,7 +90,10 @@ internal static unsafe class StickKeys
         }
     }
 
-    /// <summary>Text with what ends it or cannot be seen as <c>\x0A</c>, some with letters of their own.</summary>
+    /// <summary>
+    /// Escapes a string key. Separators get a backslash, and unprintable bytes become <c>\t</c>, <c>\n</c>, <c>\r</c>,
+    /// <c>\e</c> or a code such as <c>\x01</c>.
+    /// </summary>
     private static string Escaped(ReadOnlySpan<byte> key)
     {
         var s = new StringBuilder(key.Length);

@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.StickTables;
 
-/// <summary>What happened to those who track an entry.</summary>
+/// <summary>The events of a connection or stream that are counted in the entry that it tracks.</summary>
 [Flags]
 internal enum StickEvents
 {
@@ -15,14 +15,16 @@ internal enum StickEvents
     /// <summary>An HTTP request began: http_req_cnt, http_req_rate.</summary>
     Request = 4,
 
-    /// <summary>The client's fault: http_err_cnt, http_err_rate.</summary>
+    /// <summary>An error that is the client's fault: http_err_cnt, http_err_rate.</summary>
     Error = 8,
 
-    /// <summary>The server's fault: http_fail_cnt, http_fail_rate.</summary>
+    /// <summary>An error that is the server's fault: http_fail_cnt, http_fail_rate.</summary>
     Failure = 16,
 }
 
-/// <summary>Where an entry's data stand in <see cref="StickEntry.Data"/>, and what is done with them.</summary>
+/// <summary>
+/// Knows the offset of each data type in <see cref="StickEntry.Data"/>, and reads and updates the values.
+/// </summary>
 internal sealed class StickLayout
 {
     private readonly Slot[] _slots = new Slot[StickDataTypes.Count];
@@ -54,16 +56,18 @@ internal sealed class StickLayout
         }
     }
 
-    /// <summary>Numbers an entry has.</summary>
+    /// <summary>How many 64-bit numbers an entry has.</summary>
     public int Length { get; }
 
     public bool CountsBytes => Stores(StickData.BytesInCnt) || Stores(StickData.BytesInRate)
         || Stores(StickData.BytesOutCnt) || Stores(StickData.BytesOutRate);
 
-    /// <summary>Another node counts too, so it needs this one's edits and not their results.</summary>
+    /// <summary>
+    /// Set if another node counts in the same table. That node needs this one's edits, not the resulting values.
+    /// </summary>
     public bool RecordsEdits { get; set; }
 
-    /// <summary>An element's place in <see cref="StickEntry.Data"/>; null: it has none.</summary>
+    /// <summary>Returns an element's index in <see cref="StickEntry.Data"/>, or null if it has none.</summary>
     public int? PlaceOf(StickData type, int index)
     {
         if (type.IsServer() || (uint)index >= (uint)_slots[(int)type].Count)
@@ -74,11 +78,14 @@ internal sealed class StickLayout
         return _slots[(int)type].Offset + (index * Width(type));
     }
 
-    /// <summary>Is it stored under this very name? Not where an array stands for it.</summary>
+    /// <summary>
+    /// Returns whether the type itself is stored. It is false for an alias of an array element, such as gpc0 for gpc.
+    /// </summary>
     public bool Stores(StickData type) => _stored[(int)type];
 
     /// <summary>
-    /// The numbers behind an element, three of a rate; none where it is not stored under this very name.
+    /// Returns the raw numbers of an element: three for a rate, else one. The span is empty unless the type itself is
+    /// stored, as opposed to being an alias of an array element.
     /// </summary>
     public Span<long> Numbers(StickEntry e, StickData type, int index)
     {
@@ -96,7 +103,7 @@ internal sealed class StickLayout
         return e.Data.Slice(slot.Offset + index, 1);
     }
 
-    /// <summary>The value of an element; false where it is not stored.</summary>
+    /// <summary>Reads an element's value. Returns false if it is not stored.</summary>
     public bool Read(StickEntry e, StickData type, int index, long now, out long value)
     {
         var slot = _slots[(int)type];
@@ -112,7 +119,10 @@ internal sealed class StickLayout
         return true;
     }
 
-    /// <summary>Sets an element, a rate to so many events in its period; false where it is not stored.</summary>
+    /// <summary>
+    /// Sets an element. For a rate, the value is the number of events in its period. Returns false if the element is
+    /// not stored.
+    /// </summary>
     public bool Write(StickEntry e, StickData type, int index, long value, long now)
     {
         if (RecordsEdits && PlaceOf(type, index) is { } place)
@@ -127,7 +137,9 @@ internal sealed class StickLayout
     public void WriteIfOther(StickEntry e, StickData type, int index, long value, long now) =>
         _ = Read(e, type, index, now, out long present) && present != value && Write(e, type, index, value, now);
 
-    /// <summary>As <see cref="Write"/>, for what the other nodes have already.</summary>
+    /// <summary>
+    /// Works like <see cref="Write"/>, but records no edit, because the other nodes already have the change.
+    /// </summary>
     public bool WriteHere(StickEntry e, StickData type, int index, long value, long now)
     {
         var slot = _slots[(int)type];
@@ -159,7 +171,7 @@ internal sealed class StickLayout
         return true;
     }
 
-    /// <summary>Counts in an element that is stored.</summary>
+    /// <summary>Adds to an element, if it is stored.</summary>
     public void Add(StickEntry e, StickData type, int index, long amount, long now)
     {
         if (RecordsEdits && type != StickData.ConnCur && PlaceOf(type, index) is { } place)
@@ -170,7 +182,9 @@ internal sealed class StickLayout
         AddHere(e, type, index, amount, now);
     }
 
-    /// <summary>As <see cref="Add"/>, for what the other nodes have already.</summary>
+    /// <summary>
+    /// Works like <see cref="Add"/>, but records no edit, because the other nodes already have the change.
+    /// </summary>
     public void AddHere(StickEntry e, StickData type, int index, long amount, long now)
     {
         var slot = _slots[(int)type];
@@ -226,7 +240,7 @@ internal sealed class StickLayout
         Both(e, StickData.BytesOutCnt, StickData.BytesOutRate, toClient, now);
     }
 
-    /// <summary>One of those who track it leaves.</summary>
+    /// <summary>Decrements conn_cur when a connection or stream stops tracking the entry.</summary>
     public void EndConnection(StickEntry e)
     {
         var slot = _slots[(int)StickData.ConnCur];
@@ -255,7 +269,7 @@ internal sealed class StickLayout
         Add(e, rate, 0, amount, now);
     }
 
-    /// <summary>Place, elements (0 = not stored) and period of a type.</summary>
+    /// <summary>The offset, number of elements (0 if not stored), period and unit of a data type.</summary>
     private readonly record struct Slot(int Offset, int Count, int Period, int Unit)
     {
         public long InUnits(long amount) => Unit == 1 ? amount : (amount + Unit - 1) / Unit;

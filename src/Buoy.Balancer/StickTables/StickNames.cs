@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.StickTables;
 
 /// <summary>
-/// Numbers for the server names that a table's entries store; 0 stands for none. A name is dropped with its last entry,
-/// because peers and changing addresses bring ever new ones.
+/// Assigns numbers to the server names that a table's entries store, with 0 for none. A name is dropped with its last
+/// entry, because peers and changing addresses keep bringing new names.
 /// </summary>
 internal sealed class StickNames
 {
@@ -15,7 +15,9 @@ internal sealed class StickNames
     /// <summary>Needs no lock: the caller's entry keeps the number in use.</summary>
     public string? this[int number] => _names[number];
 
-    /// <summary>Gives one number back, and takes that of a name.</summary>
+    /// <summary>
+    /// Releases the number <paramref name="old"/>, and returns the number of <paramref name="name"/>.
+    /// </summary>
     public int Exchange(int old, string? name)
     {
         if (_names[old] == name)

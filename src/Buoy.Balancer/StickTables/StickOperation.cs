@@ -9,13 +9,13 @@ internal enum StickQuery : byte
     /// <summary>Bytes as kilobytes.</summary>
     Kilobytes,
 
-    /// <summary>How many track it.</summary>
+    /// <summary>The number of connections and streams that track the entry.</summary>
     Trackers,
 
-    /// <summary>Ms until it expires, 0 where entries do not.</summary>
+    /// <summary>The ms until the entry expires, or 0 if the table has no expiry.</summary>
     Expire,
 
-    /// <summary>Ms since it was last used, 0 where entries do not expire.</summary>
+    /// <summary>The ms since the entry was last used, or 0 if the table has no expiry.</summary>
     Idle,
 
     /// <summary>Counts one more in a general purpose counter and its rate, and gives the new value.</summary>
@@ -28,12 +28,12 @@ internal enum StickQuery : byte
     CountConnection,
 }
 
-/// <summary>One query, and its answer.</summary>
-/// <param name="rate">Increment: the rate that counts with it.</param>
+/// <summary>One query of an entry, and its result.</summary>
+/// <param name="rate">For <see cref="StickQuery.Increment"/>, the rate that is incremented with the counter.</param>
 internal struct StickOperation(StickQuery query, StickData type, StickData rate, int index, bool expires)
     : IStickVisitor
 {
-    /// <summary>Is that stored?</summary>
+    /// <summary>Whether the table stores the requested data.</summary>
     public bool Found { get; private set; }
 
     public long Value { get; private set; }
@@ -53,7 +53,7 @@ internal struct StickOperation(StickQuery query, StickData type, StickData rate,
                 Value = expires ? Math.Max(0, now - e.LastUse) : 0;
                 return;
             case StickQuery.Increment:
-                // Counter or rate, whichever is stored, and 0 where neither is.
+                // The result is the counter or the rate, whichever is stored, and 0 if neither is.
                 layout.Add(e, rate, index, 1, now);
                 layout.Add(e, type, index, 1, now);
                 Value = layout.Read(e, type, index, now, out long count)

@@ -2,13 +2,14 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.StickTables;
 
-/// <summary><c>stick-table …</c> (configuration manual 4.2).</summary>
+/// <summary>Parses <c>stick-table …</c> (configuration manual 4.2).</summary>
 internal static class StickParser
 {
     private const int DefaultLength = 32;
 
     /// <summary>
-    /// The words from <paramref name="first"/> on; <paramref name="line"/> is what messages call the line.
+    /// Parses the arguments from index <paramref name="first"/> on. <paramref name="line"/> is the name of the line in
+    /// error messages.
     /// </summary>
     public static StickTableConfig? Parse(ParseContext context, int first, string line)
     {
@@ -170,7 +171,7 @@ internal static class StickParser
         }
     }
 
-    /// <summary>A number with k, m or g for powers of 1024; it ends where 32 bits do.</summary>
+    /// <summary>Parses a number with an optional k, m or g for powers of 1024. It must fit into 32 bits.</summary>
     private static bool Size(string text, out int size, out char wrong)
     {
         long number = Units.Size(text, out string rest);

@@ -1,13 +1,14 @@
 namespace Buoy.Balancer.StickTables;
 
 /// <summary>
-/// A frequency: events of the running period and of the one before it, weighed by how much of it still lies in a
-/// window of one period that ends now. Three numbers: when the running period began (ms), its events, those of the
-/// period before. Comparisons with the original show the same values at the same times.
+/// An event rate over a sliding window of one period. It is the events of the current period, plus those of the
+/// previous period weighted by how much of that period still lies in the window. A rate is stored as three numbers: the
+/// start of the current period (ms), its events, and the events of the previous period. In comparisons, HAProxy shows
+/// the same values at the same times.
 /// </summary>
 internal static class StickRate
 {
-    /// <summary>Numbers that one takes.</summary>
+    /// <summary>How many numbers one rate occupies.</summary>
     public const int Width = 3;
 
     /// <summary>Counts events.</summary>
@@ -25,8 +26,7 @@ internal static class StickRate
         rate[1] = (rate[1] + events) & uint.MaxValue;
     }
 
-    /// <summary>Makes it this many events in the last period, of which the first ones leave the window from now
-    /// on.</summary>
+    /// <summary>Sets the rate to this many events, in a period that starts at <paramref name="now"/>.</summary>
     public static void Set(Span<long> rate, long events, long now)
     {
         rate[0] = now;
@@ -34,8 +34,10 @@ internal static class StickRate
         rate[2] = 0;
     }
 
-    /// <summary>Events in the last period. A single one of the period before is told on, until another period
-    /// ends.</summary>
+    /// <summary>
+    /// Returns the events in the last period. A single event of the previous period is still reported in full until the
+    /// current period ends.
+    /// </summary>
     public static long Read(ReadOnlySpan<long> rate, int period, long now)
     {
         long remain = rate[0] + period - now;

@@ -2,7 +2,9 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.StickTables;
 
-/// <summary>A list of data types behind <c>store</c>: names, of which some have arguments in parentheses.</summary>
+/// <summary>
+/// Parses the list of data types after <c>store</c>. Some of the names have arguments in parentheses.
+/// </summary>
 internal static class StickStoreParser
 {
     private static readonly (StickData Array, StickData[] Single, string Text)[] Exclusive =
@@ -15,7 +17,10 @@ internal static class StickStoreParser
             "'gpt' and 'gpt0' in a same table is not permitted as 'gpt' overrides 'gpt0'"),
     ];
 
-    /// <summary>Adds what the list names; the error's text, null = none.</summary>
+    /// <summary>
+    /// Adds the list's data types to <paramref name="stores"/>. Returns the error message, or null if the list is
+    /// valid.
+    /// </summary>
     public static string? Parse(ParseContext context, string list, List<StickStore> stores)
     {
         for (int at = 0; at < list.Length;)

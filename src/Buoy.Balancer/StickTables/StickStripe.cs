@@ -8,12 +8,12 @@ namespace Buoy.Balancer.StickTables;
 /// A part of a table's entries, in native memory. Its hash table grows by one bucket at a time (linear hashing), so no
 /// request waits for all entries to be moved.
 /// </summary>
-/// <param name="numbers">How many each entry has.</param>
+/// <param name="numbers">How many 64-bit numbers each entry has.</param>
 internal sealed unsafe class StickStripe(int numbers, StickNames names)
 {
     private const int MinKey = 8;
 
-    /// <summary>For keys of up to 8, 16, 32 … bytes.</summary>
+    /// <summary>The slot pools for keys of up to 8, 16, 32 … bytes.</summary>
     private readonly List<SlotPool> _pools = [];
     private SlotPool? _histories;
     private StickSlot** _buckets = (StickSlot**)NativeMemory.AllocZeroed((nuint)sizeof(nint));
@@ -45,7 +45,7 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
 
     public StickNames Names => names;
 
-    /// <summary>The first in the order of use. Without the lock its times may be read, as a hint.</summary>
+    /// <summary>The least recently used entry. Its times may be read without the lock, as a hint.</summary>
     public StickEntry? Oldest
     {
         get
@@ -71,7 +71,7 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
         return false;
     }
 
-    /// <summary>An empty entry for a key that has none, as the newest.</summary>
+    /// <summary>Adds an empty entry, as the most recently used. The key must not have one yet.</summary>
     public StickEntry Add(ReadOnlySpan<byte> key)
     {
         if (++_count > _bucketCount)
@@ -107,8 +107,8 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
         PoolOf(e.Slot->KeyLength).Return(e.Slot);
     }
 
-    /// <summary>One step of a walk over all slots. False: it is at the end.</summary>
-    /// <param name="e">Null: this slot is free.</param>
+    /// <summary>Advances an iteration over all slots by one. Returns false at the end.</summary>
+    /// <param name="e">The slot's entry, or null if the slot is free.</param>
     public bool Step(ref (int Pool, int Slot) at, out StickEntry? e)
     {
         while (at.Pool < _pools.Count && at.Slot == _pools[at.Pool].Count)
@@ -170,7 +170,7 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
         return new Span<StickHistory>(slot->History, numbers);
     }
 
-    /// <summary>The edits have been sent. The stamps of writes stay.</summary>
+    /// <summary>Clears an entry's edits after they have been sent. The time stamps of writes are kept.</summary>
     public void ClearEdits(StickEntry e)
     {
         bool hasStamps = false;
@@ -186,7 +186,7 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
         }
     }
 
-    /// <summary>Seeded for each process, because clients choose the keys.</summary>
+    /// <summary>The hash has a random seed in each process, because clients choose the keys.</summary>
     private static uint HashOf(ReadOnlySpan<byte> key)
     {
         var hash = default(HashCode);

@@ -3,21 +3,23 @@ using Buoy.Balancer.Engine.Balance;
 namespace Buoy.Balancer.StickTables;
 
 /// <summary>
-/// A stick table, used by all shards at once. Keys are spread over stripes, each with a lock of its own that is held
-/// for one look-up: an owner shard would cost a message to another thread and back per request, and a stripe's lock is
-/// hardly ever met. A stripe keeps its entries in the order of their last use, which is the order in which they expire,
-/// so that expiry and purging cost nothing but what they remove; entries that are tracked are not in that order.
+/// A stick table, used by all shards at once. Keys are spread over stripes, each with its own lock that is held for one
+/// look-up. An owner shard would cost a message to another thread and back per request, while a stripe's lock is hardly
+/// ever contended. A stripe keeps its entries in LRU order, which is also the order in which they expire, so expiry and
+/// purging touch only the entries that they remove. Tracked entries are not in the LRU list.
 /// </summary>
 internal sealed class StickTable
 {
     private const int StripeCount = 64;
 
-    /// <summary>Expired entries that one look-up removes at most. <see cref="Sweep"/> gets the rest.</summary>
+    /// <summary>
+    /// The maximum number of expired entries that one look-up removes. <see cref="Sweep"/> removes the rest.
+    /// </summary>
     private const int MaxExpired = 32;
     private readonly StickStripe[] _stripes;
     private int _used;
 
-    /// <param name="servers">Rules store servers in it.</param>
+    /// <param name="servers">Whether stick rules store servers in the table.</param>
     public StickTable(string name, StickTableConfig config, bool servers)
     {
         Name = name;
@@ -49,19 +51,19 @@ internal sealed class StickTable
     /// <summary>The table of <c>write-to</c>.</summary>
     public StickTable? Copy { get; set; }
 
-    /// <summary>How its keys are spread over peers; null = each gets all.</summary>
+    /// <summary>How the keys are spread over peers, or null if every peer gets all keys.</summary>
     public KeyShards? Shards { get; set; }
 
     /// <summary>
-    /// Is told of entries that changed here, under their stripe's lock; null = nobody shares the table.
+    /// Called for an entry that changed in this process, under its stripe's lock. Null if the table is not shared.
     /// </summary>
     public Action<StickEntry>? Changed { get; set; }
 
     public int Used => Volatile.Read(ref _used);
 
     /// <summary>
-    /// The server of a key: its id, 0 = none, and its name or address. What is found lives on for the table's expire
-    /// time.
+    /// Returns the ID of a key's server, or 0 if there is none, and gets its name or address. A hit restarts the
+    /// entry's expiry time.
     /// </summary>
     public int FindServer(ReadOnlySpan<byte> key, long now, out string? server)
     {
@@ -81,14 +83,14 @@ internal sealed class StickTable
         }
     }
 
-    /// <summary>Stores a key's server; false = the table is full and refuses (nopurge).</summary>
+    /// <summary>Stores a key's server. Returns false if the table is full and has <c>nopurge</c>.</summary>
     public bool StoreServer(ReadOnlySpan<byte> key, int server, string name, long now)
     {
         var store = new ServerStore(server, name);
         return Change(key, now, ref store);
     }
 
-    /// <summary>Visits the entry of a key without using it; false = there is none.</summary>
+    /// <summary>Visits a key's entry without restarting its expiry time. Returns false if there is no entry.</summary>
     public bool Peek<T>(ReadOnlySpan<byte> key, long now, ref T visitor)
         where T : struct, IStickVisitor
     {
@@ -105,13 +107,16 @@ internal sealed class StickTable
         }
     }
 
-    /// <summary>Finds or creates an entry, which is used thereby; false = the table is full and refuses
-    /// (nopurge).</summary>
+    /// <summary>
+    /// Finds or creates an entry, restarts its expiry time and visits it. Returns false if the table is full and has
+    /// <c>nopurge</c>.
+    /// </summary>
     public bool Change<T>(ReadOnlySpan<byte> key, long now, ref T visitor)
         where T : struct, IStickVisitor => Change(key, now, ref visitor, own: true);
 
     /// <summary>
-    /// As <see cref="Change{T}(ReadOnlySpan{byte}, long, ref T)"/>, for what a peer says: it is not told again.
+    /// Works like <see cref="Change{T}(ReadOnlySpan{byte}, long, ref T)"/> for an update from a peer, which is not
+    /// reported as a change again.
     /// </summary>
     public bool Learn<T>(ReadOnlySpan<byte> key, long now, ref T visitor)
         where T : struct, IStickVisitor => Change(key, now, ref visitor, own: false);
@@ -161,7 +166,7 @@ internal sealed class StickTable
                 return true;
             }
 
-            // Room is made before the stripe is locked again: never two stripes at once.
+            // Eviction happens before the stripe is locked again, so that two stripes are never locked at once.
             if (Interlocked.Increment(ref _used) > Config.Size && !Evict(now))
             {
                 Interlocked.Decrement(ref _used);
@@ -208,7 +213,8 @@ internal sealed class StickTable
     }
 
     /// <summary>
-    /// Begins to track a key and counts it: the entry stays until <see cref="Release"/>. Null = the table is full.
+    /// Begins to track a key and counts the events. The entry stays until <see cref="Release"/>. Returns null if the
+    /// table is full.
     /// </summary>
     public StickEntry? Track(ReadOnlySpan<byte> key, StickEvents events, long now)
     {
@@ -244,7 +250,7 @@ internal sealed class StickTable
         }
     }
 
-    /// <summary>What came of <see cref="Remove"/>.</summary>
+    /// <summary>The result of <see cref="Remove"/>.</summary>
     public enum Removal { None, Done, InUse }
 
     /// <summary>Takes one entry out, unless it is tracked.</summary>
@@ -269,8 +275,8 @@ internal sealed class StickTable
     }
 
     /// <summary>
-    /// One step of a walk, which visits one entry at most. An entry that lives throughout the walk is visited once.
-    /// False: the walk is over.
+    /// Advances an iteration over the table, and visits at most one entry. An entry that exists throughout the
+    /// iteration is visited once. Returns false at the end.
     /// </summary>
     /// <param name="visit">Runs under the entry's lock, and may remove it.</param>
     public bool Step(ref Cursor at, long now, Action<StickEntry> visit)
@@ -295,7 +301,7 @@ internal sealed class StickTable
         return false;
     }
 
-    /// <summary>A whole walk at once.</summary>
+    /// <summary>Visits all entries in one call.</summary>
     public void ForEach(long now, Action<StickEntry> visit)
     {
         for (var at = default(Cursor); Step(ref at, now, visit);)
@@ -304,7 +310,7 @@ internal sealed class StickTable
         }
     }
 
-    /// <summary>Removes some expired entries of each stripe. True: more are left.</summary>
+    /// <summary>Removes some expired entries of each stripe. Returns true if more are left.</summary>
     public bool Sweep(long now)
     {
         bool more = false;
@@ -369,10 +375,12 @@ internal sealed class StickTable
         Interlocked.Decrement(ref _used);
     }
 
-    /// <summary>What has expired goes first, then the entry that was used longest ago. Locks one stripe.</summary>
+    /// <summary>
+    /// Evicts one entry: an expired one if possible, else the least recently used. It locks one stripe.
+    /// </summary>
     private bool Evict(long now)
     {
-        // Another thread may take the entry that was chosen: then it is looked for again.
+        // Another thread may take the chosen entry first. The search is then repeated.
         for (int attempt = 0; attempt < StripeCount; attempt++)
         {
             StickStripe? oldest = null;
@@ -409,7 +417,7 @@ internal sealed class StickTable
         return false;
     }
 
-    /// <summary>Where a walk stands; the default is its start.</summary>
+    /// <summary>The position of an iteration over the table. The default value is the start.</summary>
     public struct Cursor
     {
         public int Stripe;

@@ -2,14 +2,16 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.StickTables;
 
-/// <summary>All tables of a configuration, by the name of their section; those of peers sections behind them.</summary>
+/// <summary>
+/// All tables of a configuration, named after their sections. The tables of peers sections come after those of proxies.
+/// </summary>
 internal sealed class StickTableSet
 {
     private readonly StickTable?[] _tables;
 
-    /// <param name="tables">By the index that rules know them by; null where a section has none.</param>
-    /// <param name="sticky">Names of those that stick lines look into.</param>
-    /// <param name="shards">Of each peers section that has some.</param>
+    /// <param name="tables">The tables at the indexes that rules use. A section without a table has null.</param>
+    /// <param name="sticky">The names of the tables that <c>stick</c> rules use.</param>
+    /// <param name="shards">The number of shards of each peers section that has <c>shards</c>.</param>
     public StickTableSet(
         IEnumerable<(string Name, StickTableConfig? Table)> tables, IReadOnlySet<string> sticky,
         IEnumerable<(string Section, int Count)> shards)
@@ -30,25 +32,28 @@ internal sealed class StickTableSet
         }
     }
 
-    /// <summary>Tables, the one declared last first, as the original lists them.</summary>
+    /// <summary>All tables in reverse order of declaration, as HAProxy lists them.</summary>
     public IEnumerable<StickTable> All => Enumerable.Reverse(_tables).OfType<StickTable>();
 
-    /// <summary>The table of a section, null = it has none; those of peers sections come behind the proxies.</summary>
+    /// <summary>
+    /// The table at an index, or null if there is none. The tables of peers sections come after those of proxies.
+    /// </summary>
     public StickTable? this[int index] => (uint)index < (uint)_tables.Length ? _tables[index] : null;
 
     public int IndexOf(string name) => Array.FindIndex(_tables, t => t?.Name == name);
 
-    /// <summary>The table of a section by name, null = there is none.</summary>
+    /// <summary>Returns the table of that name, or null if there is none.</summary>
     public StickTable? Find(string name) => Array.Find(_tables, t => t?.Name == name);
 
     /// <summary>
-    /// Tables that a peers section shares, with their names among the peers: its own have a slash before them.
+    /// Returns the tables that a peers section shares, with their names in the peers protocol. The name of a table that
+    /// is declared in the section itself begins with a slash.
     /// </summary>
     public IEnumerable<(StickTable Table, string Name)> OfPeers(string section) =>
         _tables.OfType<StickTable>().Where(t => t.Config.Peers == section).Select(t => (
             t, t.Name.StartsWith(section + "/", StringComparison.Ordinal) ? t.Name[section.Length..] : t.Name));
 
-    /// <summary>From now on expired entries are removed each second, in slices, also without traffic.</summary>
+    /// <summary>Starts to remove expired entries each second, in small batches, even if there is no traffic.</summary>
     public void KeepSwept(EventLoop loop)
     {
         const int everyMs = 1000;

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Buoy.Balancer.StickTables;
 
-/// <summary>An entry that is tracked, and its table; null = nothing is.</summary>
+/// <summary>A tracked entry and its table. Both are null if nothing is tracked.</summary>
 internal struct TrackedCounter
 {
     public StickTable? Table;
@@ -15,14 +15,16 @@ internal struct TrackedCounter
 /// </summary>
 internal sealed class TrackedCounters
 {
-    /// <summary>Without tune.stick-counters there are so many. These have fetches of their own: sc0_….</summary>
+    /// <summary>
+    /// The default of <c>tune.stick-counters</c>. These counters have fetches of their own, such as <c>sc0_…</c>.
+    /// </summary>
     public const int Size = 3;
 
     /// <summary>The largest value of tune.stick-counters.</summary>
     public const int MaxCounters = 100;
     private Slots _usual;
 
-    /// <summary>All of them, once one beyond the usual ones was tracked.</summary>
+    /// <summary>Holds all counters once one with a number of <see cref="Size"/> or more has been tracked.</summary>
     private TrackedCounter[]? _more;
 
     private Span<TrackedCounter> All => _more ?? (Span<TrackedCounter>)_usual;
@@ -30,11 +32,12 @@ internal sealed class TrackedCounters
     /// <summary>Is anything tracked?</summary>
     public bool Any { get; private set; }
 
-    /// <summary>The counter of a number; without an entry where it tracks nothing, or there is no such
-    /// number.</summary>
+    /// <summary>
+    /// The counter with this number. It has no entry if it tracks nothing or the number is out of range.
+    /// </summary>
     public TrackedCounter this[long number] => (ulong)number < (ulong)All.Length ? All[(int)number] : default;
 
-    /// <summary>Begins to track; not where the table is full.</summary>
+    /// <summary>Begins to track a key. Does nothing if the table is full.</summary>
     public void Track(int number, StickTable table, ReadOnlySpan<byte> key, StickEvents events, long now)
     {
         if (table.Track(key, events, now) is { } entry)

@@ -3,10 +3,10 @@ using System.Xml.Linq;
 namespace Buoy.Cib.Access;
 
 /// <summary>
-/// What a user may see and change of a CIB (Pacemaker Explained, "Access Control Lists"). Rules hold while
-/// <c>enable-acl</c> is true, for everybody but root and hacluster. A permission is about an element and all below it,
-/// until a nearer one says otherwise; on the same element deny goes before write, and write before read. Pure: the
-/// caller says who the user is.
+/// Decides what a user may read and change in a CIB (Pacemaker Explained, "Access Control Lists"). ACLs apply while
+/// <c>enable-acl</c> is true, to everybody but root and hacluster. A permission covers an element and its descendants,
+/// unless a nearer one overrides it. On the same element, deny beats write, and write beats read. This class does no
+/// I/O: the caller supplies the user.
 /// </summary>
 public sealed class CibAccess
 {
@@ -23,8 +23,8 @@ public sealed class CibAccess
 
     public bool HasRole { get; private init; }
 
-    /// <summary>The rules that hold for a user; null where he may do everything.</summary>
-    /// <param name="groups">Groups of the system that he is in.</param>
+    /// <summary>Returns the ACLs that apply to a user, or null if the user is unrestricted.</summary>
+    /// <param name="groups">The system groups that the user belongs to.</param>
     public static CibAccess? Of(XElement cib, string user, IReadOnlyCollection<string>? groups = null)
     {
         CibDocument document = CibDocument.Over(cib);
@@ -45,8 +45,8 @@ public sealed class CibAccess
     }
 
     /// <summary>
-    /// A copy with only what may be read. What is on the way to it has its id and nothing else; null where nothing may
-    /// be read.
+    /// Returns a copy with only what the user may read, or null if that is nothing. A denied ancestor of a readable
+    /// element keeps only its id.
     /// </summary>
     public XElement? Readable(XElement cib)
     {
@@ -79,7 +79,9 @@ public sealed class CibAccess
         }
     }
 
-    /// <summary>What a change does that the user may not do, in one sentence; null where he may do all of it.</summary>
+    /// <summary>
+    /// Returns a message about the first part of a change that the user may not make, or null if all of it is allowed.
+    /// </summary>
     public string? Refusal(XElement before, XElement after)
     {
         Dictionary<XElement, AclPermission> old = Marks(before), now = Marks(after);
@@ -132,7 +134,7 @@ public sealed class CibAccess
     private static string Describe(XElement e) =>
         e.Attribute("id") is { } id ? $"{e.Name} {id.Value}" : e.Name.LocalName;
 
-    /// <summary>The elements that permissions name, each with the one that counts.</summary>
+    /// <summary>Returns the elements that the permissions select, each with the permission that wins.</summary>
     private Dictionary<XElement, AclPermission> Marks(XElement cib)
     {
         var marks = new Dictionary<XElement, AclPermission>();

@@ -4,13 +4,14 @@ using System.Xml.Linq;
 namespace Buoy.Cib.Joining;
 
 /// <summary>
-/// What one writer changed, object by object, as operations that can be applied to a newer CIB than the one that he
-/// read: each names the state that it expects, so that it fails where somebody else changed the same object meanwhile.
+/// One writer's changes, object by object, as operations that can be applied to a newer CIB than the one the writer
+/// read. Each operation names the state that it expects, so it fails if somebody else has changed the same object
+/// meanwhile.
 /// </summary>
 /// <param name="Operations">To be applied together; empty where there is no difference.</param>
 /// <param name="NeedsVersion">
-/// An order of objects changed, which single operations cannot say: they replace whole sections and hold only for the
-/// version that was read.
+/// The order of objects changed, which operations on single objects cannot express. The operations then replace whole
+/// sections, and are valid only for the version that was read.
 /// </param>
 public sealed record CibChanges(IReadOnlyList<CibOperation> Operations, bool NeedsVersion)
 {
@@ -43,9 +44,12 @@ public sealed record CibChanges(IReadOnlyList<CibOperation> Operations, bool Nee
         return new CibChanges(operations, whole);
     }
 
-    /// <summary>False where single operations cannot say what changed; then nothing was added.</summary>
+    /// <summary>
+    /// Adds operations for the children that differ. Returns false, and adds nothing, if operations on single objects
+    /// cannot express the change.
+    /// </summary>
     /// <param name="parts">
-    /// Changed children are compared in turn, so that different options of a set are different changes.
+    /// Compares changed children one level deeper, so that different options of a set become separate changes.
     /// </param>
     private static bool Children(XElement was, XElement gets, string path, bool parts, List<CibOperation> operations)
     {
@@ -72,7 +76,7 @@ public sealed record CibChanges(IReadOnlyList<CibOperation> Operations, bool Nee
             }
             else if (created.Count > 0)
             {
-                // What is new is added at the end.
+                // Operations append new elements, so they cannot put one before an existing element.
                 return false;
             }
             else if (CibText.Compact(old) != CibText.Compact(e)
@@ -90,7 +94,8 @@ public sealed record CibChanges(IReadOnlyList<CibOperation> Operations, bool Nee
 
         foreach ((string key, XElement old) in before.Where(b => !kept.Contains(b.Key)))
         {
-            // To delete what is not there is no error: a change that changes nothing finds out first.
+            // Deleting a missing element is not an error, so an empty modification first checks that the element is
+            // unchanged.
             operations.Add(new CibOperation(CibOperationKind.Modify, XPath: $"{path}/{key}[{State(old)}]",
                 Xml: $"<{old.Name}/>"));
             operations.Add(new CibOperation(CibOperationKind.Delete, XPath: $"{path}/{key}"));
@@ -139,7 +144,9 @@ public sealed record CibChanges(IReadOnlyList<CibOperation> Operations, bool Nee
         }
     }
 
-    /// <summary>XPath has no escapes: a text with both kinds of quotes is put together.</summary>
+    /// <summary>
+    /// Quotes a text for XPath. XPath has no escapes, so a text with both kinds of quotes needs concat().
+    /// </summary>
     private static string Literal(string text)
     {
         if (!text.Contains('\''))

@@ -3,9 +3,9 @@ using System.Xml.Linq;
 namespace Buoy.Cib.Joining;
 
 /// <summary>
-/// Joins what two writers made of the same configuration. Changes of different objects, options and attributes are both
-/// kept; the same one changed in two ways is a conflict. Resources are compared by id wherever they stand, so that one
-/// writer may put a resource into a group while the other one changes its options. Pure.
+/// Merges two writers' changes to the same configuration. Changes of different objects, options and attributes are all
+/// kept, and two different changes of the same one are a conflict. Resources are compared by id wherever they are, so
+/// one writer may put a resource into a group while the other changes its options. It has no side effects.
 /// </summary>
 public sealed class CibThreeWayMerge
 {
@@ -16,8 +16,11 @@ public sealed class CibThreeWayMerge
     {
     }
 
-    /// <summary>Their CIB with my changes in it. It is of no use where there are conflicts.</summary>
-    /// <param name="read">What both began with.</param>
+    /// <summary>
+    /// Returns <paramref name="theirs"/> with the changes of <paramref name="mine"/> merged in. The result is unusable
+    /// if there are conflicts.
+    /// </summary>
+    /// <param name="read">The common ancestor of both.</param>
     public static (CibDocument Joined, IReadOnlyList<CibConflict> Conflicts) Of(
         CibDocument read, CibDocument mine, CibDocument theirs)
     {
@@ -33,7 +36,7 @@ public sealed class CibThreeWayMerge
         e.Name.LocalName is "primitive" or "group" or "clone" or "master" or "bundle" or "template";
 
     /// <summary>
-    /// The configuration with all resources side by side in a section of their own; a reference stands where each was.
+    /// Returns the configuration with all resources moved into one flat section. A reference takes the place of each.
     /// </summary>
     private static XElement Flat(CibDocument cib)
     {
@@ -68,7 +71,7 @@ public sealed class CibThreeWayMerge
         XElement nested = new(flat.Name, flat.Attributes(), flat.Elements().Where(s => s.Name != Objects).Select(s =>
             s.Name == "resources" ? Fill(s) : s).ToList());
 
-        // One writer put it somewhere that the other one removed.
+        // A resource that is left over was put by one writer into a parent that the other removed.
         _conflicts.AddRange(objects.Values.Select(o => Conflict(o, null)));
         return nested;
 
@@ -84,13 +87,13 @@ public sealed class CibThreeWayMerge
                 return Fill(o);
             }
 
-            // Removed by one and used by the other, or put in two places.
+            // One writer removed the resource while the other used it, or they put it in two different places.
             _conflicts.Add(new CibConflict("resources", "primitive", Id(c), null));
             return c;
         }).ToList());
     }
 
-    /// <param name="read">Null: both made it.</param>
+    /// <param name="read">The common ancestor, or null if both writers created the element.</param>
     private XElement Merge(XElement? read, XElement mine, XElement theirs)
     {
         if (XNode.DeepEquals(mine, theirs) || (read is not null && XNode.DeepEquals(mine, read)))
@@ -159,7 +162,7 @@ public sealed class CibThreeWayMerge
             }
         }
 
-        // The order is that of the one who changed it.
+        // The children get the order of the writer who reordered them.
         bool Moved(Dictionary<string, XElement> to) =>
             !was.Keys.Where(to.ContainsKey).SequenceEqual(to.Keys.Where(was.ContainsKey));
         bool moved = Moved(my), section = mine.Parent?.Name == "configuration";
@@ -174,8 +177,8 @@ public sealed class CibThreeWayMerge
     }
 
     /// <summary>
-    /// All keys: those of the first in their order, and each other one before the one that follows it in the second, or
-    /// at the end.
+    /// Merges two orders of keys. Those of <paramref name="first"/> keep their order. Each other key goes before its
+    /// successor in <paramref name="second"/>, or at the end.
     /// </summary>
     internal static List<T> Order<T>(IReadOnlyCollection<T> first, IEnumerable<T> second) where T : notnull
     {
@@ -205,7 +208,9 @@ public sealed class CibThreeWayMerge
         return [.. order, .. waiting];
     }
 
-    /// <summary>Children by name and id, in their order; of equal ones each has a number.</summary>
+    /// <summary>
+    /// Returns the children in their order, keyed by name and id. Duplicate keys get a number appended.
+    /// </summary>
     private static Dictionary<string, XElement> Keyed(XElement? parent)
     {
         var keyed = new Dictionary<string, XElement>();
@@ -221,7 +226,10 @@ public sealed class CibThreeWayMerge
         return keyed;
     }
 
-    /// <summary>Two of them that were made at the same time are one with what is in both.</summary>
+    /// <summary>
+    /// Returns whether the element only holds others. If both writers create such an element, their contents are
+    /// combined without a conflict.
+    /// </summary>
     internal static bool IsContainer(XElement e) => e.Name.LocalName is "cluster_property_set" or "meta_attributes"
         or "instance_attributes" or "utilization" or "operations" or "node" or Objects
         || CibDocument.Sections.Contains(e.Name.LocalName);

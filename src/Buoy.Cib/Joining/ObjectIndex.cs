@@ -4,8 +4,9 @@ using System.Xml.XPath;
 namespace Buoy.Cib.Joining;
 
 /// <summary>
-/// The objects of a configuration by id. A path that begins with one, as those of <see cref="CibChanges"/> do, is
-/// followed from there: thousands of changes would else walk through thousands of objects each.
+/// Indexes the objects of a configuration by id. An XPath that begins with an object, as those of
+/// <see cref="CibChanges"/> do, is evaluated from that object. Otherwise thousands of changes would each scan thousands
+/// of objects.
 /// </summary>
 internal sealed class ObjectIndex(XElement configuration)
 {
@@ -15,11 +16,14 @@ internal sealed class ObjectIndex(XElement configuration)
         .SelectMany(s => s.Elements().Where(o => o.Attribute("id") is not null))
         .DistinctBy(Key).ToDictionary(Key);
 
-    /// <summary>Whether it is of this configuration, not of one that was replaced.</summary>
+    /// <summary>
+    /// Returns whether the index was built for this configuration element, and not for one that has been replaced.
+    /// </summary>
     public bool IsOf(XElement? current) => current == configuration;
 
     /// <summary>
-    /// What the path selects; null where it does not begin with an object that is known and still in its place.
+    /// Returns the elements that the path selects, or null if it does not begin with an indexed object that is still in
+    /// the configuration.
     /// </summary>
     public IReadOnlyList<XElement>? Select(string xpath)
     {

@@ -10,7 +10,7 @@ public enum ChangeRank
 }
 
 /// <summary>Who made a change of the configuration.</summary>
-/// <param name="At">Wall clock of <paramref name="Node"/>, seconds.</param>
+/// <param name="At">The wall clock time on <paramref name="Node"/>, in seconds.</param>
 public sealed record CibChange(ChangeRank Rank, long At, string Node, string User)
 {
     /// <summary>A hash of the change and of all that the replica had seen before it.</summary>
@@ -23,7 +23,7 @@ public sealed record CibChange(ChangeRank Rank, long At, string Node, string Use
 
 /// <summary>The losing side of a conflict.</summary>
 /// <param name="Subject">The object, and the options concerned: <c>node lb1 (standby)</c>.</param>
-/// <param name="Xml">The object as that side had it; empty: that side deleted it.</param>
+/// <param name="Xml">The object as the losing side had it. Empty if that side deleted it.</param>
 public sealed record LostChange(CibChange Change, string Subject, string Xml)
 {
     public string Id => $"{Key >> 32:x8}";

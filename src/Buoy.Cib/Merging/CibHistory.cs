@@ -13,7 +13,9 @@ public sealed class CibHistory
     private const int Format = 1, MaxSuperseded = 4096, MaxDeleted = 20_000;
     private readonly HashSet<ulong> _seen;
 
-    /// <param name="superseded">Oldest first. It may name changes that are still in force.</param>
+    /// <param name="superseded">
+    /// The ids of superseded changes, oldest first. It may include changes that are still in force.
+    /// </param>
     internal CibHistory(ulong origin, CibParts parts, Dictionary<ulong, CibChange> writers,
         IEnumerable<ulong> superseded, IReadOnlyList<LostChange> conflicts)
     {
@@ -41,7 +43,7 @@ public sealed class CibHistory
     public ulong Digest => _seen.Concat(Conflicts.Select(static c => ~c.Key))
         .Aggregate(Origin ^ Parts.Digest, static (sum, id) => sum + id);
 
-    /// <summary>Seconds since 1970.</summary>
+    /// <summary>The time of the latest change, in seconds since 1970.</summary>
     public long LastChangeAt => Writers.Values.Select(static w => w.At).DefaultIfEmpty().Max();
 
     internal CibParts Parts { get; }
@@ -55,7 +57,9 @@ public sealed class CibHistory
     internal IEnumerable<ulong> Current =>
         Writers.Values.Select(static c => c.Id).Concat(Conflicts.Select(static c => c.Key)).Distinct().Order();
 
-    /// <summary>Reads the history from a CIB's status, and removes it there. Without one, it begins here.</summary>
+    /// <summary>
+    /// Reads the history from a CIB's status and removes it there. If the CIB has none, a new history starts from it.
+    /// </summary>
     public static CibHistory TakeFrom(XElement cib)
     {
         var parts = new CibParts(cib);
@@ -110,10 +114,12 @@ public sealed class CibHistory
         return new(Origin == 0 ? change.Id : Origin, parts, writers, Superseded.Concat(Current), Conflicts);
     }
 
-    /// <summary>After an edit that no other copy needs to learn.</summary>
+    /// <summary>Returns the history after a local edit that need not be merged into other copies.</summary>
     public CibHistory With(XElement cib) => new(Origin, new CibParts(cib), new(Writers), Superseded, Conflicts);
 
-    /// <summary>Begins anew, as a node does that has stored this CIB with an earlier release. Conflicts stay.</summary>
+    /// <summary>
+    /// Starts a new history, as a node does that has stored this CIB with an earlier release. Conflicts are kept.
+    /// </summary>
     public CibHistory Restart() => new(Parts.Digest, Parts, [], Superseded.Concat(Current), Conflicts);
 
     public CibHistory Dismiss(IReadOnlyCollection<string> ids) => new(Origin, Parts, new(Writers),

@@ -4,8 +4,8 @@ using Buoy.Cib.Joining;
 namespace Buoy.Cib.Merging;
 
 /// <summary>
-/// Merges two copies of a configuration that were changed apart. Each change that only one has seen is either in the
-/// result, or among its conflicts. See cib.md, "Merging".
+/// Merges two copies of a configuration that were changed independently. Each change that only one has seen is either
+/// in the result or among its conflicts. See cib.md, "Merging".
 /// </summary>
 public sealed class CibMerge
 {
@@ -25,16 +25,22 @@ public sealed class CibMerge
         _newInSecond = second.Writers.Where(w => !first.HasSeen(w.Value.Id)).ToDictionary();
     }
 
-    /// <param name="first">Stays where the changes of both would not make a valid configuration.</param>
+    /// <param name="first">
+    /// The copy that wins if the changes of both together would make an invalid configuration.
+    /// </param>
     /// <param name="countProblems">Validates a CIB.</param>
     public static CibHistory Of(CibHistory first, CibHistory second, Func<XElement, long> countProblems) =>
         new CibMerge(first, second).Merge(countProblems);
 
-    /// <summary>Takes nothing from the loser. Its changes that the winner lacks become conflicts.</summary>
+    /// <summary>
+    /// Keeps the winner's configuration unchanged. The loser's changes that are not in it become conflicts.
+    /// </summary>
     public static CibHistory Overrule(CibHistory winner, CibHistory loser) => new(winner.Origin, winner.Parts,
         new(winner.Writers), winner.Superseded, new CibMerge(winner, loser).Conflicts(winner.Parts));
 
-    /// <summary>An element that only holds options. It stays while either side has one in it.</summary>
+    /// <summary>
+    /// Returns whether the element only holds options. It is kept as long as either side has an option in it.
+    /// </summary>
     private static bool IsSet(CibPart part) =>
         CibThreeWayMerge.IsContainer(part.Element) && part.Element.Name != "node";
 
@@ -65,7 +71,8 @@ public sealed class CibMerge
             writers[key] = _newInSecond[key];
         }
 
-        // Where the result is not what the key's last writer wrote, it is a new change: third nodes must follow it.
+        // If the result differs from what the key's last writer wrote, it counts as a new change, so that other nodes
+        // adopt it too.
         foreach (var (key, writer) in writers.ToList())
         {
             if ((taken.Contains(key) ? _second : _first).Parts.Differs(result, key))
@@ -74,14 +81,18 @@ public sealed class CibMerge
             }
         }
 
-        // What the first has forgotten goes to the front, to be forgotten again.
+        // The superseded list is trimmed from the front. Ids that the first copy no longer has go there, so that they
+        // are dropped first.
         return new(_first.Origin, result, writers,
             [.. _second.Superseded.Where(id => !_first.HasSeen(id)), .. _first.Superseded, .. _first.Current,
                 .. _second.Current],
             Conflicts(result));
     }
 
-    /// <summary>A conflict that one side has seen, and no longer has, was dismissed there.</summary>
+    /// <summary>
+    /// Returns the old and new conflicts of both sides. One that a side has seen but no longer has was dismissed there,
+    /// and is left out.
+    /// </summary>
     private List<LostChange> Conflicts(CibParts result) =>
         [.. _first.Conflicts.Concat(_second.Conflicts).Concat(Lost(_first.Parts, _newInFirst, result))
             .Concat(Lost(_second.Parts, _newInSecond, result))
@@ -124,7 +135,8 @@ public sealed class CibMerge
         var second = _second.Parts;
         foreach (var keys in first.Keys.Union(second.Keys).GroupBy(key => (first[key] ?? second[key])!.Owner))
         {
-            // An object that one side deleted, or both created, comes whole from one side: a mix is nobody's wish.
+            // An object that one side deleted, or both created, is taken whole from one side, because neither side
+            // wanted a mix.
             var owner = (first[keys.Key] ?? second[keys.Key])!;
             bool isWhole = first[keys.Key] is null || second[keys.Key] is null ? !IsSet(owner)
                 : _newInFirst.ContainsKey(keys.Key) && offered.ContainsKey(keys.Key)

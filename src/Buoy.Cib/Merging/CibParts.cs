@@ -17,7 +17,7 @@ internal sealed class CibParts
     public const ulong RootKey = 0;
     private readonly Dictionary<ulong, CibPart> _parts = [];
 
-    /// <param name="cib">Is copied without its status.</param>
+    /// <param name="cib">The CIB, which is copied without its status.</param>
     public CibParts(XElement cib)
     {
         Cib = new XElement("cib", cib.Attribute("validate-with"), cib.Element("configuration"));
@@ -32,7 +32,10 @@ internal sealed class CibParts
 
     public CibPart? this[ulong key] => _parts.GetValueOrDefault(key);
 
-    /// <summary>The order of an element's children changes apart from the element. This converts both ways.</summary>
+    /// <summary>
+    /// Converts an element's key to the key for the order of its children, and back. That order is tracked separately
+    /// from the element.
+    /// </summary>
     public static ulong OrderKey(ulong key) => ~key;
 
     /// <summary>FNV-1a over the seed's bytes and the text's UTF-16 units.</summary>
@@ -63,13 +66,13 @@ internal sealed class CibParts
 
     private void Add(XElement e, ulong key, ulong parent, ulong owner, int depth)
     {
-        // cib, configuration, a section, an object.
+        // The top four levels own themselves: cib, configuration, the sections and their objects.
         if (depth <= 3 || CibThreeWayMerge.IsResource(e))
         {
             owner = key;
         }
 
-        // A sum, because tools write attributes in different orders.
+        // The attributes' hashes are summed, because tools write attributes in different orders.
         ulong content = e.Attributes().Aggregate(Hash(parent, e.Name.LocalName),
             static (sum, a) => sum + Hash(Hash(Hash(0, a.Name.LocalName), a.Value), ""));
         content = e.Nodes().OfType<XComment>().Aggregate(content, static (sum, c) => Hash(sum, c.Value));
@@ -77,7 +80,7 @@ internal sealed class CibParts
         var part = _parts[key] = new CibPart(e, parent, owner, content, []);
         foreach (var child in e.Elements())
         {
-            // Tools choose different ids for one option.
+            // An nvpair is keyed by its name, because tools choose different ids for the same option.
             string id = (string?)(child.Name == "nvpair" ? child.Attribute("name") : child.Attribute("id"))
                 ?? child.IdRef ?? "";
             ulong childKey = CibThreeWayMerge.IsResource(child)

@@ -4,20 +4,21 @@ using System.Text;
 
 namespace Buoy.Cib.Persistence;
 
-/// <summary>What was found on disk.</summary>
-/// <param name="Document">The newest good CIB; null where there is none.</param>
-/// <param name="Messages">What was wrong, one sentence each; empty when all was well.</param>
+/// <summary>The result of loading the CIB from disk.</summary>
+/// <param name="Document">The newest intact CIB, or null if there is none.</param>
+/// <param name="Messages">One message for each problem that was found.</param>
 public sealed record CibLoad(CibDocument? Document, IReadOnlyList<string> Messages);
 
 /// <summary>
-/// The CIB on disk: <c>cib.xml</c> with its digest in <c>cib.xml.sig</c>, and the versions before as <c>cib-N.raw</c>,
-/// the names that Pacemaker gives them. A file is only believed when some digest file of the folder says what it holds,
-/// so a torn or altered one is never loaded.
+/// The CIB on disk: <c>cib.xml</c> with its digest in <c>cib.xml.sig</c>, and earlier versions as <c>cib-N.raw</c>.
+/// These are Pacemaker's names. A file is trusted only if it matches some digest file in the directory, so a torn or
+/// altered one is never loaded.
 /// </summary>
 /// <remarks>
-/// Steps of a write, each of which may be the last one: (1) new text and digest to temporary files, both synced; (2)
-/// the present pair becomes cib-N; (3) the temporary pair takes its place; (4) the folder is synced. After any of them
-/// the last written or the new CIB is found: its digest stands in one of the digest files, under whatever name.
+/// A write may be interrupted after any of its steps: (1) the new text and digest go to temporary files, and both are
+/// synced; (2) the current pair becomes cib-N; (3) the temporary pair takes its place; (4) the directory is synced. In
+/// each case the previous or the new CIB can be loaded, because its digest is in one of the digest files, under
+/// whatever name.
 /// </remarks>
 public sealed class CibStore
 {
@@ -30,9 +31,11 @@ public sealed class CibStore
     private readonly Action<string> _syncDirectory;
     private readonly int _keep;
 
-    /// <param name="directory">Is made where it does not exist, for its owner only.</param>
-    /// <param name="syncDirectory">fsync of a folder.</param>
-    /// <param name="keep">How many older versions stay.</param>
+    /// <param name="directory">
+    /// The directory. If it does not exist, it is created with access for its owner only.
+    /// </param>
+    /// <param name="syncDirectory">Calls fsync on a directory.</param>
+    /// <param name="keep">How many older versions are kept.</param>
     public CibStore(string directory, Action<string> syncDirectory, int keep = 10)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(keep, 1);
@@ -47,7 +50,7 @@ public sealed class CibStore
     }
 
     /// <summary>
-    /// Finds the newest good CIB. Throws <see cref="IOException"/> only where the folder cannot be read.
+    /// Finds the newest intact CIB. Throws <see cref="IOException"/> only if the directory cannot be read.
     /// </summary>
     public CibLoad Load()
     {
@@ -82,9 +85,7 @@ public sealed class CibStore
         return new CibLoad(best.Document, messages);
     }
 
-    /// <summary>
-    /// Writes a CIB; returns when it is on the disk. Throws <see cref="IOException"/> where it cannot be.
-    /// </summary>
+    /// <summary>Writes a CIB, and returns when it is on disk. Throws <see cref="IOException"/> if that fails.</summary>
     public void Write(string xml)
     {
         byte[] content = Encoding.UTF8.GetBytes(xml);
@@ -126,7 +127,7 @@ public sealed class CibStore
         }
         catch (IOException)
         {
-            // An unreadable digest vouches for nothing.
+            // An unreadable digest file validates no CIB.
             return null;
         }
     }

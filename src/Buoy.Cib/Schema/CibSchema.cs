@@ -13,10 +13,10 @@ public static class CibSchema
     public static readonly Version Newest = new(3, 9);
 
     /// <summary>
-    /// What breaks the rules below an element, in the order of the document; empty when nothing does.
+    /// Returns the schema violations in an element and its descendants, in the order of the document.
     /// </summary>
     /// <param name="root">A <c>cib</c> or <c>configuration</c> element.</param>
-    /// <param name="older">An older schema: attributes that this one does not know are no fault.</param>
+    /// <param name="older">The CIB has an older schema, so unknown attributes are allowed.</param>
     public static IReadOnlyList<CibProblem> Validate(XElement root, bool older = false)
     {
         var walk = new Walk(older);
@@ -25,7 +25,10 @@ public static class CibSchema
         return walk.Problems;
     }
 
-    /// <summary>The version in a schema's name; null for <c>none</c> and for what is no schema.</summary>
+    /// <summary>
+    /// Returns the version in a schema's name, or null for <c>none</c> and for anything else that is not a schema's
+    /// name.
+    /// </summary>
     public static Version? VersionOf(string? validateWith)
     {
         if (validateWith is not null && validateWith.StartsWith("pacemaker-", StringComparison.Ordinal)
@@ -95,7 +98,7 @@ public static class CibSchema
             }
         }
 
-        /// <summary>The form that an element comes nearest to; what it breaks of that form is told.</summary>
+        /// <summary>Returns the form that an element matches best, and reports its violations of that form.</summary>
         private SchemaForm Check(XElement e, List<SchemaForm> forms)
         {
             SchemaForm best = forms[0];
@@ -115,7 +118,8 @@ public static class CibSchema
                 }
             }
 
-            // Where each form lacks something else, all of them are named: nobody can know which one was meant.
+            // If each form misses different attributes, all alternatives are reported, since the intended form is
+            // unknown.
             List<string> lacks = [.. forms.Select(f => string.Join(", ", f.Attributes
                 .Where(a => a.Required && e.Attribute(a.Name) is null).Select(a => a.Name))).Distinct()];
             bool open = lacks.Count > 1 && forms.TrueForAll(f =>
@@ -196,7 +200,7 @@ public static class CibSchema
             }
         }
 
-        /// <summary>What would have been right; null where the value is.</summary>
+        /// <summary>Describes the expected value for a message, or returns null if the value is valid.</summary>
         private static string? Expected(AttributeRule rule, string value) => rule.Kind switch
         {
             ValueKind.Id or ValueKind.Reference when !CibDocument.IsId(value) =>

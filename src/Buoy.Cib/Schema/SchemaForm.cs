@@ -54,7 +54,7 @@ internal sealed class SchemaForm
 
     public AttributeRule[] Attributes { get; }
 
-    /// <summary>Null where anything may stand inside.</summary>
+    /// <summary>The allowed children, or null if any content is allowed.</summary>
     public ChildRule[]? Children { get; }
 
     /// <summary>Reads the grammar: the forms of each element.</summary>

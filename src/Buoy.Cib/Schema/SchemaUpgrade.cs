@@ -2,10 +2,12 @@ using System.Xml.Linq;
 
 namespace Buoy.Cib.Schema;
 
-/// <summary>What older schemas said otherwise, said as the newest does (cibadmin --upgrade).</summary>
+/// <summary>Rewrites the syntax of older schemas into that of the newest (cibadmin --upgrade).</summary>
 internal static class SchemaUpgrade
 {
-    /// <summary>Options that are defaults of resources or operations now: section, set and new name.</summary>
+    /// <summary>
+    /// Cluster options that have become resource or operation defaults, each with its new section, set and name.
+    /// </summary>
     private static readonly Dictionary<string, (string Section, string Set, string Name)> Moved = new()
     {
         ["default-action-timeout"] = ("op_defaults", "_2TO3_-op-defaults", "timeout"),
@@ -26,7 +28,7 @@ internal static class SchemaUpgrade
     ];
 
     /// <summary>
-    /// What is wrong with a cluster option's name that no schema since 3.0 takes; null where it may stand.
+    /// Returns the error message for a cluster option that no schema since 3.0 accepts, or null if the name is allowed.
     /// </summary>
     public static string? Fault(string option)
     {
@@ -121,7 +123,10 @@ internal static class SchemaUpgrade
         return child;
     }
 
-    /// <summary>Roles with read, write and deny elements, and users that name them (before schema 2.0).</summary>
+    /// <summary>
+    /// Converts the ACLs from before schema 2.0: roles with read, write and deny elements, and the users that refer to
+    /// them.
+    /// </summary>
     private static void UpgradeAcls(XElement? acls)
     {
         foreach (XElement right in (acls?.Descendants() ?? [])

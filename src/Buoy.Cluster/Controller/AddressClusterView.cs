@@ -8,18 +8,19 @@ using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>What the ring says beside its views.</summary>
+/// <summary>Facts about the quorum votes, which the membership layer supplies in addition to its views.</summary>
 /// <param name="HasDevice">A quorum device votes.</param>
 /// <param name="IsQuorateWithout">Whether the other members keep quorum when a node is lost.</param>
 internal readonly record struct RingVotes(bool HasDevice, Func<uint, bool> IsQuorateWithout);
 
 /// <summary>
-/// What the floating IPs are told of the cluster: the view, the members' releases, whether leases may be renewed, and
-/// each address's plan. No I/O and no clock of its own: the daemon and the simulator run the same code.
+/// Supplies the floating IPs with the cluster's state: the membership view, the members' software releases, whether
+/// leases may be renewed, and each address's plan. It has no I/O and no clock of its own, so the daemon and the
+/// simulator run the same code.
 /// </summary>
 internal sealed class AddressClusterView
 {
-    /// <summary>A cluster that does not come to rest is planned for no more often, ms.</summary>
+    /// <summary>The interval at which the plans are recomputed while the cluster is not idle, in ms.</summary>
     private const int PlanMs = 1000;
 
     private readonly ClusterController _controller;
@@ -30,7 +31,8 @@ internal sealed class AddressClusterView
     private readonly ResponsivenessGauge _awake;
 
     /// <summary>
-    /// By address, <see cref="EarlyTakeoverPolicy.MayMoveTo"/> this node. It costs a run of the scheduler.
+    /// Caches by address whether <see cref="EarlyTakeoverPolicy.MayMoveTo"/> allows this node, because that costs a run
+    /// of the scheduler.
     /// </summary>
     private readonly Dictionary<string, bool> _mayMoveHere = [];
     private ClusterView? _view;
@@ -52,14 +54,15 @@ internal sealed class AddressClusterView
     }
 
     /// <summary>
-    /// What waited in the sockets while this daemon stalled is old news. So is a stop from before this view: its node
-    /// may have served on until its daemon was killed. A node outside the view may answer whatever was stopped.
+    /// Returns whether a resource's stop was reported recently enough to rely on. A report that waited in the sockets
+    /// while this daemon stalled is stale. So is a stop from before this view, since its node may have served on until
+    /// its daemon was killed. A node outside the view may still answer for an address, whatever was stopped.
     /// </summary>
     public bool WasReleased(string resource, long now) =>
         _awake.IsAwake(now) && _node.Members.Values.All(static m => m.InView)
         && _controller.WasReleased(resource, now, (int)Math.Min(AddressTimes.ReleasedMs, now - _viewAt - 1));
 
-    /// <summary>A new view.</summary>
+    /// <summary>Called when a new membership view is installed.</summary>
     public void OnView(ClusterView view)
     {
         (_view, _viewAt) = (view, _node.Clock.Now);
@@ -77,7 +80,8 @@ internal sealed class AddressClusterView
         OnQuorum(view.Quorate);
         if (members.Intersect(view.Left).Any())
         {
-            // Started again before its loss was seen: it knows nothing of what it had.
+            // A node restarted before its loss was noticed. It has lost its state, so it is removed first and then
+            // added again.
             _node.SetNodes([.. members.Except(view.Left)], leftInOrder);
         }
 
@@ -86,7 +90,8 @@ internal sealed class AddressClusterView
         var votes = _votes();
         if (!_node.HasWitness && members.Any(id => id != _node.Node && !votes.IsQuorateWithout(id)))
         {
-            // The plans may count on a vote that is gone, and a further loss would keep the CIBs' exchange from ending.
+            // The plans are recomputed at once: they may count on a vote that is gone, and the loss of another node
+            // would keep the CIB exchange from finishing.
             Foresee();
         }
 
@@ -96,7 +101,7 @@ internal sealed class AddressClusterView
         }
     }
 
-    /// <summary>Another verdict on quorum.</summary>
+    /// <summary>Called with each new quorum state.</summary>
     public void OnQuorum(bool quorate)
     {
         _node.Yield.MayBeOutvoted = !quorate
@@ -105,11 +110,14 @@ internal sealed class AddressClusterView
         Judge();
     }
 
-    /// <summary>A node told other MAC addresses.</summary>
+    /// <summary>Called when a node has reported different MAC addresses.</summary>
     public void OnMacsChanged() => _node.SetView(
         _macs.Members([.. _view?.Members.Select(static m => m.NodeId) ?? []]), _view?.RingId.Seq ?? 0);
 
-    /// <summary>After each event of the controller. What a change forbids holds before it is answered.</summary>
+    /// <summary>
+    /// Called after each event of the controller, so that whatever a change forbids is in force before the change is
+    /// acknowledged.
+    /// </summary>
     public void OnTurn()
     {
         if (_view is null || _controller.Syncing)
@@ -140,7 +148,9 @@ internal sealed class AddressClusterView
         }
     }
 
-    /// <summary>Several times a second: no-quorum-policy and the balancer's health change without an event.</summary>
+    /// <summary>
+    /// Called several times a second, because no-quorum-policy and the balancer's health change without an event.
+    /// </summary>
     public void Poll()
     {
         _awake.Tick(_node.Clock.Now);
@@ -164,14 +174,18 @@ internal sealed class AddressClusterView
         && _node.Plans.FirstOrDefault(p => p.Value.Balancer == balancer && !p.Value.IsBarred).Key == address
         && MayMoveHere(address);
 
-    /// <summary>A constraint may stop the balancer with the route. Without checks the node would return unrepaired.
+    /// <summary>
+    /// Returns whether this node has withdrawn a shared address's route because others are healthier. A constraint may
+    /// stop the balancer together with the route, and without server checks the node would then return while still
+    /// faulty.
     /// </summary>
     private bool IsWithdrawn(AddressPlan plan) => plan is { IsShared: true, MovesToHealthiest: true, IsBarred: false }
         && _node.Health.Healthier().Any(static f => f.Resource.Length > 0);
 
     /// <summary>
-    /// Only a balancer can prove that this node reaches the servers, and only the next in line has one anyway. That
-    /// node may lack them too, and with one of three nodes down there is none.
+    /// Returns whether the active node cannot reach the servers, and this node should show that it can. Only a balancer
+    /// can show that, and normally only the node that is next in line runs one. But that node may not reach the servers
+    /// either, and with one of three nodes down no node is next in line.
     /// </summary>
     private bool IsAskedForProof(string address, AddressPlan plan) =>
         plan is { MovesToHealthiest: true, Balancer: { } balancer } and not { HasStandby: true, NotNext: null }

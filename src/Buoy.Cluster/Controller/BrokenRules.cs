@@ -9,9 +9,9 @@ internal enum BrokenRules
     /// <summary>A start that was refused and left nothing counts as active until a stop was ordered.</summary>
     StopsWhatNeverStarted = 1,
 
-    /// <summary>A word on quorum counts also on a later ring than it was said of.</summary>
+    /// <summary>A message about quorum is accepted even on a later ring than the one it refers to.</summary>
     BelievesOldQuorum = 2,
 
-    /// <summary>The leases of floating IPs are renewed whatever quorum says.</summary>
+    /// <summary>The leases of floating IPs are renewed even without quorum.</summary>
     RenewsWithoutQuorum = 4,
 }

@@ -61,7 +61,8 @@ internal sealed class ChangeApplier(
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // Every member applies this message: a fault that one edit trips would end the whole cluster at once.
+            // Every member applies this message, so an unhandled exception from one edit would crash all daemons at
+            // once.
             context.Fault("change", e, $"internal error while applying the change by {a.User} ({a.Client})");
             Refuse(ControlStatus.Error, $"not applied because of an internal error: {e.Message}");
             return;
@@ -94,7 +95,8 @@ internal sealed class ChangeApplier(
                 planner.Changed();
             }
 
-            // A new admin_epoch, or a change that is repeated because its write failed.
+            // The CIB may still need writing: it has a new admin_epoch, or a change is being repeated because its write
+            // failed.
             if (a.Dismisses is not null
                 || (context.Cib.KeepsHistory && persistence.IsBehind && CibDocument.TouchesConfiguration(a.Operations)))
             {
@@ -108,7 +110,7 @@ internal sealed class ChangeApplier(
 
         if (state.Established)
         {
-            // A configuration put in place of ours may know nothing of the nodes that are here.
+            // A configuration that has replaced ours may not list the nodes that are present.
             own.Ensure(renames: state.AllKnow);
         }
 
@@ -154,8 +156,9 @@ internal sealed class ChangeApplier(
     }
 
     /// <summary>
-    /// "crm node online" must beat an earlier "standby" that only an absent node knows, though it changes nothing here.
-    /// It counts once in a view, because agents repeat their attributes in every monitor.
+    /// Returns the ids of elements that count as written even if their value is unchanged. "crm node online" must beat
+    /// an earlier "standby" that only an absent node knows, though it changes nothing here. Each id counts once per
+    /// view, because agents repeat their attributes in every monitor.
     /// </summary>
     private HashSet<string> Repeated(List<CibOperation> operations)
     {
@@ -173,8 +176,8 @@ internal sealed class ChangeApplier(
     }
 
     /// <summary>
-    /// Versions are the cluster's to write: those of the edit are put back, but a higher admin_epoch is meant. The live
-    /// status stays where a whole CIB was put in its place.
+    /// Restores the version attributes, which only the cluster may write. Only a higher admin_epoch in the edit is
+    /// kept. If the whole CIB was replaced, the live status is kept too.
     /// </summary>
     private XElement Settle(XElement next, bool whole)
     {

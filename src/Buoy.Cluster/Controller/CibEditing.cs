@@ -3,12 +3,13 @@ using Buoy.Cib;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>The editor of real clusters: cibadmin's operations, then validation where the configuration is
-/// touched.</summary>
+/// <summary>
+/// The CIB editor that production uses. It applies cibadmin's operations, and validates the result if they touch the
+/// configuration.
+/// </summary>
 public static class CibEditing
 {
-    /// <summary>A <see cref="CibEditor"/>. Throws <see cref="CibException"/> with all that is wrong, a line
-    /// each.</summary>
+    /// <summary>A <see cref="CibEditor"/>. Throws <see cref="CibException"/> with one line for each problem.</summary>
     public static XElement Apply(XElement cib, IReadOnlyList<CibOperation> operations)
     {
         var document = CibDocument.Parse(cib.ToString(SaveOptions.DisableFormatting));

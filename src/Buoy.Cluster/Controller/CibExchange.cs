@@ -7,8 +7,8 @@ using Buoy.Membership;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// Gives the members of one view the same CIB. One member sends each configuration that differs, and all compute the
-/// same merge. Beside an earlier release, all take the newest CIB as it is.
+/// Gives the members of one view the same CIB. Each distinct configuration is sent by one member, and all compute the
+/// same merge. If a member runs an earlier release, all take the newest CIB as it is.
 /// </summary>
 internal sealed class CibExchange(ControllerContext context, ClusterView view)
 {
@@ -25,14 +25,14 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
     /// <summary>The member whose configuration has replaced this node's without a merge.</summary>
     public string? ReplacedBy { get; private set; }
 
-    /// <summary>True: this was a CIB's last part.</summary>
+    /// <summary>Adds a part of a member's CIB. Returns true if it was the last part.</summary>
     public bool Add(uint sender, CibMessage part)
     {
         _transfers.TryAdd(sender, new CibTransfer(context));
         return _transfers[sender].Add(part);
     }
 
-    /// <summary>False: a state or a CIB is still missing.</summary>
+    /// <summary>Adopts the common CIB. Returns false if a member's state or CIB is still missing.</summary>
     public bool TryAgree()
     {
         if (view.Members.Any(m => !States.ContainsKey(m.NodeId)))
@@ -61,7 +61,8 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
             Adopt(senders);
         }
 
-        // The default belongs to the CIB that was chosen. An earlier release may hold that CIB without knowing it.
+        // The default protection comes from the members that hold the chosen CIB. One that runs an earlier release may
+        // hold it without knowing that default.
         var owners = States.Values.Where(s => s.Digest == best.Digest).ToList();
         var protection = owners.Exists(static s => s.ProtectsByDefault) ? ProtectionMode.Auto
             : owners.Exists(static s => s.ProtectsKubernetes) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
@@ -72,7 +73,10 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
         return true;
     }
 
-    /// <summary>No member's epoch goes back, or stays with another content. True: it was raised.</summary>
+    /// <summary>
+    /// Raises the epoch if needed, so that no member's epoch decreases, or stays the same with different content.
+    /// Returns true if it was raised.
+    /// </summary>
     public bool RaiseEpoch(long at, string dc)
     {
         var version = context.Cib.Version;
@@ -143,8 +147,9 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
     }
 
     /// <summary>
-    /// Two sides can add one option or operation under different ids, and only one would take effect. A side may have
-    /// such duplicates of its own, so an error of the schema outweighs any number of them.
+    /// Scores a CIB by its schema errors and its duplicate options and operations. Two sides can add the same option or
+    /// operation under different ids, and only one would take effect. A side may have such duplicates of its own, so
+    /// one schema error outweighs any number of them.
     /// </summary>
     private static long CountProblems(XElement cib) => ((long)CibDocument.Over(cib).Problems().Count << 32)
         + cib.Descendants().Where(static e => e.Name.LocalName is "nvpair" or "op" && e.Attribute("name") is not null)

@@ -4,19 +4,19 @@ using Buoy.Control;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// Has the CIB written to disk. A change is acknowledged without a warning once this node and most nodes of the
-/// cluster have written it: then each later majority has it. See cib.md, "Acknowledging".
+/// Requests the writes of the CIB to disk. A change is acknowledged without a warning once this node and a majority of
+/// the cluster's nodes have written it, because every later majority then has it. See cib.md, "Acknowledging".
 /// </summary>
 internal sealed class CibPersistence(ControllerContext context, ViewState state)
 {
     public const string Deadline = "unwritten";
 
-    /// <summary>How long a request waits for most disks, and for any disk at all.</summary>
+    /// <summary>How many ms a request waits for a majority of the nodes to write, and for any node at all.</summary>
     private const int WarnMs = 5000, FailMs = 60_000;
 
     private readonly List<Request> _unwritten = [];
 
-    /// <summary>Writes under way, and what is on which member's disk.</summary>
+    /// <summary>The writes in progress. The next field has the version on each member's disk.</summary>
     private readonly Queue<(long Sequence, CibVersion Version)> _persisting = new();
     private readonly Dictionary<uint, CibVersion> _writtenBy = [];
 
@@ -24,7 +24,7 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
     private readonly HashSet<uint> _expected = [.. context.Options.ConfiguredNodes];
     private long _sequence;
 
-    /// <summary>What is on this node's disk.</summary>
+    /// <summary>The version on this node's disk.</summary>
     public CibVersion Written { get; private set; } = context.Cib.Version with { NumUpdates = 0 };
 
     public bool IsBehind => Written != Current;
@@ -44,11 +44,14 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
         }
     }
 
-    /// <summary>From a member's state in a new view. One that reports nothing is not waited for.</summary>
+    /// <summary>
+    /// Records the version on a member's disk, from its state in a new view. A member that reports none is not waited
+    /// for.
+    /// </summary>
     public void NoteWritten(uint node, CibVersion? version) =>
         _writtenBy[node] = version ?? new CibVersion(long.MaxValue, 0, 0);
 
-    /// <summary>The members of a new view have the same CIB.</summary>
+    /// <summary>Called when the members of a new view have agreed on a CIB.</summary>
     /// <param name="replacedBy">See <see cref="CibExchange.ReplacedBy"/>.</param>
     public void OnAgreed(bool hasChanged, string? replacedBy)
     {
@@ -86,7 +89,8 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
                 .ForEach(r => Respond(r, ControlStatus.Error, $"applied, but not written to disk: {p.Error}"));
         }
 
-        // An earlier release waits for a member's disk without a time limit, so it is told of a failed write too.
+        // An earlier release waits for a member's write without a time limit, so for its sake even a failed write is
+        // reported as done.
         if (version == Written || (p.Error is not null && context.Cib.KeepsHistory))
         {
             return;

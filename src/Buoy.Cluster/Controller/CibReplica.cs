@@ -14,7 +14,10 @@ internal sealed class CibReplica(XElement root)
 
     private const string QuorateAttribute = "last_quorate";
 
-    /// <summary>Releases up to 0.4.0 know only the first, so for them a newer cluster protects nothing.</summary>
+    /// <summary>
+    /// The status elements that store the default protection. Releases up to 0.4.0 know only the first, so for them a
+    /// newer cluster protects nothing.
+    /// </summary>
     private const string AutoAttribute = "protects_by_default", KubernetesAttribute = "protects_kubernetes";
     private static readonly string[] Sections = ["crm_config", "nodes", "resources", "constraints"];
 
@@ -30,8 +33,8 @@ internal sealed class CibReplica(XElement root)
     public bool KeepsHistory { get; private set; } = true;
 
     /// <summary>
-    /// The last change of the configuration was made where there was quorum. Of two changes with one number, made in
-    /// two parts of a cluster, that one was promised.
+    /// Whether the last change of the configuration was made with quorum. If two partitions made changes with the same
+    /// epoch, the one with quorum is the one that was acknowledged.
     /// </summary>
     public bool HadQuorum { get; private set; } = (string?)root.Attribute("have-quorum") != "0";
 
@@ -39,14 +42,15 @@ internal sealed class CibReplica(XElement root)
     public long QuorateEpoch => HadQuorum ? Number("epoch") : _quorate.Epoch;
 
     /// <summary>
-    /// The ring in which that change was made; 0: not known. A node may apply a change in a ring that the others have
-    /// left already, so two changes with quorum can have one number: that of the later ring was promised.
+    /// The ring in which the last change with quorum was made, or 0 if unknown. A node may apply a change in a ring
+    /// that the others have already left, so two changes with quorum can have the same epoch. The one from the later
+    /// ring is the one that was acknowledged.
     /// </summary>
     public ulong QuorateRing => _quorate.Ring;
 
     /// <summary>
-    /// The default of the release that created the cluster: its servers are set up for that source address. No edit of
-    /// the configuration changes this.
+    /// The default protection mode of the release that created the cluster. It is kept because the servers are set up
+    /// for the source address that this mode gives. No edit of the configuration changes it.
     /// </summary>
     public ProtectionMode DefaultProtection { get; set; } = TakeFlag(root, AutoAttribute) ? ProtectionMode.Auto
         : TakeFlag(root, KubernetesAttribute) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
@@ -60,7 +64,7 @@ internal sealed class CibReplica(XElement root)
 
     public XElement Status => Root.Element("status")!;
 
-    /// <summary>What a node begins with when it has stored nothing.</summary>
+    /// <summary>Returns the CIB that a node starts with if it has stored none.</summary>
     public static XElement OfNewCluster()
     {
         var root = CibDocument.Empty().Root;
@@ -72,14 +76,17 @@ internal sealed class CibReplica(XElement root)
     public string Digest() =>
         Md5.Hex(Root.ToString(SaveOptions.DisableFormatting));
 
-    /// <summary>The configuration as it goes to disk: without status and without what only holds in a view.</summary>
+    /// <summary>
+    /// Returns the CIB as it is written to disk: without the live status, and without attributes that are valid only in
+    /// one view.
+    /// </summary>
     public string Persistent()
     {
         var copy = new XElement(Root);
         copy.Element("status")!.RemoveNodes();
         if (!HadQuorum || QuorateRing > 0)
         {
-            // The schema has no place for it elsewhere.
+            // The schema allows this element only in the status section.
             copy.Element("status")!.Add(new XElement(
                 QuorateAttribute, new XAttribute("epoch", QuorateEpoch), new XAttribute("ring", QuorateRing)));
         }
@@ -98,7 +105,7 @@ internal sealed class CibReplica(XElement root)
     }
 
     /// <param name="hadQuorum">
-    /// As <see cref="HadQuorum"/> is where it comes from; null: it is this replica's own.
+    /// The <see cref="HadQuorum"/> of the replica that the CIB comes from, or null to keep this replica's.
     /// </param>
     public void Replace(XElement root, bool? hadQuorum = null, (long Epoch, ulong Ring)? quorate = null)
     {
@@ -112,8 +119,10 @@ internal sealed class CibReplica(XElement root)
 
     public void BumpUpdates() => Set("num_updates", Number("num_updates") + 1);
 
-    /// <summary>The configuration changed: epoch + 1, num_updates 0, and who did it.</summary>
-    /// <param name="above">An epoch that must not come again.</param>
+    /// <summary>
+    /// Records a change of the configuration: increments epoch, resets num_updates, and notes who made the change.
+    /// </summary>
+    /// <param name="above">An epoch that the new one must exceed.</param>
     /// <param name="repeated">See <see cref="CibHistory.After"/>.</param>
     public void BumpEpoch(
         long at, string origin, string client, string user, long above = 0, IReadOnlySet<string>? repeated = null)
@@ -121,7 +130,7 @@ internal sealed class CibReplica(XElement root)
         _quorate.Epoch = QuorateEpoch;
         HadQuorum = (string?)Root.Attribute("have-quorum") != "0";
 
-        // Ring numbers begin anew on a new node or engine.
+        // Ring numbers start again on a new node or with another membership engine, so the highest is kept.
         if (HadQuorum)
         {
             _quorate.Ring = Math.Max(Ring, _quorate.Ring);
@@ -143,10 +152,15 @@ internal sealed class CibReplica(XElement root)
         Root.SetAttributeValue("update-user", user);
     }
 
-    /// <summary>The value that counts for a cluster option, by either of its names; null if not set.</summary>
+    /// <summary>
+    /// Returns the effective value of a cluster option by any of its names, or null if it is not set.
+    /// </summary>
     public string? Option(string name) => Cib.ClusterProperties.Value(Root, name);
 
-    /// <summary>Where the file does not say, only its last change counts as made without quorum.</summary>
+    /// <summary>
+    /// Reads and removes the record of the last change with quorum. If the file has none, only its last change counts
+    /// as made without quorum.
+    /// </summary>
     private static (long Epoch, ulong Ring) TakeLastQuorate(XElement root)
     {
         var mark = root.Element("status")?.Element(QuorateAttribute);
@@ -184,7 +198,10 @@ internal sealed class CibReplica(XElement root)
         return root;
     }
 
-    /// <summary>Either node of such a pair is the whole cluster while it is alone.</summary>
+    /// <summary>
+    /// Returns whether the cluster has at most two nodes, no witness, and ignores quorum. Either node then acts as the
+    /// whole cluster while it is alone.
+    /// </summary>
     private bool ServesAlone() => Option("no-quorum-policy") == "ignore" && WitnessCoordinator.HostOf(Root) is null
         && Configuration.Element("nodes")!.Elements().Count() <= 2;
 

@@ -5,18 +5,18 @@ using Buoy.Membership;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>A whole CIB on its way through the ring, in parts.</summary>
+/// <summary>Sends a whole CIB through the ring in parts, and reassembles it.</summary>
 internal sealed class CibTransfer(ControllerContext context)
 {
     private const int PartChars = 200_000, MaxParts = 1000;
     private readonly StringBuilder _text = new();
     private int _next;
 
-    /// <summary>Null: it is not complete, or cannot be read.</summary>
+    /// <summary>The reassembled CIB, or null if it is incomplete or cannot be parsed.</summary>
     public XElement? Received { get; private set; }
 
     /// <summary>Sends this node's CIB.</summary>
-    /// <param name="to">The member that has asked for it; null: all that need it.</param>
+    /// <param name="to">The member that has asked for it, or null for all that need it.</param>
     public static void Send(ControllerContext context, ClusterView view, uint? to, bool withHistory)
     {
         var cib = new XElement(context.Cib.Root);
@@ -31,7 +31,7 @@ internal sealed class CibTransfer(ControllerContext context)
         }
     }
 
-    /// <summary>True: this was the last part.</summary>
+    /// <summary>Adds a part. Returns true if it was the last one.</summary>
     public bool Add(CibMessage part)
     {
         if (part.Part != _next || part.Parts > MaxParts)

@@ -26,7 +26,7 @@ namespace Buoy.Cluster.Controller;
 /// </summary>
 public sealed class ClusterController
 {
-    /// <summary>A request that no tool sent: its response goes nowhere.</summary>
+    /// <summary>The ID of a request that no tool sent. Its response is discarded.</summary>
     public const long Nobody = -1;
 
     private const int MaxQueued = 100_000;
@@ -50,7 +50,8 @@ public sealed class ClusterController
         _context.Cib.Status.RemoveNodes();
         if (_context.Cib.Option("dc-version") is null)
         {
-            // Tools are answered before the cluster is established: an operator's first change must not meet these.
+            // Tools are served before the cluster is established. These options are set early, so that setting them
+            // does not collide with an operator's first change.
             _parts.Own.SetOptions(options.WatchdogMs > 0, options.DcVersion, options.ClusterName);
             _context.Cib.History = _context.Cib.History.With(_context.Cib.Root);
         }
@@ -72,7 +73,7 @@ public sealed class ClusterController
     /// <summary>no-quorum-policy says that quorum does not matter.</summary>
     public bool IgnoresQuorum => _state.IgnoresQuorum;
 
-    /// <summary>This node is the DC, and cannot decide anything.</summary>
+    /// <summary>This node is the DC, and its scheduler has failed.</summary>
     public bool SchedulerFails => _state.IsDc && _parts.Planner.Failure is not null;
 
     public uint NodeId => _context.NodeId;
@@ -82,13 +83,13 @@ public sealed class ClusterController
     /// <summary>Version of this node's replica.</summary>
     public CibVersion Version => _context.Cib.Version;
 
-    /// <summary>The replica; readers may look.</summary>
+    /// <summary>This node's replica of the CIB. Callers must only read it.</summary>
     public XElement Cib => _context.Cib.Root;
 
     /// <summary>Changes that lost in a merge, until they are dismissed.</summary>
     public IReadOnlyList<LostChange> Conflicts => _context.Cib.History.Conflicts;
 
-    /// <summary>Times a replica was found to differ.</summary>
+    /// <summary>How many times a replica was found to differ.</summary>
     public long Divergences => _parts.Replica.Divergences;
 
     /// <summary>
@@ -96,7 +97,10 @@ public sealed class ClusterController
     /// </summary>
     public bool AllKnow => _state.AllKnow;
 
-    /// <summary>The agreed view's ring, if all its members request a token that rests early.</summary>
+    /// <summary>
+    /// The ring of the agreed view if all its members ask for the token to pause as soon as all messages are delivered,
+    /// or else null.
+    /// </summary>
     public Membership.RingId? RestingRing
     {
         get
@@ -116,7 +120,7 @@ public sealed class ClusterController
     /// <summary>The time of the last event.</summary>
     public DateTimeOffset Wall => _context.Now.Wall;
 
-    /// <summary>Whether a floating IP without the parameter has <c>protection=auto</c>; false: it has none.</summary>
+    /// <summary>The protection mode of a floating IP that does not set the parameter <c>protection</c>.</summary>
     public ProtectionMode DefaultProtection => _context.Cib.DefaultProtection;
 
     /// <summary>All fencings that are known, the newest first.</summary>
@@ -125,7 +129,7 @@ public sealed class ClusterController
     /// <inheritdoc cref="MembershipReport.Fencing"/>
     public IReadOnlyList<FencingPreview>? FencingOutlooks() => _parts.Fencing.Outlooks.Current();
 
-    /// <summary>Stalls of this daemon before this time are settled with the other members.</summary>
+    /// <summary>Stalls of this daemon before this time have already been resolved with the other members.</summary>
     public long SleepsCountFrom => _parts.Stalls.SleepsCountFrom;
 
     /// <summary>Until then a node that has left the view may still own its floating IPs.</summary>
@@ -137,8 +141,8 @@ public sealed class ClusterController
     public long WatchdogWaitMs => _parts.Fencing.Watchdogs.WaitMs;
 
     /// <summary>
-    /// Whether the watchdog may be disarmed as the daemon exits. Not if resources still run, and the others will take
-    /// the node for lost: they would start them a second time.
+    /// Whether the watchdog may be disarmed as the daemon exits. It may not if resources still run and the other nodes
+    /// will consider this node lost, because they would start the resources a second time.
     /// </summary>
     public bool MayDisarm => !_parts.Runner.MayRunResources || !_parts.Fencing.Watchdogs.EndsWithoutQuorum
         || (_state.Quorate
@@ -149,10 +153,10 @@ public sealed class ClusterController
 
     public bool MayRunResources => _parts.Runner.MayRunResources;
 
-    /// <summary>What this daemon has seen since it started.</summary>
+    /// <summary>The counters of the failover history since this daemon started.</summary>
     public IEnumerable<KeyValuePair<string, long>> Counters => _parts.Failovers.Counters;
 
-    /// <summary>The latest failover that this node has seen to its end.</summary>
+    /// <summary>The latest failover whose completion this node has seen.</summary>
     public Control.FailoverRecord? LastFailover => _parts.Failovers.Last;
 
     /// <summary>Whether a failover is under way, or was just now.</summary>
@@ -166,7 +170,7 @@ public sealed class ClusterController
     /// <summary>Whether a member knows the second release's messages.</summary>
     public bool Knows(uint node) => _state.Knows(node);
 
-    /// <summary>The members that the configuration names, here or not.</summary>
+    /// <summary>The IDs of the nodes in the configuration, whether they are present or not.</summary>
     public IEnumerable<uint> KnownNodeIds() => _state.KnownNodeIds();
 
     /// <summary>MD5 of the replica: equal on all members after the same messages.</summary>
@@ -279,7 +283,8 @@ public sealed class ClusterController
                 }
                 else
                 {
-                    // Beyond the bound the replica is no longer the others': the next view's exchange brings it back.
+                    // Dropping a message makes this replica differ from the others. The next view's CIB exchange
+                    // repairs it.
                     _context.Drop($"message of node {sender} dropped: {MaxQueued} wait already");
                 }
 
@@ -369,7 +374,7 @@ public sealed class ClusterController
 
         if (m is not (WrittenMessage or StepMessage))
         {
-            // These change nothing that must be equal.
+            // The two excluded messages are not counted, because they change no replicated state.
             _state.Applied++;
         }
     }

@@ -9,7 +9,7 @@ using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>A message of the total order. Every member handles the same ones in the same order.</summary>
+/// <summary>A totally ordered message on the ring. Every member handles the same messages in the same order.</summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "k")]
 [JsonDerivedType(typeof(StateMessage), "state")]
 [JsonDerivedType(typeof(CibMessage), "cib")]
@@ -34,31 +34,37 @@ namespace Buoy.Cluster.Controller;
 [JsonDerivedType(typeof(FenceForgetMessage), "fence-forget")]
 public abstract record ClusterMessage;
 
-/// <summary>What a member brings into a view.</summary>
+/// <summary>The state that each member multicasts when a new view is installed.</summary>
 public sealed record StateMessage : ClusterMessage
 {
-    /// <summary>The view it is meant for; for another one it is dropped.</summary>
+    /// <summary>The ring of the view that the message belongs to. It is dropped in any other view.</summary>
     public required ulong RingSeq { get; init; }
     public required uint RingRep { get; init; }
     public required string Name { get; init; }
 
-    /// <summary>What it can be told (<see cref="ClusterProtocol"/>).</summary>
+    /// <summary>The sender's protocol version (<see cref="ClusterProtocol"/>).</summary>
     public int Protocol { get; init; }
     public required string FeatureSet { get; init; }
     public required string DcVersion { get; init; }
     public required string ClusterName { get; init; }
     public required CibVersion Version { get; init; }
 
-    /// <summary>The opposite of <see cref="CibReplica.HadQuorum"/>: who does not say so had quorum.</summary>
+    /// <summary>
+    /// The opposite of <see cref="CibReplica.HadQuorum"/>, so that a sender that omits it counts as having had quorum.
+    /// </summary>
     public bool ChangedAlone { get; init; }
 
-    /// <summary><see cref="CibReplica.QuorateEpoch"/>; null: quorum decides nothing in its configuration.</summary>
+    /// <summary>
+    /// The sender's <see cref="CibReplica.QuorateEpoch"/>, or null if quorum does not matter in its configuration.
+    /// </summary>
     public long? QuorateEpoch { get; init; }
 
     /// <summary><see cref="CibReplica.QuorateRing"/>.</summary>
     public ulong QuorateRing { get; init; }
 
-    /// <summary>Null: an earlier release, which does not merge.</summary>
+    /// <summary>
+    /// Identifies the sender's change history. Null if it runs an earlier release, which does not merge.
+    /// </summary>
     public HistoryMark? History { get; init; }
 
     /// <summary>The names of the nodes in its CIB.</summary>
@@ -72,16 +78,18 @@ public sealed record StateMessage : ClusterMessage
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool ProtectsKubernetes { get; init; }
 
-    /// <summary>Transition keys of starts in flight whose failure is still on its way to the members.</summary>
+    /// <summary>
+    /// The transition keys of starts in flight that have failed, but whose result has not reached the members yet.
+    /// </summary>
     public List<string>? FailedStarts { get; init; }
     public required string Digest { get; init; }
     public required bool Quorate { get; init; }
     public required int ExpectedVotes { get; init; }
 
-    /// <summary>Ids of the node list of its corosync.conf.</summary>
+    /// <summary>The node IDs in the node list of the sender's corosync.conf.</summary>
     public required List<uint> Configured { get; init; }
 
-    /// <summary>Past the start-up window: it takes part in a cluster that schedules.</summary>
+    /// <summary>The sender's start-up window is over, so it is part of a cluster that schedules resources.</summary>
     public required bool Established { get; init; }
 
     /// <summary>Its own <c>node_state</c>: each node is the authority for its operation history and transient
@@ -91,37 +99,39 @@ public sealed record StateMessage : ClusterMessage
     /// <summary>Operations that it is running.</summary>
     public required List<InFlight> InFlight { get; init; }
 
-    /// <summary>How long its daemon stood still since it last met the others, ms; 0: it did not.</summary>
+    /// <summary>How many ms the sender's daemon has stalled since it last synchronised with the others, or 0.</summary>
     public long SleptMs { get; init; }
 
     /// <summary>See <see cref="ViewInstalled.RightLeftMs"/>.</summary>
     public long RightLeftMs { get; init; }
 
-    /// <summary>It answers for a guarded address now.</summary>
+    /// <summary>The sender currently answers ARP for a guarded floating IP.</summary>
     public bool Speaks { get; init; }
 
     /// <summary>
-    /// Stops of what it runs, where it slept: each is carried out at once if another member, that was awake, runs the
-    /// same by now. Null: an older daemon.
+    /// The stops that a stalled sender offers for the resources it runs. Each is executed at once if a member that did
+    /// not stall has taken the resource over. Null if the sender is an older daemon.
     /// </summary>
     public List<InFlight>? Yields { get; init; }
 
-    /// <summary>The configuration that it has on its disk; null: an older daemon, which does not tell.</summary>
+    /// <summary>
+    /// The version of the configuration on the sender's disk, or null if it is an older daemon that does not report it.
+    /// </summary>
     public CibVersion? Written { get; init; }
 
-    /// <summary>Operations that it does well at once; 0: not known.</summary>
+    /// <summary>How many operations the sender can run at once, or 0 if unknown.</summary>
     public int ActionLimit { get; init; }
 
-    /// <summary>What it knows of fencing; an older daemon says nothing.</summary>
+    /// <summary>The sender's fencing state. An older daemon sends none.</summary>
     public FencingState Fencing { get; init; } = FencingState.None;
 
-    /// <summary>Other names that a stored CIB may have for it; null: an older daemon.</summary>
+    /// <summary>Other names that a stored CIB may have for the sender. Null if it is an older daemon.</summary>
     public List<string>? FormerNames { get; init; }
 
-    /// <summary>Its attributes that are not in the CIB.</summary>
+    /// <summary>The sender's node attributes that are not in the CIB.</summary>
     public AttributeState Attributes { get; init; } = AttributeState.None;
 
-    /// <summary>Wall clock, seconds.</summary>
+    /// <summary>The sender's wall clock time, in seconds.</summary>
     public required long At { get; init; }
 }
 
@@ -134,16 +144,20 @@ public sealed record HistoryMark(ulong Origin, ulong Digest);
 /// <param name="Action">What it is.</param>
 public sealed record InFlight(string TransitionKey, string Node, GraphAction Action);
 
-/// <summary>A whole CIB, in parts: to the members of a view that hold another, or to the one that asked (<see
-/// cref="For"/>).</summary>
+/// <summary>
+/// One part of a whole CIB. It is meant for the members of a view that have a different CIB, or for the one that asked
+/// for it (<see cref="For"/>).
+/// </summary>
 public sealed record CibMessage(ulong RingSeq, uint RingRep, uint? For, int Part, int Parts, string Text)
     : ClusterMessage;
 
-/// <summary>The start-up window is over: schedule with those that are here.</summary>
+/// <summary>
+/// Announces that the start-up window is over, so that scheduling begins with the nodes that are present.
+/// </summary>
 public sealed record EstablishMessage(long At) : ClusterMessage;
 
 /// <summary>Quorum changed without a change of the ring.</summary>
-/// <param name="RingSeq">The ring that it is true of; older releases do not say it.</param>
+/// <param name="RingSeq">The ring that the message refers to. Older releases do not send it.</param>
 public sealed record QuorumMessage(bool Quorate, ulong? RingSeq = null, uint? RingRep = null) : ClusterMessage;
 
 /// <summary>A change of the CIB, asked for by a tool on <paramref name="Origin"/>.</summary>
@@ -151,42 +165,49 @@ public sealed record ApplyMessage(
     uint Origin, long RequestId, List<CibOperation> Operations, string? Expect, string Client, string User, long At)
         : ClusterMessage
 {
-    /// <summary>Ids of conflicts. An earlier release sees a change without operations.</summary>
+    /// <summary>
+    /// The ids of the merge conflicts to dismiss. An earlier release sees only a change without operations.
+    /// </summary>
     public List<string>? Dismisses { get; init; }
 }
 
 /// <summary>The sender has the configuration of this version on its disk.</summary>
 public sealed record WrittenMessage(CibVersion Version) : ClusterMessage;
 
-/// <summary>The sender saw a step of the failover under way, for everybody's record of it.</summary>
-/// <param name="AgoMs">It happened so long before it was sent.</param>
-/// <param name="OutageMs">It ended an outage of this length.</param>
+/// <summary>Reports a step of the current failover, for every member's failover history.</summary>
+/// <param name="AgoMs">How many ms before the message was sent the step happened.</param>
+/// <param name="OutageMs">The length of the outage that the step ended, in ms.</param>
 public sealed record StepMessage(string What, long? AgoMs = null, long? OutageMs = null) : ClusterMessage
 {
-    /// <summary>The step is a takeover of which the ring has seen nothing, so it has a record of its own.</summary>
+    /// <summary>
+    /// Set if the step is a takeover that caused no membership change. It then gets a record of its own, with this
+    /// cause.
+    /// </summary>
     public string? Cause { get; init; }
 }
 
-/// <summary>Forget failures and history of a resource (null = all) on a node (null = all).</summary>
+/// <summary>
+/// Clears the failures and the history of a resource on a node. Null means all resources or all nodes.
+/// </summary>
 public sealed record CleanupMessage(uint Origin, long RequestId, string? Resource, string? Node) : ClusterMessage;
 
 /// <summary>
-/// Why a resource failed on a node is over: its failures there are forgotten. Where that is a guess, the DC says so
-/// once a try costs nothing (<see cref="Transitions.StartRetries"/>).
+/// Announces that the cause of a resource's failure on a node is gone, so its failures there are cleared. If that is
+/// only a guess, the DC sends it once a retry costs nothing (<see cref="Transitions.StartRetries"/>).
 /// </summary>
 public sealed record FailureOverMessage(string Node, string Resource, bool IsGuess = false) : ClusterMessage;
 
-/// <summary>A node wants to stop: its resources go elsewhere, then it is told to leave.</summary>
+/// <summary>A node asks to shut down. Its resources are moved, and then the DC orders it to leave.</summary>
 public sealed record ShutdownMessage(uint NodeId, long At) : ClusterMessage;
 
 /// <summary>
-/// The DC's order to carry out an action of its transition. It only holds in the view in which it was given: what is
-/// delivered in another one is carried out by nobody, and the DC of that view decides anew.
+/// The DC's order to execute an action of its transition. It is valid only in the view in which it was sent. If it is
+/// delivered in another view, nobody executes it, and that view's DC computes a new transition.
 /// </summary>
 public sealed record ActionMessage(ulong RingSeq, uint RingRep, string Uuid, int Transition, GraphAction Action,
     string Digest) : ClusterMessage
 {
-    /// <summary>As the history writes it.</summary>
+    /// <summary>The transition key, in the form that the operation history uses.</summary>
     [JsonIgnore]
     public string TransitionKey => $"{Action.Id}:{Transition}:{Action.TargetRc}:{Uuid}";
 }
@@ -206,25 +227,29 @@ public sealed record ResultMessage : ClusterMessage
     public required OperationStatus Status { get; init; }
     public required string ExitReason { get; init; }
 
-    /// <summary>Wall clock of the start, and of the result, seconds.</summary>
+    /// <summary>The wall clock time of the start, in seconds. <see cref="At"/> is that of the result.</summary>
     public required long Started { get; init; }
     public required long At { get; init; }
     public required long ExecMs { get; init; }
     public required long QueueMs { get; init; }
     public required string Digest { get; init; }
 
-    /// <summary>Parameters whose change needs a restart, and the digest of these alone; null: the agent does not
-    /// reload.</summary>
+    /// <summary>
+    /// The parameters whose change needs a restart, or null if the agent cannot reload. <see cref="RestartDigest"/>
+    /// covers only these.
+    /// </summary>
     public string? ForceRestart { get; init; }
     public string? RestartDigest { get; init; }
 
-    /// <summary>Parameters that copies of the CIB may hide, and the digest without them.</summary>
+    /// <summary>
+    /// The private parameters, which copies of the CIB may hide. <see cref="SecureDigest"/> leaves them out.
+    /// </summary>
     public string? SecureParams { get; init; }
     public string? SecureDigest { get; init; }
     public string? MigrateSource { get; init; }
     public string? MigrateTarget { get; init; }
 
-    /// <summary>For people.</summary>
+    /// <summary>Returns the result as text for users.</summary>
     public string Outcome() => Status switch
     {
         OperationStatus.Timeout => "timed out",
@@ -249,8 +274,8 @@ public sealed record ResultMessage : ClusterMessage
 }
 
 /// <summary>
-/// The DC found nothing left to do. <see cref="Applied"/> counts the messages of the view that it had handled; where
-/// the receiver has handled as many, nothing came between, and version and digest must be equal.
+/// The DC found nothing left to do. <see cref="Applied"/> is how many of the view's messages it had handled. If the
+/// receiver has handled the same number, no message came in between, so version and digest must be equal.
 /// </summary>
 public sealed record IdleMessage(ulong RingSeq, uint RingRep, long Applied, CibVersion Version, string Digest)
     : ClusterMessage;
@@ -273,7 +298,7 @@ internal sealed partial class ClusterJson : JsonSerializerContext
     public static byte[] Encode(ClusterMessage message) => JsonSerializer.SerializeToUtf8Bytes(message,
         Ring.ClusterMessage);
 
-    /// <summary>Reads a message; null and a reason where it is none.</summary>
+    /// <summary>Decodes a message. Returns null and a reason if the payload is invalid.</summary>
     public static ClusterMessage? Decode(ReadOnlySpan<byte> payload, out string? reason)
     {
         try

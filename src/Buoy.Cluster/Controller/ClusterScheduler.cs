@@ -5,7 +5,7 @@ using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>The scheduler of real clusters.</summary>
+/// <summary>The scheduler that production uses.</summary>
 public sealed class ClusterScheduler : IClusterScheduler
 {
     /// <inheritdoc/>

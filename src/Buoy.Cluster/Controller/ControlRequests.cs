@@ -10,7 +10,9 @@ using Buoy.Control;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>Checks what local tools ask, and responds or hands the request to the part that does.</summary>
+/// <summary>
+/// Checks the requests of local tools, and answers them or passes them to the responsible part of the controller.
+/// </summary>
 internal sealed class ControlRequests(
     ControllerContext context, ViewState state, DeferredChanges heldChanges, FailureCleanup cleanup,
     IdleWaiters waiters,
@@ -25,7 +27,7 @@ internal sealed class ControlRequests(
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // A request changes the replica only by the messages that it sends.
+            // It is safe to continue, because a request changes the replica only through the messages that it sends.
             context.Fault("request", e);
             context.Refuse(id, ControlStatus.Error, $"a fault of this program: {e.Message}");
         }
@@ -123,7 +125,8 @@ internal sealed class ControlRequests(
 
         if (state.Established && operations.All(static o => o.Section == "status"))
         {
-            // Agents run by now, and their node attributes are wanted within their operation's time.
+            // Status changes are not deferred: agents are running by now, and need their node attributes set within
+            // their operation's timeout.
             trial.Submit(change);
             return;
         }
@@ -155,7 +158,7 @@ internal sealed class ControlRequests(
         }
     }
 
-    /// <summary>The access rules that hold for the one who asks; null where he may do everything.</summary>
+    /// <summary>Returns the ACLs that apply to the requesting user, or null if the user is unrestricted.</summary>
     private CibAccess? Access(ControlRequest r)
     {
         var access = CibAccess.Of(context.Cib.Root, r.Arguments.GetValueOrDefault("user", "root"),
@@ -167,7 +170,9 @@ internal sealed class ControlRequests(
         return isPlainReader ? null : access;
     }
 
-    /// <summary>Histories and transient attributes are the status section's.</summary>
+    /// <summary>
+    /// Returns whether the user may write the status section, which holds operation histories and transient attributes.
+    /// </summary>
     private bool MayChangeStatus(CibAccess access)
     {
         var after = new XElement(context.Cib.Root);
@@ -175,7 +180,10 @@ internal sealed class ControlRequests(
         return access.Refusal(context.Cib.Root, after) is null;
     }
 
-    /// <summary>What he may not do of a change; a change that fails anyway says so itself.</summary>
+    /// <summary>
+    /// Returns why the ACLs forbid a change, or null. An invalid change also gives null, since it fails later with its
+    /// own error.
+    /// </summary>
     private string? Denied(CibAccess access, List<CibOperation> operations)
     {
         try

@@ -6,8 +6,8 @@ using Buoy.Control;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// What the parts of a controller have in common: the replica, the members, the moment, and where they put what is to
-/// be done.
+/// The state that the parts of a controller share: the replica, the members, the current time, and the list of effects
+/// to be carried out.
 /// </summary>
 internal sealed class ControllerContext(ControllerOptions options)
 {
@@ -19,16 +19,16 @@ internal sealed class ControllerContext(ControllerOptions options)
 
     public CibReplica Cib { get; } = new(new XElement(options.InitialCib));
 
-    /// <summary>Of the event that is being handled.</summary>
+    /// <summary>The effects of the event that is being handled.</summary>
     public List<ControllerEffect> Effects { get; } = [];
 
-    /// <summary>When that event came.</summary>
+    /// <summary>The time of the event that is being handled.</summary>
     public ControllerTime Now { get; set; }
 
     /// <summary>The members' names.</summary>
     public SortedDictionary<uint, string> Names { get; } = [];
 
-    /// <summary>A name each, so that setting one again moves it; ms.</summary>
+    /// <summary>The deadlines in monotonic ms, by name. Setting a name again moves its deadline.</summary>
     public SortedDictionary<string, long> Deadlines { get; } = new(StringComparer.Ordinal);
 
     /// <summary>A <see cref="TurnEnded"/> event is on its way.</summary>
@@ -42,7 +42,7 @@ internal sealed class ControllerContext(ControllerOptions options)
 
     public bool IsMember(string name) => Names.ContainsValue(name);
 
-    /// <summary>To every member, in the total order.</summary>
+    /// <summary>Multicasts a message to every member, in total order.</summary>
     public void Send(ClusterMessage m) => Effects.Add(new Multicast(ClusterJson.Encode(m)));
 
     public void Log(LogTopic topic, string text) => Effects.Add(new LogRecord(topic, text));
@@ -73,7 +73,9 @@ internal sealed class ControllerContext(ControllerOptions options)
     public void Refuse(long id, int status, string text) =>
         Effects.Add(new RespondToControl(id, new ControlResponse(status, "", text)));
 
-    /// <summary>A duration of the CIB (Pacemaker Explained: number and unit, bare = seconds) in ms, or the
-    /// default.</summary>
+    /// <summary>
+    /// Returns a cluster option's duration in ms, or the default. The format is that of Pacemaker Explained: a number
+    /// with a unit, or seconds without one.
+    /// </summary>
     public long Duration(string option, long defaultMs) => CibTime.Milliseconds(Cib.Option(option)) ?? defaultMs;
 }

@@ -3,13 +3,13 @@ using Buoy.Cib;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>Carries out CIB operations on a copy; throws <see cref="CibException"/> where one cannot be.</summary>
-/// <param name="cib">The CIB; may be changed.</param>
-/// <param name="operations">In order.</param>
+/// <summary>Applies CIB operations to a copy. Throws <see cref="CibException"/> if one fails.</summary>
+/// <param name="cib">The CIB, which the editor may change.</param>
+/// <param name="operations">The operations, in the order in which they are applied.</param>
 /// <returns>The CIB after them; its version numbers are set by the controller.</returns>
 public delegate XElement CibEditor(XElement cib, IReadOnlyList<CibOperation> operations);
 
-/// <summary>What a controller is made of.</summary>
+/// <summary>The settings and dependencies of a controller.</summary>
 public sealed record ControllerOptions
 {
     public required uint NodeId { get; init; }
@@ -24,7 +24,7 @@ public sealed record ControllerOptions
     /// <summary>Ids of corosync.conf's node list; empty without one.</summary>
     public IReadOnlyList<uint> ConfiguredNodes { get; init; } = [];
 
-    /// <summary>Names this run of this daemon in transition keys.</summary>
+    /// <summary>Identifies this run of the daemon in transition keys.</summary>
     public required string TransitionUuid { get; init; }
     public required IClusterScheduler Scheduler { get; init; }
     public required CibEditor Editor { get; init; }
@@ -32,10 +32,13 @@ public sealed record ControllerOptions
     /// <summary>The CIB as it was found on disk.</summary>
     public required XElement InitialCib { get; init; }
 
-    /// <summary>What earlier daemons have kept by <see cref="StoreParameters"/> since the machine booted.</summary>
+    /// <summary>
+    /// The parameters that earlier runs of the daemon have stored with <see cref="StoreParameters"/> since the machine
+    /// booted.
+    /// </summary>
     public IReadOnlyList<Transitions.ParameterSet> RunningParameters { get; init; } = [];
 
-    /// <summary>What dc-version says.</summary>
+    /// <summary>The value of the cluster property dc-version.</summary>
     public string DcVersion { get; init; } = "0.1.0-buoy";
 
     /// <summary>
@@ -47,13 +50,13 @@ public sealed record ControllerOptions
     /// <summary>The node joins in standby, until an operator brings it online.</summary>
     public bool StartsInStandby { get; init; }
 
-    /// <summary>Operations that this node does well at once; 0: no limit.</summary>
+    /// <summary>How many operations this node can run at once, or 0 for no limit.</summary>
     public int ActionLimit { get; init; }
 
-    /// <summary>The time after which this node's watchdog ends it when nobody feeds it, ms; 0: it has none.</summary>
+    /// <summary>After how many ms without feeding the watchdog resets this node, or 0 if it has no watchdog.</summary>
     public long WatchdogMs { get; init; }
 
-    /// <summary>The previous daemon ended without disarming the watchdog, and its resources may still run.</summary>
+    /// <summary>The previous daemon exited without disarming the watchdog, and its resources may still run.</summary>
     public bool WatchdogWasLeftArmed { get; init; }
 
     /// <summary>How long an orderly stop may take, ms (shutdown-escalation replaces it where the CIB sets

@@ -3,19 +3,21 @@ using Buoy.Cluster.Controller.Validation;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// Changes that a daemon is asked for in its first moments. It is alone until the others answer, and then it takes
-/// their CIB: what it had changed and acknowledged meanwhile would be lost.
+/// Holds the changes that are requested just after a daemon's start. The daemon is alone until the others respond, and
+/// then adopts their CIB, so changes that it had applied and acknowledged meanwhile would be lost.
 /// </summary>
 internal sealed class DeferredChanges(ControllerContext context, ChangeDryRun trial)
 {
     public const string Deadline = "held-changes";
 
-    /// <summary>Members that are there answer within a tenth of this. After it the node is alone indeed.</summary>
+    /// <summary>
+    /// The longest wait in ms. Running members respond within a tenth of this, so after it the node really is alone.
+    /// </summary>
     public const int MaxMs = 2000;
 
     /// <summary>
-    /// Instead of <see cref="MaxMs"/> while nodes that the CIB names are away: a busy machine or a port that a switch
-    /// still blocks makes them late, and they are likely to have the newer CIB.
+    /// Replaces <see cref="MaxMs"/> while nodes that the CIB names are absent. A busy machine or a switch port that
+    /// still blocks can delay them, and they are likely to have the newer CIB.
     /// </summary>
     public const int MaxForKnownMs = 10_000;
 
@@ -25,13 +27,13 @@ internal sealed class DeferredChanges(ControllerContext context, ChangeDryRun tr
     /// <summary>Whether changes wait.</summary>
     public bool Any => _held.Count > 0;
 
-    /// <summary>The change goes out with <see cref="WaitUntil"/>.</summary>
+    /// <summary>Holds a change until <see cref="WaitUntil"/> submits it.</summary>
     public void Add(ApplyMessage change) => _held.Add(change);
 
-    /// <summary>Who asked has given up, and believes that the change is not made.</summary>
+    /// <summary>Drops a change whose client has disconnected, and so believes that it was not made.</summary>
     public void Forget(long request) => _held.RemoveAll(c => c.RequestId == request);
 
-    /// <summary>Sets the end of the wait. Null: it is over, and the changes go out in their order.</summary>
+    /// <summary>Sets the end of the wait. With null the wait is over, and the changes are submitted in order.</summary>
     public void WaitUntil(long? until)
     {
         if (until is not null)
@@ -45,10 +47,13 @@ internal sealed class DeferredChanges(ControllerContext context, ChangeDryRun tr
         context.Deadlines.Remove(Deadline);
     }
 
-    /// <summary>A change that was asked for here has been made, though the quorum is missing.</summary>
+    /// <summary>Counts a local change that was applied without quorum.</summary>
     public void MadeWithoutQuorum() => _madeWithoutQuorum++;
 
-    /// <summary>A view is agreed on. If another node's configuration replaces this node's, the log warns.</summary>
+    /// <summary>
+    /// Called when a view is agreed on. Logs a warning if another node's configuration replaces changes that were made
+    /// here without quorum.
+    /// </summary>
     public void Met(string? replacedBy, bool quorate)
     {
         if (replacedBy is not null && _madeWithoutQuorum > 0)

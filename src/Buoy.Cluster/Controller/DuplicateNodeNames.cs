@@ -13,7 +13,7 @@ internal static class DuplicateNodeNames
     public static bool AreHandledBy(IEnumerable<StateMessage> members) =>
         members.All(static s => s.Protocol > ClusterProtocol.Fifth);
 
-    /// <summary>The members that have the name of one that was there before them.</summary>
+    /// <summary>Returns the members that have the same name as one that joined before them.</summary>
     public static List<uint> Clones(ClusterView view, IReadOnlyDictionary<uint, StateMessage> states)
     {
         if (!AreHandledBy(states.Values))
@@ -25,9 +25,13 @@ internal static class DuplicateNodeNames
             .GroupBy(m => states[m.NodeId].Name, static m => m.NodeId).SelectMany(static same => same.Skip(1))];
     }
 
-    /// <summary>Removes the absent nodes' entries that have a member's name. True: there was one.</summary>
+    /// <summary>
+    /// Removes the entries of absent nodes that have a member's name. Returns true if there were any.
+    /// </summary>
     /// <param name="section">The status, or the configuration's nodes.</param>
-    /// <param name="inherits">The member gets their attributes, unless it has some of its own.</param>
+    /// <param name="inherits">
+    /// Gives the removed entry's attributes to the member, unless it has some of its own.
+    /// </param>
     public static bool RemoveAbsent(XElement section, IReadOnlyDictionary<uint, string> members, bool inherits)
     {
         var replaced = (from entry in section.Elements()

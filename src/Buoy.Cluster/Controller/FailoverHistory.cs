@@ -12,11 +12,16 @@ internal sealed class FailoverHistory(ControllerContext context)
     private const int MaxRecords = 64;
     private const int MaxSteps = 64;
 
-    /// <summary>What is seen so long after the cluster came to rest still belongs to the failover, ms.</summary>
+    /// <summary>
+    /// A step that is seen up to this many ms after the cluster became idle still belongs to the failover.
+    /// </summary>
     private const int LateStepMs = 10_000;
     private readonly List<FailoverRecord> _records = [];
 
-    /// <summary>An early takeover comes before the ring has decided, so its outage waits for the record.</summary>
+    /// <summary>
+    /// Outages that wait for their record to be opened, because an early takeover happens before the membership
+    /// changes.
+    /// </summary>
     private readonly SortedDictionary<string, OutageSeen> _outages = new(StringComparer.Ordinal);
     private long _views;
     private long _failovers;
@@ -27,7 +32,7 @@ internal sealed class FailoverHistory(ControllerContext context)
     /// <summary>The record closed last, and until when a client's first response still belongs to it.</summary>
     private (OpenedRecord Record, long Until)? _closed;
 
-    /// <summary>What this daemon has seen since it started.</summary>
+    /// <summary>The numbers of views and failovers, and the total failover time, since this daemon started.</summary>
     public IEnumerable<KeyValuePair<string, long>> Counters =>
     [
         new("cluster.views", _views), new("cluster.failovers", _failovers),
@@ -43,7 +48,10 @@ internal sealed class FailoverHistory(ControllerContext context)
 
     public void NoteOutage(OutageSeen outage) => _outages[outage.Resource] = outage;
 
-    /// <summary>A takeover that ends before the token is lost changes no view, and would be in no record.</summary>
+    /// <summary>
+    /// Records an early takeover that was undone before the token was lost. It changes no view, and would otherwise be
+    /// in no record.
+    /// </summary>
     public void OnGivenBack(string resource)
     {
         if (_open is not { Tentative: false } && _outages.Remove(resource, out var outage)
@@ -56,7 +64,7 @@ internal sealed class FailoverHistory(ControllerContext context)
         }
     }
 
-    /// <summary>A view that lacks a member opens a record.</summary>
+    /// <summary>Opens a record if a member has left the view.</summary>
     public void OnView(ClusterView view)
     {
         _views++;
@@ -75,7 +83,9 @@ internal sealed class FailoverHistory(ControllerContext context)
         Step("view installed");
     }
 
-    /// <summary>A failover may begin now. The record is dropped if nothing has to be done.</summary>
+    /// <summary>
+    /// Opens a record for an event that may start a failover. It is dropped if the scheduler finds nothing to do.
+    /// </summary>
     public void OpenTentative(string cause) => Open(cause, context.Now.ExactMs, tentative: true);
 
     /// <summary>Attributes change often, so one is the cause of a failover only if a resource is stopped.</summary>
@@ -102,7 +112,7 @@ internal sealed class FailoverHistory(ControllerContext context)
         Add(_open, what);
     }
 
-    /// <summary>A step that a member saw; it may say so again.</summary>
+    /// <summary>Adds a step that a member reported, unless the record already has it.</summary>
     public void NoteStep(StepMessage step)
     {
         var record = step.Cause is { } cause
@@ -134,7 +144,7 @@ internal sealed class FailoverHistory(ControllerContext context)
 
     /// <param name="cause">What happened.</param>
     /// <param name="firstSignMs">Monotonic ms of its first sign.</param>
-    /// <param name="tentative">Forgotten again where nothing had to be done.</param>
+    /// <param name="tentative">The record is dropped if the scheduler finds nothing to do.</param>
     private void Open(string cause, double firstSignMs, bool tentative)
     {
         if (_open is { Tentative: false } || (_open is not null && tentative))
@@ -154,7 +164,10 @@ internal sealed class FailoverHistory(ControllerContext context)
     private StepMessage StepOf(OutageSeen outage) =>
         new($"{outage.Resource} answered", context.Now.Ms - outage.EndedMs, outage.EndedMs - outage.BeganMs);
 
-    /// <summary>The floating IPs of one pause share a record.</summary>
+    /// <summary>
+    /// Returns the record for a takeover that was undone. All floating IPs that were taken over during the same stall
+    /// share one record.
+    /// </summary>
     private OpenedRecord Undone(string cause, double firstSignMs)
     {
         if (_closed?.Record is { } last && last.Cause == cause

@@ -3,15 +3,17 @@ using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>What the controller needs of the scheduler: a pure function and its company.</summary>
+/// <summary>The controller's interface to the scheduler. Its methods have no side effects.</summary>
 public interface IClusterScheduler
 {
-    /// <summary>Decides: the CIB with status and the time in, the transition out.</summary>
+    /// <summary>Computes the transition for a CIB with its status at the given time.</summary>
     Transition Compute(XElement cib, DateTimeOffset now);
 
-    /// <summary>Sentences about what in this CIB the scheduler cannot honour; empty = nothing.</summary>
+    /// <summary>Returns a message for each thing in the CIB that the scheduler does not support.</summary>
     IReadOnlyList<string> UnsupportedFeatures(XElement cib);
 
-    /// <summary>Why a resource is where it is, for people; null where the CIB has no such resource.</summary>
+    /// <summary>
+    /// Explains to a user why a resource is placed where it is. Returns null if the CIB has no such resource.
+    /// </summary>
     string? Explain(XElement cib, DateTimeOffset now, string resource);
 }

@@ -1,23 +1,28 @@
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// How long a majority lets this node speak for its addresses. A view says who had quorum when it was given, and no
-/// time is promised for the next one: a node that cannot agree with the others keeps its old view for seconds, while
-/// they go on without it. So the right ends by itself unless enough members keep showing that they are on this ring.
+/// The lease under which a majority lets this node answer ARP for its floating IPs. A view shows only who had quorum
+/// when it was installed, and the next one can take any time: a node that cannot agree with the others keeps its old
+/// view for seconds while they go on without it. So the lease expires unless enough members keep showing that they are
+/// on this ring.
 /// </summary>
-/// <param name="backedAt">When they did last; <see cref="long.MaxValue"/>: nobody is needed.</param>
+/// <param name="backedAt">
+/// Returns when they last showed it, or <see cref="long.MaxValue"/> if no other member is needed.
+/// </param>
 internal sealed class MajorityLease(Func<long> backedAt)
 {
-    /// <summary>The guard's lease: a shorter right would silence a daemon that is late sooner than that does.</summary>
+    /// <summary>
+    /// The length of the guard's lease. A shorter majority lease would mute a late daemon sooner than the guard does.
+    /// </summary>
     private const int MinMs = 1000;
 
-    /// <summary>The ring's token: so long a member may be silent, and the ring still waits for it.</summary>
+    /// <summary>The token timeout, which is how long the ring waits for a member that does not respond.</summary>
     public int TokenMs { get; set; }
 
-    /// <summary>Resources stop where quorum is lost.</summary>
+    /// <summary>The lease applies, because resources stop when quorum is lost.</summary>
     public bool Applies { get; set; }
 
-    /// <summary>Its end; <see cref="long.MaxValue"/>: there is none.</summary>
+    /// <summary>When the lease expires, or <see cref="long.MaxValue"/> if it does not.</summary>
     public long Until
     {
         get
@@ -32,8 +37,9 @@ internal sealed class MajorityLease(Func<long> backedAt)
     }
 
     /// <summary>
-    /// How long a node that this one has left may still have its right from this one. Nobody waits for a node that is
-    /// silent: mostly it is dead, and else it loses its own ring in the same time.
+    /// Returns for how many more ms a node that this one has parted from may hold a lease that this one backed. There
+    /// is no wait for a node that has stopped responding: it is usually dead, and otherwise loses its own ring in the
+    /// same time.
     /// </summary>
     /// <param name="partedAt">See <see cref="Membership.IClusterEngine.PartedAt"/>.</param>
     public static long LeftMs(long partedAt, int tokenMs, long now) =>

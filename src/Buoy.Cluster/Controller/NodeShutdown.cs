@@ -39,7 +39,7 @@ internal sealed class NodeShutdown(
         context.Send(new ShutdownMessage(context.NodeId, context.WallSeconds));
     }
 
-    /// <summary>A new view may have lost the wish: say it again.</summary>
+    /// <summary>Repeats the shutdown request, which may have been lost in the change of view.</summary>
     public void Resume()
     {
         if (_shuttingDown)

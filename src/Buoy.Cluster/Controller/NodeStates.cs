@@ -7,7 +7,7 @@ namespace Buoy.Cluster.Controller;
 /// <summary>Writes what the members of a view have reported into the status. The same on every member.</summary>
 internal sealed class NodeStates(ControllerContext context, ShutdownLocks locks)
 {
-    /// <summary>Node states, each node's own history, the DC and its quorum.</summary>
+    /// <summary>Writes the node states, each node's own history, the DC and the DC's quorum into the CIB.</summary>
     public void Integrate(SortedDictionary<uint, StateMessage> states, uint dc)
     {
         bool changed = false;
@@ -40,7 +40,7 @@ internal sealed class NodeStates(ControllerContext context, ShutdownLocks locks)
         }
     }
 
-    /// <summary>True: it has changed.</summary>
+    /// <summary>Sets have-quorum. Returns true if it changed.</summary>
     public bool SetQuorum(bool quorate) => SetRoot("have-quorum", quorate ? "1" : "0");
 
     private XElement? Read(string text)

@@ -5,8 +5,8 @@ using Buoy.Cib.Joining;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// What the controller writes into the configuration by itself, as Pacemaker's does: the nodes and
-/// cib-bootstrap-options.
+/// Writes the parts of the configuration that the controller maintains itself, as Pacemaker's controller does: the
+/// nodes and cib-bootstrap-options.
 /// </summary>
 internal sealed class OwnConfiguration(ControllerContext context)
 {
@@ -15,7 +15,9 @@ internal sealed class OwnConfiguration(ControllerContext context)
     private StateMessage? _dc;
     private bool _hasSentStandby, _keepsOneOfAName;
 
-    /// <summary>The members of a view have agreed. All use the DC's values, where their own could differ.</summary>
+    /// <summary>
+    /// Called when the members of a view have agreed. All use the DC's values, since their own could differ.
+    /// </summary>
     public void OnView(IReadOnlyDictionary<uint, StateMessage> states, uint dc)
     {
         _dc = states[dc];
@@ -26,8 +28,10 @@ internal sealed class OwnConfiguration(ControllerContext context)
         }
     }
 
-    /// <summary>True: the configuration has changed.</summary>
-    /// <param name="renames">Every member follows the former names of nodes.</param>
+    /// <summary>
+    /// Brings the nodes and the bootstrap options up to date. Returns true if the configuration changed.
+    /// </summary>
+    /// <param name="renames">Also replaces the nodes' former names. Every member must support that.</param>
     public bool Ensure(bool renames)
     {
         bool changed = false;
@@ -62,12 +66,14 @@ internal sealed class OwnConfiguration(ControllerContext context)
         return SetOptions(_dc!.Fencing.Watchdog, _dc.DcVersion, _dc.ClusterName) | changed;
     }
 
-    /// <summary>True: one has changed.</summary>
+    /// <summary>Sets the bootstrap options. Returns true if one changed.</summary>
     public bool SetOptions(bool watchdog, string version, string cluster) =>
         SetOption("have-watchdog", watchdog ? "true" : "false") | SetOption("dc-version", version)
         | SetOption("cluster-infrastructure", "corosync") | (cluster.Length > 0 && SetOption("cluster-name", cluster));
 
-    /// <summary>For members that do not follow former names: this node renames itself as a tool would.</summary>
+    /// <summary>
+    /// Sends the renaming of this node as an ordinary change, for members that do not replace former names themselves.
+    /// </summary>
     public void SendRenaming()
     {
         var options = context.Options;
@@ -85,7 +91,9 @@ internal sealed class OwnConfiguration(ControllerContext context)
         }
     }
 
-    /// <summary>The standby with which this node has joined becomes the permanent attribute that tools end.</summary>
+    /// <summary>
+    /// Turns the transient standby attribute with which this node joined into a permanent one, which tools can clear.
+    /// </summary>
     public void SendStandby()
     {
         string key = ControllerContext.NodeKey(context.NodeId);

@@ -4,18 +4,19 @@ using Buoy.Cib;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// A node that corosync.conf gives no name was once called by its address, or by its host name without the domain. What
-/// the configuration says of that name is meant for the node: it follows to its present name. (A node that an
-/// administrator renames keeps its attributes and its state, which go by its id; constraints on the old name are his to
-/// change, as with Pacemaker.)
+/// Updates references to a node's former name. Earlier releases named a node that has no name in corosync.conf by its
+/// address, or by its host name without the domain. References to that name mean the node, so they get its current
+/// name. A node that an administrator renames is different: it keeps its attributes and state, which go by its id, but
+/// the administrator must update the constraints, as with Pacemaker.
 /// </summary>
 internal static class PreviousNodeNames
 {
     /// <summary>
-    /// Renames a node where constraints, rules, fencing levels and host maps name it. True: something changed.
+    /// Renames a node in constraints, rules, fencing levels and host maps. Returns true if anything changed.
     /// </summary>
-    /// <param name="inDoubt">Receives the ids of texts that still have the old name, which only a person can
-    /// judge.</param>
+    /// <param name="inDoubt">
+    /// Receives the ids of host lists that still have the old name. Only a person can decide whether to change them.
+    /// </param>
     public static bool Replace(XElement configuration, string former, string name, ICollection<string> inDoubt)
     {
         if (configuration.Element("nodes")!.Elements("node").Any(n => n.NodeName == former))
@@ -52,7 +53,9 @@ internal static class PreviousNodeNames
         return changed;
     }
 
-    /// <summary>NODE:PORT[,PORT], parted by blanks or semicolons.</summary>
+    /// <summary>
+    /// Renames a node in a pcmk_host_map, whose entries are NODE:PORT[,PORT] separated by blanks or semicolons.
+    /// </summary>
     private static bool ReplaceInMap(XAttribute? map, string former, string name)
     {
         string text = " " + map?.Value;

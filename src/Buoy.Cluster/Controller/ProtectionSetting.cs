@@ -8,13 +8,15 @@ namespace Buoy.Cluster.Controller;
 /// <summary>The values of IPaddr2's parameter <c>protection</c>.</summary>
 public enum ProtectionMode
 {
-    /// <summary>Connections end with their node. Servers see the node's address.</summary>
+    /// <summary>Connections are lost when their node fails. Servers see the node's address.</summary>
     Off,
 
     /// <summary>As <see cref="Auto"/>, but only for Kubernetes API servers.</summary>
     Kubernetes,
 
-    /// <summary>As <see cref="On"/>, but not for servers that are known to judge clients by address.</summary>
+    /// <summary>
+    /// As <see cref="On"/>, but not for servers that are known to decide by their clients' addresses.
+    /// </summary>
     Auto,
 
     /// <summary>Connections outlive their node. Servers see the floating IP.</summary>
@@ -23,8 +25,8 @@ public enum ProtectionMode
 
 /// <summary>The connection protection of one floating IP.</summary>
 /// <param name="Resource">Its IPaddr2 resource.</param>
-/// <param name="IsGiven">The configuration names the mode; false: it is the default.</param>
-/// <param name="Problem">Why the given value is not understood. The mode is off then.</param>
+/// <param name="IsGiven">True if the configuration sets the mode, false if it is the default.</param>
+/// <param name="Problem">Why the configured value is invalid. The mode is then off.</param>
 public sealed record ProtectionSetting(
     string Resource, IPAddress Address, ProtectionMode Mode, bool IsGiven, string? Problem = null)
 {
@@ -34,14 +36,14 @@ public sealed record ProtectionSetting(
     /// <summary>All nodes have the address.</summary>
     public bool IsShared { get; init; }
 
-    /// <summary>As text, so that equal settings compare equal.</summary>
+    /// <summary>The parameter <c>port_map</c>. It is kept as text, so that equal settings compare equal.</summary>
     public string? PortMaps { get; init; }
 
     /// <summary>It has guard=false, and so no rules in the kernel.</summary>
     public bool IsUnguarded { get; init; }
 
     /// <summary>The mode of a floating IP without the parameter.</summary>
-    /// <param name="variable">BUOY_SPLICE on this node; null: not set.</param>
+    /// <param name="variable">The value of BUOY_SPLICE on this node, or null if it is not set.</param>
     /// <param name="ofCluster">See <see cref="CibReplica.DefaultProtection"/>.</param>
     public static ProtectionMode Default(bool? variable, ProtectionMode ofCluster) =>
         variable == true ? ProtectionMode.On : ofCluster;
@@ -74,7 +76,7 @@ public sealed record ProtectionSetting(
         return found;
     }
 
-    /// <summary>Null: no mode has this name.</summary>
+    /// <summary>Returns null if no mode has this name.</summary>
     public static ProtectionMode? Parse(string text) => text.ToLowerInvariant() switch
     {
         "kubernetes" => ProtectionMode.Kubernetes,

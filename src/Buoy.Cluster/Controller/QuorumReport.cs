@@ -2,7 +2,9 @@ using Buoy.Cluster.Controller.Transitions;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>The DC reports its quorum, and every member writes it into the CIB at the same place.</summary>
+/// <summary>
+/// The DC multicasts its quorum state, and every member writes it into the CIB at the same point in the message order.
+/// </summary>
 internal sealed class QuorumReport(
     ControllerContext context, ViewState state, NodeStates nodeStates, TransitionPlanner planner)
 {
@@ -18,8 +20,8 @@ internal sealed class QuorumReport(
     public void Send() => context.Send(new QuorumMessage(state.Quorate, state.View!.RingId.Seq, state.View.RingId.Rep));
 
     /// <summary>
-    /// What was sent as two rings merged arrives on the new one, and says nothing of it. Members of the first release
-    /// take it all the same, so everybody does while one is here.
+    /// Ignores a report from another ring: one that was sent while two rings merged arrives on the new ring, but does
+    /// not describe it. Members of the first release accept it anyway, so all do while one of them is present.
     /// </summary>
     public void OnMessage(QuorumMessage q)
     {

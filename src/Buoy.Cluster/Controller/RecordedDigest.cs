@@ -3,17 +3,18 @@ using Buoy.Scheduler;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// <c>op-digest</c> of the history, taken of the attributes an action was sent out with: the parameters without meta
-/// attributes, but a recurring operation's timeout counts. The scheduler compares it with the configuration's.
+/// Computes the history's <c>op-digest</c> from the attributes that an action was sent with. It covers the parameters
+/// and a recurring operation's timeout, but no other meta attributes. The scheduler compares it with the
+/// configuration's.
 /// </summary>
 internal static class RecordedDigest
 {
     private static readonly HashSet<string> Left =
         ["id", "crm_feature_set", "on_node", "on_node_uuid", "op-digest", "pcmk_external_ip"];
 
-    /// <param name="attributes">Of the action.</param>
-    /// <param name="intervalMs">0: it runs once.</param>
-    /// <param name="counts">Which parameters count; null: all.</param>
+    /// <param name="attributes">The action's attributes.</param>
+    /// <param name="intervalMs">The interval, or 0 for an operation that runs once.</param>
+    /// <param name="counts">Selects the parameters to include. Null includes all.</param>
     public static string Of(
         IReadOnlyDictionary<string, string> attributes, long intervalMs, Func<string, bool>? counts = null) =>
         OperationDigest.Digest(attributes

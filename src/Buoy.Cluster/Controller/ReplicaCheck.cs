@@ -10,16 +10,16 @@ internal sealed class ReplicaCheck(
 {
     private CibTransfer? _resync;
 
-    /// <summary>Times the replica was found to differ.</summary>
+    /// <summary>How many times the replica was found to differ.</summary>
     public long Divergences { get; private set; }
 
     /// <summary>This node has asked for the DC's CIB. Other messages wait until it is here.</summary>
     public bool IsFetching => _resync is not null;
 
-    /// <summary>A new view's agreement does the same.</summary>
+    /// <summary>Cancels a fetch. The CIB exchange of a new view makes it unnecessary.</summary>
     public void Cancel() => _resync = null;
 
-    /// <summary>True: the cluster is idle, and the CIBs are equal.</summary>
+    /// <summary>Handles the DC's idle message. Returns true if the cluster is idle and the CIBs are equal.</summary>
     public bool OnIdle(uint sender, IdleMessage i)
     {
         if (sender != state.Dc)
@@ -29,7 +29,7 @@ internal sealed class ReplicaCheck(
 
         if (i.Applied != state.Applied || !state.ForThisView(i.RingSeq, i.RingRep))
         {
-            // Something came between. Where it was nothing to decide on, the DC says it again.
+            // Other messages came in between. If they needed no scheduling, the DC repeats its idle message.
             planner.RepeatIdle();
             return false;
         }
@@ -47,8 +47,10 @@ internal sealed class ReplicaCheck(
         return true;
     }
 
-    /// <summary>A replica that differs asks the DC; messages wait until the whole CIB, as it was at the question, is
-    /// here.</summary>
+    /// <summary>
+    /// Handles a member's request for the DC's CIB. On that member, later messages wait until the whole CIB has
+    /// arrived, as it was at the time of the request.
+    /// </summary>
     public void OnResync(uint sender)
     {
         if (sender == context.NodeId)
@@ -61,7 +63,9 @@ internal sealed class ReplicaCheck(
         }
     }
 
-    /// <summary>A part of the DC's CIB. True: it was the last, and the CIB is replaced.</summary>
+    /// <summary>
+    /// Adds a part of the DC's CIB. Returns true if it was the last one and the CIB has been replaced.
+    /// </summary>
     public bool OnCib(uint sender, CibMessage c)
     {
         if (c.For != context.NodeId || sender != state.Dc || _resync?.Add(c) != true

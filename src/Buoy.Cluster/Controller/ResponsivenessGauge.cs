@@ -1,17 +1,17 @@
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// Whether this node's daemon is awake, and has been for a while: what waited in its sockets while it slept is old
-/// news. How long a loop stood still is only seen by a clock that is looked at all the time.
+/// Tracks whether this daemon has run without a stall for a while. Messages that waited in its sockets during a stall
+/// are stale. A stall of the event loop can be detected only by reading the clock regularly.
 /// </summary>
-/// <param name="leaseMs">Who looks at the clock later than this slept.</param>
+/// <param name="leaseMs">A gap between two ticks that is longer than this counts as a stall.</param>
 internal sealed class ResponsivenessGauge(long now, int leaseMs)
 {
     private const int AwakeMs = 2000;
     private long _lastTick = now;
     private long _stalledUntil = now;
 
-    /// <summary>The daemon turns.</summary>
+    /// <summary>Called regularly while the daemon's event loop runs.</summary>
     public void Tick(long now)
     {
         if (now - _lastTick > leaseMs)
@@ -22,6 +22,8 @@ internal sealed class ResponsivenessGauge(long now, int leaseMs)
         _lastTick = now;
     }
 
-    /// <summary>What was heard just now is news.</summary>
+    /// <summary>
+    /// Returns whether there was no recent stall, so that messages which were just received are fresh.
+    /// </summary>
     public bool IsAwake(long now) => now - _lastTick <= leaseMs && now - _stalledUntil > AwakeMs;
 }

@@ -5,14 +5,18 @@ using Buoy.Scheduler;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// Cluster option shutdown-lock (Pacemaker Explained, "Cluster Options"): what a node stopped because it was shut down
-/// in order waits for it. The history says so, also while the node is away; the scheduler bans the other nodes.
+/// Implements the cluster option shutdown-lock (Pacemaker Explained, "Cluster Options"). A resource that stopped
+/// because its node was shut down cleanly stays locked to that node. The lock is kept in the operation history, even
+/// while the node is absent, and the scheduler bans the other nodes.
 /// </summary>
 internal sealed class ShutdownLocks(CibReplica cib)
 {
     private bool IsOn => CibBoolean.IsTrue(cib.Option("shutdown-lock"));
 
-    /// <summary>A result sets a lock, ends one, or (a probe that finds nothing) leaves it.</summary>
+    /// <summary>
+    /// Sets or clears a resource's lock after an operation. A probe that finds the resource stopped leaves the lock as
+    /// it is.
+    /// </summary>
     public void Note(XElement node, ResultMessage r, bool failed)
     {
         if (StatusWriter.FindResource(node, r.Resource.Id) is not { } history)
@@ -29,15 +33,17 @@ internal sealed class ShutdownLocks(CibReplica cib)
         }
     }
 
-    /// <summary>Neither fence devices nor what runs on many nodes: instances of clones and bundles.</summary>
+    /// <summary>
+    /// Returns false for fence devices and for instances of clones and bundles, which are never locked.
+    /// </summary>
     private bool IsLockable(GraphResource r) => r.Class != "stonith"
         && cib.Configuration.Element("resources")?.Descendants("primitive").FirstOrDefault(p =>
             p.Id == r.Id) is { } primitive
         && primitive.Ancestors().All(a => a.Name.LocalName is not ("clone" or "master" or "bundle"));
 
     /// <summary>
-    /// With the option on, histories of absent nodes count. Of one that is surely down only its locks may: all else
-    /// would be taken for running there.
+    /// Removes the unlocked resources from the history of a node that is certainly down. With shutdown-lock on, the
+    /// scheduler reads the histories of absent nodes, and would take those resources for still running there.
     /// </summary>
     public bool ForgetUnlocked(XElement node)
     {

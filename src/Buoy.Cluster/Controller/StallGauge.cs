@@ -1,33 +1,36 @@
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// Knows how long this daemon stood still: stopped, on a paused machine, waiting for a disk. Whoever turns the daemon
-/// has it look at the clock every <see cref="TickMs"/>; nothing else would show it afterwards.
+/// Measures how long this daemon stalled, for example because it was stopped, its machine was paused, or it waited for
+/// a disk. The host must call <see cref="Tick"/> every <see cref="TickMs"/>, since nothing else would show a stall
+/// afterwards.
 /// </summary>
 public sealed class StallGauge(long now)
 {
-    /// <summary>From look to look, ms.</summary>
+    /// <summary>The interval between two calls of <see cref="Tick"/>, in ms.</summary>
     public const int TickMs = 250;
 
-    /// <summary>What is later than this, ms, is a sleep.</summary>
+    /// <summary>A tick that is late by more than this many ms counts as a stall.</summary>
     private const int LateMs = 250;
 
-    /// <summary>Whoever wakes up has met the others again after this time, ms.</summary>
+    /// <summary>A daemon is assumed to have rejoined the others this many ms after a stall.</summary>
     private const int MeetMs = 10_000;
 
-    /// <summary>Sleeps that followed each other closely, without those that a later one is as long as.</summary>
+    /// <summary>
+    /// The recent stalls that followed each other closely. A stall is dropped when a later one is at least as long.
+    /// </summary>
     private readonly List<(long Woke, long Ms)> _sleeps = [];
     private long _lastTick = now;
 
-    /// <summary>How long it stood still at most, if it woke up just now, ms; else 0.</summary>
-    /// <param name="since">Sleeps that ended by then do not count.</param>
+    /// <summary>Returns the length of the longest recent stall in ms, or 0 if there was none.</summary>
+    /// <param name="since">Stalls that ended by this time do not count.</param>
     public long StalledMs(long now, long since)
     {
         Tick(now);
         return IsFresh(now) ? _sleeps.Find(s => s.Woke > since).Ms : 0;
     }
 
-    /// <summary>The daemon is awake.</summary>
+    /// <summary>Records that the daemon is running at this time.</summary>
     public void Tick(long now)
     {
         long gap = now - _lastTick;

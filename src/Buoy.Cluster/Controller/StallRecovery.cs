@@ -9,12 +9,12 @@ internal sealed class StallRecovery(
     ControllerContext context, ViewState state, InFlightOperations inFlight, OperationRunner runner,
     TransitionDispatcher dispatcher, ActionReceiver actions)
 {
-    /// <summary>How long this daemon was stalled since it last met the others, ms.</summary>
+    /// <summary>How many ms this daemon has stalled since it last synchronised with the others.</summary>
     public long StalledMs { get; private set; }
 
     /// <summary>
-    /// What others took over in stalls of this daemon before then is settled. Reported again, such a stall would have
-    /// this node yield to one that stalled later.
+    /// Stalls of this daemon before this time have been resolved with the others. Reporting such a stall again would
+    /// make this node yield to one that stalled later.
     /// </summary>
     public long SleepsCountFrom { get; private set; } = long.MinValue;
 
@@ -33,8 +33,9 @@ internal sealed class StallRecovery(
     }
 
     /// <summary>
-    /// A node that slept finds what it ran running elsewhere: it stops its own, and the others' goes on. The DC waits
-    /// for that. Without it everything that runs twice would be stopped everywhere and start again.
+    /// Makes a node that stalled stop the resources that others have taken over, so that the others' instances keep
+    /// running. The DC waits for these stops. Otherwise each resource that runs twice would be stopped everywhere and
+    /// started again.
     /// </summary>
     public void CarryOutYields(SortedDictionary<uint, StateMessage> states)
     {

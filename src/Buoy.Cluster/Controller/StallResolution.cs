@@ -6,15 +6,15 @@ using Buoy.Scheduler;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// What becomes of resources that ran on a node whose daemon stood still, and that others have taken over meanwhile.
-/// Both would claim them in the next view.
+/// Resolves the resources that ran on a node whose daemon stalled, and that others have taken over meanwhile. Both
+/// nodes would claim them in the next view.
 /// </summary>
 internal static class StallResolution
 {
-    /// <summary>Stops of all that the node runs, as far as its history tells.</summary>
-    /// <param name="own">Its node state.</param>
-    /// <param name="lastOrders">By resource, with its parameters.</param>
-    /// <param name="transition">Their number in transition keys.</param>
+    /// <summary>Returns a stop for each resource that the node runs according to its history.</summary>
+    /// <param name="own">The node's <c>node_state</c>.</param>
+    /// <param name="lastOrders">The last action for each resource, with its parameters.</param>
+    /// <param name="transition">The transition number to use in the stops' transition keys.</param>
     public static List<InFlight> Stops(XElement own, IReadOnlyDictionary<string, GraphAction> lastOrders,
         ControllerOptions options, int transition)
     {
@@ -35,7 +35,8 @@ internal static class StallResolution
     }
 
     /// <summary>
-    /// Those whose resource another member runs, or starts, by its own account. The same on every member.
+    /// Returns the offered stops whose resource another member reports as running or starting. The result is the same
+    /// on every member.
     /// </summary>
     public static List<(uint Node, List<InFlight> Stops)> Due(
         SortedDictionary<uint, StateMessage> states, CibReplica cib, IReadOnlyCollection<InFlight> inFlight)
@@ -62,8 +63,9 @@ internal static class StallResolution
     }
 
     /// <summary>
-    /// Of two that slept, the one that answers for an address has taken over last. Where that tells nothing, the one
-    /// that slept longer was taken over from: on a busy machine everybody is late now and then.
+    /// Returns whether a stalled node must yield to another. If both stalled, the one that answers ARP for a floating
+    /// IP took over last, and wins. If that does not decide it, the one that stalled longer yields, since on a busy
+    /// machine every daemon is briefly late now and then.
     /// </summary>
     private static bool GivesWay(StateMessage sleeper, StateMessage other)
     {
@@ -75,10 +77,15 @@ internal static class StallResolution
         return other.SleptMs < sleeper.SleptMs;
     }
 
-    /// <summary>The floating IP's epochs say where the clients are, as after any split brain.</summary>
+    /// <summary>
+    /// Returns whether the floating IP's epochs decide where this kind of resource stays. They show where the clients
+    /// are, as after any split brain.
+    /// </summary>
     private static bool FollowsEpochs(string type) => type is "IPaddr2" or "haproxy";
 
-    /// <summary>Instances of a clone or a bundle.</summary>
+    /// <summary>
+    /// Returns true for an instance of a clone or a bundle, and for a resource that is not configured.
+    /// </summary>
     private static bool MayRunTwice(CibReplica cib, string resource) =>
         cib.Configuration.Descendants("primitive").FirstOrDefault(p =>
             p.Id == resource) is not { } p

@@ -11,7 +11,9 @@ internal sealed class StartupWindow(
 {
     public const string Deadline = "startup";
 
-    /// <summary>The members of a view have agreed on a CIB. True: this has changed the configuration.</summary>
+    /// <summary>
+    /// Called when the members of a view have agreed on a CIB. Returns true if it changed the configuration.
+    /// </summary>
     public bool OnAgreed(StateMessage dcState)
     {
         state.Established = state.Established || AllKnownHere(dcState);
@@ -38,7 +40,7 @@ internal sealed class StartupWindow(
             context.Send(new EstablishMessage(context.WallSeconds));
         }
 
-        // Until the message is back (or this node becomes DC) look again.
+        // The check is repeated until the message is delivered, in case this node becomes the DC meanwhile.
         context.SetDeadline(Deadline, context.Now.Ms + 1000);
     }
 
@@ -75,8 +77,10 @@ internal sealed class StartupWindow(
         }
     }
 
-    /// <summary>Nodes that the CIB or the DC's corosync.conf names are all here, and as many as votes are
-    /// expected.</summary>
+    /// <summary>
+    /// Returns whether all nodes in the CIB and in the DC's corosync.conf are present, and there are as many members as
+    /// expected votes.
+    /// </summary>
     private bool AllKnownHere(StateMessage dcState)
     {
         return state.KnownNodeIds().Concat(dcState.Configured).All(context.Names.ContainsKey)

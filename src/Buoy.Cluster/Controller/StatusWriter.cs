@@ -8,15 +8,18 @@ using Buoy.Cib;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// Writes the status section as Pacemaker does (Pacemaker Explained, "Status"): node states, operation history,
-/// transient attributes. Every method returns whether anything changed. Version numbers are the caller's.
+/// Writes the status section as Pacemaker does (Pacemaker Explained, "Status"): node states, operation history and
+/// transient attributes. The methods that write return whether anything changed. The caller must update the version
+/// numbers.
 /// </summary>
 internal static class StatusWriter
 {
     public const string FeatureSetAttribute = "#feature-set";
     public const string Infinity = "INFINITY";
 
-    /// <summary>Of a resource's history: since when it waits for this node, seconds since 1970.</summary>
+    /// <summary>
+    /// The attribute of a resource's history that says since when it is locked to this node, in seconds since 1970.
+    /// </summary>
     public const string ShutdownLock = "shutdown-lock";
 
     public static XElement? FindNode(XElement status, string id) =>
@@ -25,7 +28,7 @@ internal static class StatusWriter
     public static XElement? FindNodeByName(XElement status, string uname) =>
         status.Elements("node_state").FirstOrDefault(n => n.NodeName == uname);
 
-    /// <summary>A member of the view.</summary>
+    /// <summary>Marks a node as a member of the view, and creates its <c>node_state</c> if needed.</summary>
     public static bool Member(XElement status, string id, string uname)
     {
         var n = FindNode(status, id);
@@ -43,7 +46,9 @@ internal static class StatusWriter
             ("expected", "member"));
     }
 
-    /// <summary>The node was fenced: it is down, and nothing that its history tells runs any more.</summary>
+    /// <summary>
+    /// Marks a fenced node as down and removes its operation history, since nothing runs there any more.
+    /// </summary>
     public static bool Fenced(XElement node)
     {
         bool changed = NodeState.Gone(node) | NodeState.Change(node, ("expected", "down"));
@@ -52,12 +57,11 @@ internal static class StatusWriter
         return changed || history is not null;
     }
 
-    /// <summary>The node was told to leave: its absence will be no failure.</summary>
+    /// <summary>Records that the node was ordered to leave, so that its absence does not count as a failure.</summary>
     public static bool ExpectDown(XElement status, string uname) =>
         FindNodeByName(status, uname) is { } n && NodeState.Change(n, ("expected", "down"));
 
-    /// <summary>Puts what a node says of itself (history, transient attributes) in the place of what is known of
-    /// it.</summary>
+    /// <summary>Replaces a node's history and transient attributes with those that the node itself reported.</summary>
     public static bool Adopt(XElement node, XElement? own)
     {
         bool changed = false;
@@ -96,8 +100,8 @@ internal static class StatusWriter
     }
 
     /// <summary>
-    /// What waits for a node that was shut down waits until it runs there: a node that comes back knows nothing of it.
-    /// What it runs is found out by probes, so the operations do not come along.
+    /// Copies the shutdown locks into the new history. A lock lasts until the resource runs on its node again, and a
+    /// returning node does not know its locks. The operations are not copied, because probes find out what runs.
     /// </summary>
     private static void KeepLocks(XElement? old, XElement now)
     {
@@ -123,12 +127,14 @@ internal static class StatusWriter
         r.Task != "notify" && r.Status is not OperationStatus.Pending and not OperationStatus.Cancelled
         && (r.Status != OperationStatus.Done || Whole(r.Rc) != r.TargetRc);
 
-    /// <summary>Degraded is running (OCF 1.1: 190), and promoted (191): worth a word, no recovery.</summary>
+    /// <summary>
+    /// Maps the degraded codes of OCF 1.1 to running (190) and promoted (191). They are reported, but need no recovery.
+    /// </summary>
     private static int Whole(int rc) => rc switch { 190 => 0, 191 => 8, _ => rc };
 
     /// <summary>
-    /// Records a result. A failed recurring operation only writes RSC_last_failure_0 and leaves its last good entry; a
-    /// failed single one writes both; notifications and meta-data leave no trace.
+    /// Records a result. A failed recurring operation writes only RSC_last_failure_0, and keeps its last good entry. A
+    /// failed non-recurring one writes both. Notifications and meta-data are not recorded.
     /// </summary>
     public static void Record(XElement node, ResultMessage r, string origin)
     {
@@ -153,8 +159,9 @@ internal static class StatusWriter
     }
 
     /// <summary>
-    /// The fail count of a result, as Pacemaker's controller keeps it: recurring operations, promote and demote +1,
-    /// stop INFINITY, start INFINITY unless start-failure-is-fatal is false; probes never.
+    /// Updates the fail count for a failed result, as Pacemaker's controller does. Recurring operations, promote and
+    /// demote add 1. A stop sets INFINITY, and so does a start unless start-failure-is-fatal is false. Probes do not
+    /// count.
     /// </summary>
     public static bool CountFailure(XElement node, ResultMessage r, bool startFailureIsFatal)
     {
@@ -180,7 +187,7 @@ internal static class StatusWriter
         return true;
     }
 
-    /// <summary>Forgets the fail counts and last failures of a resource; with an operation only those of it.</summary>
+    /// <summary>Clears a resource's fail counts and last-failure times, or only those of the given operation.</summary>
     public static bool ClearFailCounts(XElement node, string resource, string? operation = null)
     {
         var pairs = node.Element("transient_attributes")?.Element("instance_attributes");
@@ -200,13 +207,16 @@ internal static class StatusWriter
         Operation(node, resource, "last_failure_0") is not null
         || Attributes(node).Any(p => Counts(p.NameAttribute, resource, null));
 
-    /// <summary>Whether a stop of the resource failed: what it left behind is for a person to see.</summary>
+    /// <summary>
+    /// Returns whether a stop of the resource failed. An operator must then check what it left behind.
+    /// </summary>
     public static bool CannotStop(XElement node, string resource) =>
         Attributes(node).Any(p => p.NameAttribute == $"fail-count-{resource}#stop_0"
             && p.ValueAttribute != "0");
 
     /// <summary>
-    /// Whether a single operation ended well after the last failure, so that the resource's state is known.
+    /// Returns whether a non-recurring operation succeeded after the last failure, so that the resource's state is
+    /// known.
     /// </summary>
     public static bool IsKnownSinceFailure(XElement node, string resource) =>
         Operation(node, resource, "last_0") is { } last
@@ -246,7 +256,9 @@ internal static class StatusWriter
         node.Element("lrm")?.Element("lrm_resources")?.Elements("lrm_resource")
             .FirstOrDefault(x => x.Id == resource);
 
-    /// <summary>Its last single operation promoted it there, or found it promoted.</summary>
+    /// <summary>
+    /// Returns whether the resource's last non-recurring operation on the node promoted it, or found it promoted.
+    /// </summary>
     public static bool IsPromoted(XElement node, string resource) => Operation(node, resource, "last_0") is { } last
         && (last.Operation, (string?)last.Attribute("rc-code"))
             is ("promote", "0") or ("monitor", "8" or "191");
@@ -256,8 +268,9 @@ internal static class StatusWriter
         FindResource(node, resource)?.Elements("lrm_rsc_op")
             .Any(o => (string?)o.Attribute("transition-key") == transitionKey) == true;
 
-    /// <summary>A text without the characters that XML cannot hold, of bounded length: agents write what they
-    /// like.</summary>
+    /// <summary>
+    /// Replaces the characters that XML cannot hold, and limits the length, because agents can print anything.
+    /// </summary>
     public static string XmlText(string text)
     {
         const int MaxLength = 1024;
@@ -333,8 +346,9 @@ internal static class StatusWriter
     }
 
     /// <summary>
-    /// Results of one recurring operation share its call id, so their times say which is the newer: within one second
-    /// the later result is dated a second on, or a failure right after the first success would count for nothing.
+    /// Returns the value for last-rc-change. Results of one recurring operation share a call id, so only this time
+    /// shows which is newer. A later result within the same second is dated one second later. Otherwise a failure right
+    /// after the first success would be ignored.
     /// </summary>
     private static long Changed(XElement resource, string id, ResultMessage r)
     {

@@ -15,13 +15,15 @@ internal sealed class ViewAgreement(
 {
     private CibExchange? _sync;
 
-    /// <summary>Until then a node that a member has left may speak for its addresses.</summary>
+    /// <summary>
+    /// Until this time, a node that a member has parted from may still answer ARP for its floating IPs.
+    /// </summary>
     public long LeasesEndAt { get; private set; } = long.MinValue;
 
     public void OnView(ViewInstalled e)
     {
-        // What waited for an exchange that never ended is applied to what this node has; the next exchange levels the
-        // rest.
+        // Messages that waited for an unfinished exchange are applied to this node's CIB. The next exchange removes any
+        // differences.
         drainQueue();
         parts.Replica.Cancel();
         var view = e.View;
@@ -54,7 +56,7 @@ internal sealed class ViewAgreement(
             return;
         }
 
-        // What an older daemon does not send is null here, whatever the initialisers say.
+        // Fields that an older daemon does not send are null here, despite their initialisers.
         _sync.States[sender] = s with
         {
             Fencing = s.Fencing ?? FencingState.None, Attributes = s.Attributes ?? AttributeState.None,
@@ -116,8 +118,9 @@ internal sealed class ViewAgreement(
     }
 
     /// <summary>
-    /// The CIB lists no quorum device, and no node that has yet to join. Members of all releases adopt a node's own
-    /// attributes, so this one reaches the scheduler and the tools.
+    /// Returns this node's state with an attribute that says whether it can be outvoted. The CIB alone cannot show
+    /// that, since it lists no quorum device and no node that has yet to join. Members of all releases adopt a node's
+    /// own attributes, so this one reaches the scheduler and the tools.
     /// </summary>
     private XElement WithVotes(XElement? own, ViewInstalled e)
     {
@@ -203,7 +206,8 @@ internal sealed class ViewAgreement(
         }
     }
 
-    /// <summary>Takes over what the members report, and chooses the DC. Fenced ones are removed from the states.
+    /// <summary>
+    /// Records what the members report, and chooses the DC. Fenced members are removed from the states.
     /// </summary>
     private void TakeMembers(SortedDictionary<uint, StateMessage> states, IReadOnlyCollection<uint> fenced)
     {
@@ -250,7 +254,10 @@ internal sealed class ViewAgreement(
         state.Syncing = false;
     }
 
-    /// <summary>The others would start what runs here before its watchdog has ended it.</summary>
+    /// <summary>
+    /// Makes this node leave if its watchdog is too slow, since the others would start its resources before the
+    /// watchdog has reset it. Returns true if the daemon exits at once.
+    /// </summary>
     private bool EndsForWatchdog(bool wasEstablished)
     {
         if (parts.Fencing.Watchdogs.KeepsOut() is not { } why)

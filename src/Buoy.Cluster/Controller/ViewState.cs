@@ -35,7 +35,10 @@ internal sealed class ViewState(ControllerContext context)
 
     public bool Idle => ReportedIdle && !Syncing;
 
-    /// <summary>Messages applied in this view. Equal on all members at the same place in the total order.</summary>
+    /// <summary>
+    /// How many messages have been applied in this view. It is equal on all members at the same point in the message
+    /// order.
+    /// </summary>
     public long Applied { get; set; }
 
     /// <summary>The time of the controller's first event, ms.</summary>
@@ -47,7 +50,9 @@ internal sealed class ViewState(ControllerContext context)
     /// <summary>How many operations each node runs at once, by its name.</summary>
     public Dictionary<string, int> ActionLimits { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Ids of the options and moves that were set in this view, while a node is away.</summary>
+    /// <summary>
+    /// The ids of the options and location constraints that were set in this view while a node was absent.
+    /// </summary>
     public HashSet<string> SetInView { get; } = [];
 
     public bool AllKnow => Protocols.Count > 0 && Protocols.Values.All(static p => p >= ClusterProtocol.Second);
@@ -57,7 +62,10 @@ internal sealed class ViewState(ControllerContext context)
     public bool KeepsWithoutQuorum => (context.Cib.Option("no-quorum-policy") is "ignore" or "freeze" || IsUnmanaged)
         && context.Cib.Option(WitnessCoordinator.Host) is null or "";
 
-    /// <summary>No majority would start a floating IP elsewhere. This is asked several times a second.</summary>
+    /// <summary>
+    /// Everything is unmanaged, so no majority would start a floating IP elsewhere. The result is cached, because it is
+    /// read several times a second.
+    /// </summary>
     private bool IsUnmanaged
     {
         get
@@ -72,7 +80,9 @@ internal sealed class ViewState(ControllerContext context)
         }
     }
 
-    /// <summary>Until when a daemon that has just started expects its cluster's other nodes; null: no more.</summary>
+    /// <summary>
+    /// Until when a daemon that has just started waits for the cluster's other nodes, or null if it no longer does.
+    /// </summary>
     public long? RejoinsUntil
     {
         get
@@ -86,7 +96,10 @@ internal sealed class ViewState(ControllerContext context)
         }
     }
 
-    /// <summary>A node that ignores the quorum is the cluster once its start-up window is over.</summary>
+    /// <summary>
+    /// How long after its start the daemon waits for other nodes. A node that ignores quorum stops waiting when its
+    /// start-up window is over.
+    /// </summary>
     private int RejoinMs
     {
         get
@@ -115,7 +128,7 @@ internal sealed class ViewState(ControllerContext context)
 
     public bool ForThisView(ulong seq, uint rep) => View is { } v && v.RingId.Seq == seq && v.RingId.Rep == rep;
 
-    /// <summary>The members that the configuration names, here or not.</summary>
+    /// <summary>The IDs of the nodes in the configuration, whether they are present or not.</summary>
     public IEnumerable<uint> KnownNodeIds() => context.Cib.Configuration.Element("nodes")!.Elements("node")
         .Where(n => n.TypeAttribute is null or "member")
         .Select(n => uint.TryParse(n.Id, out uint id) ? id : 0)

@@ -7,14 +7,16 @@ using Buoy.Network.Floating;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// Ties a node's witness to its cluster: the configuration says whether there is one, views and quorum go through it,
-/// and the guard of addresses hears how long they may be spoken for. No I/O and no clock: the daemon's host and the
-/// simulator use the same.
+/// Connects a node's witness client to its cluster. The configuration says whether there is a witness, views and quorum
+/// changes pass through this class, and it gives the floating IPs' guard the end of their lease. It has no I/O and no
+/// clock, so the daemon and the simulator run the same code.
 /// </summary>
 internal sealed class WitnessCoordinator : IAddressQuorum
 {
-    /// <summary>Options of the cluster: where the witness is, the key that it shares with the nodes, and whether it is
-    /// also asked when it has been away for long.</summary>
+    /// <summary>
+    /// The cluster options for the witness's address, for the key that it shares with the nodes, and for whether it is
+    /// still required after it has been unreachable for long.
+    /// </summary>
     public const string Host = "quorum-witness", Key = "quorum-witness-password", Lost = "quorum-witness-lost";
 
     private readonly ClusterController _controller;
@@ -24,16 +26,20 @@ internal sealed class WitnessCoordinator : IAddressQuorum
     private readonly MajorityLease _majority;
     private bool _ringQuorate;
 
-    /// <summary>A view is being installed, or none was yet: it carries its verdict itself.</summary>
+    /// <summary>
+    /// True while a view is being installed, and before the first. Quorum changes are not reported separately then,
+    /// because the view carries them.
+    /// </summary>
     private bool _viewing = true;
     private uint _other;
     private object? _known;
 
-    /// <param name="configured">Ids of the ring's node list.</param>
+    /// <param name="configured">The IDs in the ring's node list.</param>
     /// <param name="signs">
-    /// Signs between this node and another; null: the ring does not tell them, and no witness is asked.
+    /// Returns the signs of life between this node and another. Null means that the ring does not report them, and then
+    /// no witness is used.
     /// </param>
-    /// <param name="backedAt">See <see cref="IClusterEngine.BackedAt"/>: it counts where no witness decides.</param>
+    /// <param name="backedAt">See <see cref="IClusterEngine.BackedAt"/>. It is used if no witness decides.</param>
     public WitnessCoordinator(
         ClusterController controller, AddressNode? guard, WitnessClient client, IReadOnlyList<uint> configured,
         Func<uint, PeerLiveness?> signs, Func<long> backedAt)
@@ -87,22 +93,27 @@ internal sealed class WitnessCoordinator : IAddressQuorum
         (string?)n.Attribute("in_ccm") is not "false" && n.Id != $"{_controller.NodeId}"
         && LrmHistory.RanLast(n, resource));
 
-    /// <summary>Carries out what the core wants done.</summary>
+    /// <summary>Carries out an effect of the witness client.</summary>
     public required Action<WitnessEffect> Carry { get; init; }
 
-    /// <summary>The core.</summary>
+    /// <summary>The state machine of the witness client.</summary>
     public WitnessClient Client { get; }
 
-    /// <summary>A witness's name as the configuration has it; null: there is none.</summary>
+    /// <summary>Returns the witness's host as it is configured, or null if there is none.</summary>
     public static string? HostOf(XElement cib) => Option(cib, Host);
 
-    /// <summary>The key; null: there is none.</summary>
+    /// <summary>Returns the key that is shared with the witness, or null if there is none.</summary>
     public static string? KeyOf(XElement cib) => Option(cib, Key);
 
-    /// <summary>Who signs the certificates of a Lease's API servers; null: nobody is named.</summary>
+    /// <summary>
+    /// Returns the certificate authority for the API servers that hold a Kubernetes Lease, or null if none is
+    /// configured.
+    /// </summary>
     public static string? AuthorityOf(XElement cib) => Option(cib, "quorum-witness-ca");
 
-    /// <summary>A new view: the same with the verdict that holds.</summary>
+    /// <summary>
+    /// Processes a new view, and returns it with the quorum state that takes the witness into account.
+    /// </summary>
     public ClusterView OnView(ClusterView view, long now)
     {
         _ringQuorate = view.Quorate;
@@ -119,14 +130,14 @@ internal sealed class WitnessCoordinator : IAddressQuorum
         return view with { Quorate = Client.IsQuorate };
     }
 
-    /// <summary>The ring's own verdict changed.</summary>
+    /// <summary>Called when the ring's own quorum state changes.</summary>
     public void OnQuorum(bool quorate, long now)
     {
         _ringQuorate = quorate;
         Feed(new BaseQuorumChanged(Without), now);
     }
 
-    /// <summary>The configuration may have changed, or the time come that the core waits for.</summary>
+    /// <summary>Checks whether the configuration has changed, or the witness client's timer is due.</summary>
     public void Poll(long now)
     {
         _majority.TokenMs = Client.TokenMs;
@@ -146,7 +157,7 @@ internal sealed class WitnessCoordinator : IAddressQuorum
         }
     }
 
-    /// <summary>Hands an event to the core.</summary>
+    /// <summary>Passes an event to the witness client, and carries out its effects.</summary>
     public void Feed(WitnessEvent e, long now)
     {
         var effects = Client.Handle(e, Signs, now);
@@ -175,8 +186,9 @@ internal sealed class WitnessCoordinator : IAddressQuorum
     };
 
     /// <summary>
-    /// What holds without a witness. The scheduler heeds a lost quorum where there is one, whatever no-quorum-policy
-    /// says; where it does not decide, that must be as before.
+    /// The quorum state that applies while the witness does not decide. If a witness is configured, the scheduler acts
+    /// on a lost quorum whatever no-quorum-policy says. So with "ignore" this reports quorum, to keep the behaviour of
+    /// a cluster without a witness.
     /// </summary>
     private bool Without => _ringQuorate
         || (HostOf(_controller.Cib) is not null && _controller.IgnoresQuorum);

@@ -43,10 +43,10 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
         Poll();
     }
 
-    /// <summary>This node answers for an address now.</summary>
+    /// <summary>This node currently answers ARP for a floating IP.</summary>
     public bool OwnsAddress => _context.Hosts.Any(static h => h.AnswersArp && h.Machine!.IsStarted);
 
-    /// <summary>Whether a message of the total order is the guard's.</summary>
+    /// <summary>Returns whether a ring message belongs to the floating IPs.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..] || AddressNode.Owns(message);
 
     public void OnView(ClusterView view)
@@ -59,7 +59,7 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
 
     public void OnQuorum(bool quorate) => _clusterView.OnQuorum(quorate);
 
-    /// <summary>A member's MAC addresses, or its message about a floating IP.</summary>
+    /// <summary>Handles a member's MAC addresses, or its message about a floating IP.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         if (sender == _engine.LocalNodeId)
@@ -145,7 +145,10 @@ internal sealed class AddressMembership : IDisposable, IAddressCluster
             s.TotalVotes - s.Nodes.Where(n => n.NodeId == node && n.Present).Sum(static n => n.Votes) >= s.Quorum);
     }
 
-    /// <summary>The ring must not stand on an address that moves, and may run over its segment.</summary>
+    /// <summary>
+    /// Passes the floating IPs to the membership engine. The ring must not use one of them as a node's address, and may
+    /// run over their network segment.
+    /// </summary>
     private void NotifyRing()
     {
         var version = _controller.Version with { NumUpdates = 0 };

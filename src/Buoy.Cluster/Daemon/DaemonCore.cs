@@ -15,12 +15,13 @@ using Buoy.Service;
 namespace Buoy.Cluster.Daemon;
 
 /// <summary>
-/// Joins ring, witness, controller, executor and floating IPs. It does no I/O, so <see cref="ClusterDaemon"/> and the
-/// simulator both run it. Views and verdicts on quorum pass the witness first: no part acts on the ring's own verdict.
+/// Connects the ring, the witness, the controller, the executor and the floating IPs. It does no I/O, so
+/// <see cref="ClusterDaemon"/> and the simulator both run it. Views and quorum changes pass through the witness first,
+/// so that no part acts on the ring's own quorum state.
 /// </summary>
 internal sealed class DaemonCore : IDisposable
 {
-    /// <summary>While the ring's queue is full, look again after this long, ms.</summary>
+    /// <summary>The interval between attempts to send while the ring's queue is full, in ms.</summary>
     private const long RetrySendMs = 2;
 
     private readonly IDaemonHost _host;
@@ -53,7 +54,7 @@ internal sealed class DaemonCore : IDisposable
             _loop, _engine, _addresses, Controller, Send, OnJudged, text => Log.Witness(log, text), _host);
         _executor.ReasonGone += (resource, known) => Feed(new FailureOver(resource, known));
 
-        // An attribute of the node: all see it before a failover, in crm status and by alerts.
+        // The problem becomes a node attribute, so that crm status and alerts show it on all nodes before a failover.
         _executor.ReadinessChanged += (resource, problem) =>
             Feed(ImpairmentPublisher.Update(NodeImpairment.NameOf(resource, NodeImpairment.Start), problem));
         CheckClock();
@@ -77,7 +78,9 @@ internal sealed class DaemonCore : IDisposable
 
     public ClusterController Controller { get; }
 
-    /// <summary>An exception has left an event half handled. Whoever fed that event must not contain it.</summary>
+    /// <summary>
+    /// An exception has left an event half handled. The caller that fed the event must not swallow that exception.
+    /// </summary>
     public bool IsBroken { get; private set; }
 
     public WitnessHost Witness { get; }
@@ -85,7 +88,7 @@ internal sealed class DaemonCore : IDisposable
     /// <summary>The other nodes' MAC addresses. The host loads the stored ones before the first view.</summary>
     public NodeMacTable Macs { get; } = new();
 
-    /// <summary>Hands an event to the controller, after those that it handles now.</summary>
+    /// <summary>Queues an event for the controller. It is handled after those that are already being handled.</summary>
     public void Feed(ControllerEvent e)
     {
         try
@@ -106,18 +109,21 @@ internal sealed class DaemonCore : IDisposable
         Flush();
     }
 
-    /// <summary>Installs a view of the ring, and returns it with the witness's verdict.</summary>
+    /// <summary>
+    /// Installs a view of the ring, and returns it with the quorum state that takes the witness into account.
+    /// </summary>
     public ClusterView OnView(ClusterView view)
     {
         view = Witness.OnView(view);
 
-        // What members know of addresses under way is told before anything can be decided in this view.
+        // The floating IPs get the view first, so that their states are sent before anything can be decided in this
+        // view.
         _guard?.OnView(view with { Quorate = view.Quorate || _renewsWithoutQuorum });
         _host.OnView(view);
         long now = _loop.Now;
         var ring = _engine.Status;
 
-        // The daemon before this one may have backed an absent node to its last moment (rule M4 of ring.md).
+        // The previous daemon may have backed an absent node's lease until it exited (rule M4 of ring.md).
         _hasMetAll |= ring.TotalVotes >= ring.ExpectedVotes;
         long partedAt = _hasMetAll || ring.Quorum <= 1 ? _engine.PartedAt : Math.Max(_engine.PartedAt, _startedAt);
         Feed(new ViewInstalled(view, ring.ExpectedVotes, _sleep.StalledMs(now, Controller.SleepsCountFrom),
@@ -139,7 +145,7 @@ internal sealed class DaemonCore : IDisposable
         Witness.OnSilence(silent);
     }
 
-    /// <summary>A message that is for none of the host's parts.</summary>
+    /// <summary>Handles a ring message that none of the host's own parts has claimed.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> payload)
     {
         if (WitnessHost.Owns(payload))
@@ -156,7 +162,7 @@ internal sealed class DaemonCore : IDisposable
         }
     }
 
-    /// <summary>Ends the daemon without stopping a resource.</summary>
+    /// <summary>Makes the daemon exit without stopping any resource.</summary>
     public void Abort(int status)
     {
         _events.End();
@@ -232,7 +238,8 @@ internal sealed class DaemonCore : IDisposable
                     : null;
                 break;
             case RequestTurn:
-                // A deadline of now is due after the descriptors and the posted work of this same turn.
+                // A timer with no delay fires after the file descriptors and the posted work of this same loop
+                // iteration.
                 _loop.Schedule(0, () => Feed(new TurnEnded()));
                 break;
             case PersistCib:
@@ -259,8 +266,8 @@ internal sealed class DaemonCore : IDisposable
     }
 
     /// <summary>
-    /// An address that this node still answers for is left to its successor, not to nobody. Until then everything goes
-    /// on: this node may be the DC that has the successor started.
+    /// Exits once the floating IPs that this node still serves are handed over, so that none is left without an owner.
+    /// The daemon keeps working until then, because it may be the DC that starts them on the successor.
     /// </summary>
     private void LeaveWhenHandedOver(int status)
     {

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Buoy.Cluster.Daemon;
 
-/// <summary>What a <see cref="DaemonCore"/> is made of.</summary>
-/// <param name="Addresses">Null: no address is guarded.</param>
+/// <summary>The components of a <see cref="DaemonCore"/>.</summary>
+/// <param name="Addresses">The floating IPs of this node, or null if none is guarded.</param>
 internal sealed record DaemonParts(
     IDaemonHost Host, ILoopClock Loop, ILogger Logger, IClusterEngine Engine, IAgentExecutor Executor,
     IClusterScheduler Scheduler, AddressNode? Addresses)

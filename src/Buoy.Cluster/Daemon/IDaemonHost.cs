@@ -11,7 +11,7 @@ namespace Buoy.Cluster.Daemon;
 /// </summary>
 internal interface IDaemonHost
 {
-    /// <summary>Null: the disk is sound.</summary>
+    /// <summary>Describes a problem with the disk, or is null if there is none.</summary>
     string? DiskProblem { get; }
 
     bool IsOutOfDescriptors { get; }
@@ -25,28 +25,30 @@ internal interface IDaemonHost
     /// <summary>This node's MAC addresses with their IP addresses. Throws <see cref="Linux.LinuxException"/>.</summary>
     IReadOnlyDictionary<MacAddress, IPAddress[]> Interfaces();
 
-    /// <summary>Keeps the text of the <see cref="NodeMacTable"/> for the next daemon.</summary>
+    /// <summary>Stores the text of the <see cref="NodeMacTable"/> for the daemon's next run.</summary>
     void StoreStations(string text);
 
-    /// <summary>Throws <see cref="FormatException"/> for a wrong name.</summary>
+    /// <summary>Opens a link to the witness. Throws <see cref="FormatException"/> if the name is invalid.</summary>
     IWitnessLink LinkToWitness(
         string name, string key, string? authority, Action<WitnessResponse> answered, Action<string> problem);
 
-    /// <summary>A new view with the witness's verdict, before the controller gets it.</summary>
+    /// <summary>
+    /// Called with a new view before the controller gets it. Its quorum state takes the witness into account.
+    /// </summary>
     void OnView(ClusterView view);
 
-    /// <summary>Another verdict on quorum between two views, before the controller gets it.</summary>
+    /// <summary>Called when quorum changes between two views, before the controller gets the change.</summary>
     void OnQuorum(bool quorate);
 
     /// <summary>The controller has handled an event. Its effects follow.</summary>
     void BeforeEffects();
 
-    /// <summary>An effect that needs I/O.</summary>
+    /// <summary>Carries out an effect that needs I/O.</summary>
     void Carry(ControllerEffect effect);
 
     void AfterEffects();
 
-    /// <summary>Leaves the ring and ends the process.</summary>
-    /// <param name="inOrder">The shutdown has run its course.</param>
+    /// <summary>Leaves the ring and exits the process.</summary>
+    /// <param name="inOrder">True if the shutdown completed cleanly.</param>
     void Exit(int status, bool inOrder);
 }

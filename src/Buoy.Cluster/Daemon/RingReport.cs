@@ -4,7 +4,7 @@ using Buoy.Network.Floating;
 
 namespace Buoy.Cluster.Daemon;
 
-/// <summary>What a daemon reports of members, quorum and takeovers. The simulator's judge reads it too.</summary>
+/// <summary>Builds a daemon's report of members, quorum and takeovers. The simulator's checks read it too.</summary>
 internal static class RingReport
 {
     public static MembershipReport Of(

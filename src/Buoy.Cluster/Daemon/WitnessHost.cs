@@ -9,8 +9,8 @@ using Buoy.Network.Floating;
 namespace Buoy.Cluster.Daemon;
 
 /// <summary>
-/// The daemon's part in a witness: it keeps a link to the one that is configured, and tells members in
-/// the total order whether this node reaches it. Where none is configured nothing is sent.
+/// The daemon's side of the witness. It keeps a link to the configured witness, and multicasts to the members whether
+/// this node reaches it. If no witness is configured, nothing is sent.
 /// </summary>
 internal sealed class WitnessHost : IDisposable
 {
@@ -30,8 +30,8 @@ internal sealed class WitnessHost : IDisposable
     private ReportReach? _untold;
     private bool _disposed;
 
-    /// <param name="send">Into the total order.</param>
-    /// <param name="judged">Gets each change of the verdict on quorum that comes between two views.</param>
+    /// <param name="send">Multicasts a message on the ring.</param>
+    /// <param name="judged">Called for each change of quorum between two views.</param>
     public WitnessHost(
         ILoopClock loop, IClusterEngine engine, AddressNode? guard, ClusterController controller, Action<byte[]> send,
         Action<bool> judged, Action<string> log, IDaemonHost host)
@@ -59,16 +59,21 @@ internal sealed class WitnessHost : IDisposable
         Poll();
     }
 
-    /// <summary>Whether a message of the total order is one of these.</summary>
+    /// <summary>Returns whether a ring message is a <see cref="WitnessReachMessage"/>.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) =>
         message.Length > 0 && message[0] == WitnessReachMessage.KindByte;
 
-    /// <summary>The verdict that holds; null: the ring's own does.</summary>
+    /// <summary>
+    /// The quorum state that takes the witness into account, or null if there is no witness and the ring's own state
+    /// applies.
+    /// </summary>
     public bool? IsQuorate => _name is null ? null : _coordinator.Client.IsQuorate;
 
     public WitnessClient Client => _coordinator.Client;
 
-    /// <summary>A new view: the same with the verdict that holds.</summary>
+    /// <summary>
+    /// Processes a new view, and returns it with the quorum state that takes the witness into account.
+    /// </summary>
     public ClusterView OnView(ClusterView view)
     {
         view = _coordinator.OnView(view, _loop.Now);
@@ -76,21 +81,21 @@ internal sealed class WitnessHost : IDisposable
         return view;
     }
 
-    /// <summary>The ring's own verdict changed.</summary>
+    /// <summary>Called when the ring's own quorum state changes.</summary>
     public void OnQuorum(bool quorate)
     {
         _coordinator.OnQuorum(quorate, _loop.Now);
         Rearm();
     }
 
-    /// <summary>The ring became silent, or is heard again.</summary>
+    /// <summary>Called when traffic on the ring stops, and when it resumes.</summary>
     public void OnSilence(bool silent)
     {
         _coordinator.Feed(new RingSilence(silent), _loop.Now);
         Rearm();
     }
 
-    /// <summary>A member's word.</summary>
+    /// <summary>Handles a member's report of whether it reaches the witness.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         if (WitnessReachMessage.Read(sender, message) is { } word)
@@ -99,7 +104,7 @@ internal sealed class WitnessHost : IDisposable
         }
     }
 
-    /// <summary>How it stands, for people's tools; null: no witness is configured.</summary>
+    /// <summary>Returns the witness's state for status tools, or null if no witness is configured.</summary>
     public WitnessReport? Report(Func<uint, string> nameOf)
     {
         if (_name is null)
@@ -116,7 +121,9 @@ internal sealed class WitnessHost : IDisposable
                 .Select(r => new WitnessMemberReport(nameOf(r.Key), r.Value)).OrderBy(static r => r.Node)]);
     }
 
-    /// <summary>The daemon ends and runs nothing, so the other node may serve without it.</summary>
+    /// <summary>
+    /// Notifies the witness that this daemon exits and runs no resources, so that the other node may serve without it.
+    /// </summary>
     public void Leave() => _link?.Leave(Client.Farewell);
 
     /// <inheritdoc/>
@@ -143,7 +150,9 @@ internal sealed class WitnessHost : IDisposable
         _ = _loop.ScheduleAligned(PollMs, Poll);
     }
 
-    /// <summary>After a view it takes a moment until all members are known.</summary>
+    /// <summary>
+    /// Sends a pending report once all members are known to understand it, which takes a moment after a view.
+    /// </summary>
     private void NotifyMembers()
     {
         if (_untold is { } word && _controller.AllKnow)
@@ -153,7 +162,7 @@ internal sealed class WitnessHost : IDisposable
         }
     }
 
-    /// <summary>The core's own deadline, where that is before the next look.</summary>
+    /// <summary>Sets a timer for the witness client's deadline, if that comes before the next poll.</summary>
     private void Rearm()
     {
         _timer?.Cancel();
@@ -217,7 +226,7 @@ internal sealed class WitnessHost : IDisposable
         }
     }
 
-    /// <summary>The same is not said twice.</summary>
+    /// <summary>Logs the state if it differs from the one that was logged last.</summary>
     private void ReportState(string state)
     {
         if (state != _state)

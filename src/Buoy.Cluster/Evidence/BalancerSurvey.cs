@@ -4,15 +4,21 @@ using Buoy.Replication;
 
 namespace Buoy.Cluster.Evidence;
 
-/// <summary>Turns the inventories of one resource's successive processes into evidence. Pure.</summary>
+/// <summary>
+/// Builds the diagnostics of one balancer resource from the inventories of its successive processes. It does no I/O.
+/// </summary>
 /// <param name="isMissing">Whether the kernel refuses to bind an address.</param>
 internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
 {
-    /// <summary>Of all balancers' certificates together. The ring takes a message of 1 MiB.</summary>
+    /// <summary>
+    /// The size limit for the certificates of all balancers together, since a ring message can have at most 1 MiB.
+    /// </summary>
     private const int MaxBytes = 500_000, BytesPerEntry = 100, MaxError = 200;
     private const int MaxAddresses = 1000, AgainSeconds = 5;
 
-    /// <summary>The files that clients have got, also from the processes before a reload.</summary>
+    /// <summary>
+    /// The certificate files that were served to clients, including by the processes before a reload.
+    /// </summary>
     private readonly HashSet<string> _used = [];
     private Inventory? _inventory;
     private long _checkedAt;
@@ -21,7 +27,7 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
     private IReadOnlyList<string> _paused = [], _damage = [];
 
     /// <param name="now">Seconds since 1970.</param>
-    /// <param name="balancers">So many share one message.</param>
+    /// <param name="balancers">How many balancers share the message's size limit.</param>
     public BalancerDiagnostics Complete(BalancerDiagnostics state, Inventory? inventory, long now, int balancers)
     {
         if (inventory is null || !state.Listens)
@@ -64,7 +70,8 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
         _used.IntersectWith(inventory.Certificates.Select(static c => c.File));
         _used.UnionWith(inventory.Certificates.Where(static c => c.IsUsed).Select(static c => c.File));
 
-        // Otherwise the first client of each healthy certificate would cost a message with all of them.
+        // Use is reported only for certificates that need attention. Otherwise the first client of each healthy
+        // certificate would cause a new message with all of them.
         var all = from c in inventory.Certificates
                   let error = c.RenewalError == "" ? null : string.Concat(c.RenewalError.Take(MaxError))
                   let found = new CertificateDiagnostics(c.File, c.NotBefore, c.NotAfter, false, error)

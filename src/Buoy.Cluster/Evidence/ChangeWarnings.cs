@@ -6,7 +6,10 @@ using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Evidence;
 
-/// <summary>Warns whichever tool has made a valid change of the CIB that makes clients fail. Pure.</summary>
+/// <summary>
+/// Adds warnings to the response to a valid change of the CIB that makes clients fail, whichever tool made it. It does
+/// no I/O.
+/// </summary>
 internal sealed class ChangeWarnings(Func<XElement> cib, Func<IEnumerable<NodeDiagnostics>> evidence)
 {
     private readonly Dictionary<long, (HashSet<IPAddress> Addresses, bool HasNode)> _before = [];
@@ -49,7 +52,8 @@ internal sealed class ChangeWarnings(Func<XElement> cib, Func<IEnumerable<NodeDi
                 + "line and run buoy apply, or the next balancer may not start";
         }
 
-        // Beside a shared address, the others only take the servers' responses.
+        // If there is a shared address, the other floating IPs only receive the servers' responses, and need no bind
+        // line.
         bool needsOwnLine = before.Any(binds.Contains) && !resources.Primitives.Any(static p => p.IsSharedFloatingIp);
         foreach (var added in after.Except(before).Where(a => needsOwnLine && !binds.Contains(a)))
         {

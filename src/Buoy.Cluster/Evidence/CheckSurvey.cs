@@ -5,7 +5,7 @@ using Buoy.Service;
 
 namespace Buoy.Cluster.Evidence;
 
-/// <summary>Guesses the kinds of the failing checks that have none, from their scripts.</summary>
+/// <summary>Guesses from its script the kind of each failing check that has no declared kind.</summary>
 internal sealed class CheckSurvey(ScriptReader read)
 {
     /// <summary>A script can change without a change of the CIB.</summary>
@@ -14,7 +14,9 @@ internal sealed class CheckSurvey(ScriptReader read)
     private (CibVersion Version, long At) _last;
     private List<GuessedCheck> _guesses = [];
 
-    /// <summary>On the loop. Its result reads the disk, so only the worker may call that.</summary>
+    /// <summary>
+    /// Called on the event loop. The function that it returns reads the disk, so only the worker thread may call that.
+    /// </summary>
     public Func<IReadOnlyList<GuessedCheck>> Prepare(XElement cib, long now)
     {
         var version = CibDocument.Over(cib).Version;

@@ -31,7 +31,7 @@ internal sealed class EvidenceHost : IDisposable
     private readonly RoleChecks _roles = new();
     private readonly SortedDictionary<uint, NodeDiagnostics> _others = [];
 
-    /// <summary>Only the worker uses it.</summary>
+    /// <summary>The surveys by resource. Only the worker thread uses them.</summary>
     private readonly Dictionary<string, BalancerSurvey> _surveys = [];
     private EventLoop.LoopTimer _timer;
     private NodeDiagnostics? _own;
@@ -50,7 +50,10 @@ internal sealed class EvidenceHost : IDisposable
         _timer = loop.ScheduleAligned(PollMs, Tick);
     }
 
-    /// <summary>This node's own does not come through the ring, because it may say why there is no ring.</summary>
+    /// <summary>
+    /// The diagnostics of all members. This node's own do not go through the ring, because they may explain why there
+    /// is no ring.
+    /// </summary>
     public IEnumerable<NodeDiagnostics> Reports =>
         _others.Values.Append(_own).OfType<NodeDiagnostics>().OrderBy(static e => e.Node, StringComparer.Ordinal);
 
@@ -58,7 +61,7 @@ internal sealed class EvidenceHost : IDisposable
 
     public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
-    /// <param name="left">Also a node that is back already, with another daemon.</param>
+    /// <param name="left">The nodes that left, including any that has already rejoined with a new daemon.</param>
     public void OnView(IEnumerable<uint> left)
     {
         left.ToList().ForEach(id => _others.Remove(id));
@@ -121,7 +124,10 @@ internal sealed class EvidenceHost : IDisposable
     private BalancerSurvey SurveyOf(string resource) =>
         _surveys.GetValueOrDefault(resource) ?? (_surveys[resource] = new(LocalAddress.IsMissing));
 
-    /// <summary>The surveys keep a list's object while its content stays, so records can be compared.</summary>
+    /// <summary>
+    /// Multicasts the diagnostics if they changed. The surveys reuse a list object while its content is unchanged, so
+    /// record equality detects a change.
+    /// </summary>
     private void Publish(NodeDiagnostics evidence)
     {
         _isSent &= _own is not null && _own.Node == evidence.Node && _own.Machine == evidence.Machine

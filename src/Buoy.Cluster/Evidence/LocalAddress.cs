@@ -5,7 +5,10 @@ namespace Buoy.Cluster.Evidence;
 
 public static class LocalAddress
 {
-    /// <summary>The kernel refuses to bind it. Asking that way honours ip_nonlocal_bind and local routes.</summary>
+    /// <summary>
+    /// Returns whether the kernel refuses to bind the address. Testing with a bind honours ip_nonlocal_bind and local
+    /// routes.
+    /// </summary>
     public static bool IsMissing(IPAddress address)
     {
         try

@@ -8,9 +8,10 @@ using Microsoft.Win32.SafeHandles;
 namespace Buoy.Cluster.Faults;
 
 /// <summary>
-/// Shows the next daemon how this one ended. A stack overflow or the OOM killer leaves no time to write, so the file
-/// says beforehand when the scheduler runs. After three deaths there, that configuration is no longer scheduled, and
-/// the daemon stays up to take the repair. The file is one line: <c>1 PHASE EXITS DEATHS VERSION</c>.
+/// Records for the daemon's next run how this one exited. A stack overflow or the OOM killer leaves no time to write,
+/// so the file is marked before each run of the scheduler. After three crashes in the scheduler, that configuration is
+/// no longer scheduled, and the daemon stays up so that it can be repaired. The file is one line: <c>1 PHASE EXITS
+/// DEATHS VERSION</c>.
 /// </summary>
 internal sealed class ExitRecord : IClusterScheduler, IDisposable
 {
@@ -38,10 +39,10 @@ internal sealed class ExitRecord : IClusterScheduler, IDisposable
         }
     }
 
-    /// <summary>Since the machine booted, or a daemon last stopped in order.</summary>
+    /// <summary>The number of unclean exits since the machine booted, or since a daemon last stopped cleanly.</summary>
     public int UncleanExits { get; }
 
-    /// <summary>The daemon runs. Call it again when the run directory was replaced.</summary>
+    /// <summary>Records that the daemon is running. Call it again when the run directory was replaced.</summary>
     public void Begin()
     {
         _file?.Dispose();
@@ -75,7 +76,7 @@ internal sealed class ExitRecord : IClusterScheduler, IDisposable
             throw new InvalidOperationException($"the daemon died {_deaths} times while it scheduled CIB {version}");
         }
 
-        // A change that kills the daemon in its trial says nothing against the stored configuration.
+        // A crash during a change's dry run does not count against the stored configuration.
         Write(cib.Attribute(ChangeDryRun.DryRunAttribute) is null ? Scheduling : Running);
         try
         {

@@ -14,7 +14,7 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
 {
     private const byte KindByte = (byte)RingMessageKind.Faults;
 
-    /// <summary>A fault that repeats must not fill the ring.</summary>
+    /// <summary>Reports are batched and their texts are cut, so that a repeating fault cannot flood the ring.</summary>
     private const int GatherMs = 200, MaxText = 300;
 
     private readonly SortedDictionary<string, FaultReport> _own = new(StringComparer.Ordinal);
@@ -46,7 +46,7 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
         Count(part, text, count);
     }
 
-    /// <summary>For a fault that has been logged.</summary>
+    /// <summary>Counts a fault that has already been logged.</summary>
     public void Count(string part, string text, long count = 1)
     {
         // The text may quote a damaged file, and is shown on terminals.

@@ -7,9 +7,10 @@ using Buoy.Tls.Sharing;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// Carries what a balancer has of an ACME authority to all nodes, and keeps it in one file there. It is not in the CIB,
-/// which many may read. The daemon connects to each balancer that offers a socket for it, so that works in a chroot,
-/// and with a balancer that outlived a daemon. Members of older releases drop these messages.
+/// Distributes a balancer's ACME accounts, orders and certificates to all nodes, and stores them in one file on each.
+/// They are not in the CIB, which many users may read. The daemon connects to each balancer that offers a socket for
+/// this, so it works with a chroot, and with a balancer that outlived a daemon. Members of older releases drop these
+/// messages.
 /// </summary>
 internal sealed class AcmeHost : IDisposable
 {
@@ -29,7 +30,7 @@ internal sealed class AcmeHost : IDisposable
     private EventLoop.LoopTimer? _again;
     private bool _warned;
 
-    /// <param name="send">Into the total order.</param>
+    /// <param name="send">Multicasts a message on the ring.</param>
     public AcmeHost(EventLoop loop, IClusterEngine engine, ClusterDaemonOptions options, Action<byte[]> send)
     {
         _loop = loop;
@@ -53,10 +54,12 @@ internal sealed class AcmeHost : IDisposable
         Listen();
     }
 
-    /// <summary>Whether a message of the total order is one of these.</summary>
+    /// <summary>Returns whether a ring message is an ACME message.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
-    /// <summary>Finds the balancers; again when the run folder was made anew.</summary>
+    /// <summary>
+    /// Finds the balancers and connects to them. Call it again when the run directory has been recreated.
+    /// </summary>
     public void Listen()
     {
         try
@@ -78,7 +81,7 @@ internal sealed class AcmeHost : IDisposable
         }
     }
 
-    /// <summary>Who joins may have missed anything.</summary>
+    /// <summary>Sends all secrets again when a node joins, since it may have missed any of them.</summary>
     public void OnView(ClusterView view)
     {
         if (view.Members.Count > 1 && view.Came.Count > 0)
@@ -87,7 +90,7 @@ internal sealed class AcmeHost : IDisposable
         }
     }
 
-    /// <summary>A member's secret.</summary>
+    /// <summary>Handles a secret that a member has sent.</summary>
     public void OnMessage(ReadOnlySpan<byte> message)
     {
         if (SharedSecret.Read(Encoding.ASCII.GetString(message[1..])) is { } secret)
@@ -124,7 +127,7 @@ internal sealed class AcmeHost : IDisposable
             return;
         }
 
-        // A reload can give the ring a cipher.
+        // Sending is retried, because a reload can turn on the ring's encryption.
         _again ??= _loop.Schedule(AgainMs, () =>
         {
             _again = null;
@@ -147,7 +150,7 @@ internal sealed class AcmeHost : IDisposable
 
         _balancers.Broadcast(secret);
 
-        // The ring does not wait for a disk.
+        // The file is written in the background, so that the ring does not wait for the disk.
         if (Interlocked.Exchange(ref _unwritten, [.. _secrets.All]) is null)
         {
             _writing = _writing.ContinueWith(_ => Write(), TaskScheduler.Default);

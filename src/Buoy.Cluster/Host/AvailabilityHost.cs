@@ -8,8 +8,8 @@ using Buoy.Membership.Services;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// The availability manager on the daemon's loop: clients of the service socket are its processes, a pidfd tells their
-/// end, and what is restarted becomes a child of the daemon.
+/// Runs the availability manager on the daemon's event loop. Its processes are the clients of the service socket, a
+/// pidfd signals their exit, and a restarted process becomes a child of the daemon.
 /// </summary>
 internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
 {
@@ -48,7 +48,9 @@ internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
         };
     });
 
-    /// <summary>A client's request of the availability manager; null, or why it is refused.</summary>
+    /// <summary>
+    /// Handles a client's request to the availability manager. Returns the reason if it is refused, or else null.
+    /// </summary>
     public string? OnRequest(long client, byte kind, ReadOnlySpan<byte> body)
     {
         if (kind == ServiceProtocol.Register)
@@ -79,10 +81,12 @@ internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
         return null;
     }
 
-    /// <summary>A connection ended; whether its process has is told by its pidfd.</summary>
+    /// <summary>
+    /// Called when a client's connection closes. Whether its process has exited is detected separately, by its pidfd.
+    /// </summary>
     public void OnGone(long client) => _names.Remove(client);
 
-    /// <summary>The node's quorum.</summary>
+    /// <summary>Called with the node's new quorum state.</summary>
     public void OnQuorum(bool quorate)
     {
         _manager.OnQuorum(EventLoop.Now, quorate);
@@ -139,7 +143,9 @@ internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
         }
     }
 
-    /// <summary>Words: name, policy, interval, warning signal, command and its arguments.</summary>
+    /// <summary>
+    /// Registers a process. The fields are name, policy, interval, warning signal, and the command with its arguments.
+    /// </summary>
     private string? Register(long client, string[] words)
     {
         uint pid = _server.ProcessOf(client);

@@ -3,35 +3,38 @@ using Buoy.Linux;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>The user behind a control connection, as the kernel and the C library's name services name him.</summary>
+/// <summary>The user of a control connection, as the kernel and the C library's name services identify it.</summary>
 internal sealed record Caller(string User, string Groups)
 {
-    /// <summary>Users who may speak for others.</summary>
+    /// <summary>Whether this user may send requests in the name of other users.</summary>
     private bool IsTrusted => User is "root" or "hacluster";
 
-    /// <summary>The group whose members may ask the cluster, as with Pacemaker.</summary>
+    /// <summary>The group whose members may send requests to the cluster, as with Pacemaker.</summary>
     private const string ClientGroup = "haclient";
 
-    /// <summary>Its id on this system; null where it has none.</summary>
+    /// <summary>The ID of that group on this system, or null if it does not exist.</summary>
     public static int? ClientGroupId => ProcessAccounts.FindGroup(ClientGroup);
 
     /// <summary>
-    /// What others than root and hacluster may ask for: to look, and to change what access rules can judge. The daemon
-    /// itself, its ring and fencing are not for them.
+    /// Returns whether this user may make the request. Users other than root and hacluster may read, and may make
+    /// changes that ACLs can control. They may not control the daemon itself, its ring or fencing.
     /// </summary>
     public bool May(ControlRequest request) => IsTrusted || Reads(request)
         || request.Command is ControlCommand.CibApply or ControlCommand.Cleanup or ControlCommand.WaitIdle
         or ControlCommand.Explain or ControlCommand.MapList or ControlCommand.GroupList or AttributeCommand.Update
         or AttributeCommand.Query;
 
-    /// <summary>What metrics need. None of it changes anything, waits, or runs the scheduler.</summary>
+    /// <summary>
+    /// Returns whether the request is one of those that metrics need. None of them changes anything, waits, or runs the
+    /// scheduler.
+    /// </summary>
     public static bool Reads(ControlRequest request) =>
         request.Command is ControlCommand.CibQuery or ControlCommand.Membership or ControlCommand.History
             or FencingCommand.History
         || (request.Command == ControlCommand.Drain && request.Arguments?.ContainsKey("limit") != true
             && request.Arguments?.ContainsKey("idle") != true);
 
-    /// <summary>The caller with a user id; one that cannot be named has no rights of his own.</summary>
+    /// <summary>Returns the caller for a user ID. An ID without an account becomes the user nobody.</summary>
     public static Caller Of(uint? id)
     {
         if (id is 0)
@@ -48,9 +51,9 @@ internal sealed record Caller(string User, string Groups)
     }
 
     /// <summary>
-    /// A request's arguments with the user that counts: nobody can name another but root and hacluster.
+    /// Returns a request's arguments with the effective user and groups. Only root and hacluster may name another user.
     /// </summary>
-    /// <param name="isReader">It came through the read-only socket.</param>
+    /// <param name="isReader">The request came through the read-only socket.</param>
     public IReadOnlyDictionary<string, string> Sign(
         IReadOnlyDictionary<string, string>? arguments, bool isReader = false)
     {

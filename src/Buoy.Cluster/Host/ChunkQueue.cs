@@ -1,8 +1,8 @@
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// Bytes that wait to be written, in pieces of one size that a store common to many queues hands out and takes back. A
-/// burst leaves no large array behind, and the store keeps a bounded number of pieces.
+/// A queue of bytes that wait to be written. It holds them in chunks of one size, from a pool that many queues share. A
+/// burst so leaves no large array behind, and the pool keeps a bounded number of chunks.
 /// </summary>
 internal sealed class ChunkQueue(ChunkQueue.Store store)
 {
@@ -11,10 +11,10 @@ internal sealed class ChunkQueue(ChunkQueue.Store store)
     private int _begin;
     private int _end = Store.ChunkSize;
 
-    /// <summary>Where pieces come from.</summary>
+    /// <summary>The pool of chunks.</summary>
     internal sealed class Store
     {
-        /// <summary>Bytes of a piece: small enough to be moved by the collector like any other object.</summary>
+        /// <summary>The size of a chunk in bytes. It is small enough to stay out of the large object heap.</summary>
         public const int ChunkSize = 64 << 10;
 
         private const int MaxKept = 32;
@@ -39,14 +39,14 @@ internal sealed class ChunkQueue(ChunkQueue.Store store)
         }
     }
 
-    /// <summary>Bytes that wait.</summary>
+    /// <summary>The number of queued bytes.</summary>
     public long Length { get; private set; }
 
     /// <summary>The first of them that lie together; empty where none wait.</summary>
     public ReadOnlySpan<byte> First => _chunks.TryPeek(out byte[]? chunk)
         ? chunk.AsSpan(_begin, (_chunks.Count == 1 ? _end : chunk.Length) - _begin) : default;
 
-    /// <summary>Adds bytes behind the others.</summary>
+    /// <summary>Appends bytes to the queue.</summary>
     public void Write(ReadOnlySpan<byte> bytes)
     {
         Length += bytes.Length;
@@ -66,7 +66,10 @@ internal sealed class ChunkQueue(ChunkQueue.Store store)
         }
     }
 
-    /// <summary>The first bytes were written: at most as many as <see cref="First"/> has.</summary>
+    /// <summary>
+    /// Removes bytes from the front after they were written. The count must not exceed the length of
+    /// <see cref="First"/>.
+    /// </summary>
     public void Skip(int count)
     {
         Length -= count;
@@ -82,7 +85,7 @@ internal sealed class ChunkQueue(ChunkQueue.Store store)
         }
     }
 
-    /// <summary>Nobody will read the rest.</summary>
+    /// <summary>Discards all queued bytes.</summary>
     public void Clear()
     {
         while (Length > 0)

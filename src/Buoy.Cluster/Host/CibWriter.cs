@@ -4,13 +4,15 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// Writes CIBs on a thread of its own, so that the loop never waits for the disk. What came while a write ran is
-/// coalesced: only the newest is written, and vouches for those before it. What the disk did not take is written again
-/// when it does.
+/// Writes CIBs on a thread of its own, so that the event loop never waits for the disk. CIBs that arrive during a write
+/// are coalesced: only the newest is written, and its result also counts for the earlier ones. A failed write is
+/// retried until it succeeds.
 /// </summary>
 internal sealed class CibWriter : IDisposable
 {
-    /// <summary>A disk that was full does not report that it has room again: it is tried so often.</summary>
+    /// <summary>
+    /// The interval between retries, which are needed because a full disk does not report when it has space again.
+    /// </summary>
     private static readonly TimeSpan TryAgain = TimeSpan.FromSeconds(5);
 
     /// <summary>A write that takes so long counts as hanging.</summary>
@@ -29,9 +31,11 @@ internal sealed class CibWriter : IDisposable
     private long _writesSince = long.MaxValue;
     private volatile bool _hasFailed;
 
-    /// <param name="written">Called on the loop with the sequence number, and with why it could not be written.</param>
-    /// <param name="recovered">Called on the loop when what could not be written is on the disk after all.</param>
-    /// <param name="tryAgain">Between tries of what could not be written.</param>
+    /// <param name="written">
+    /// Called on the loop with the sequence number, and with the error if the write failed.
+    /// </param>
+    /// <param name="recovered">Called on the loop when the retry of a failed write has succeeded.</param>
+    /// <param name="tryAgain">The interval between retries of a failed write.</param>
     public CibWriter(CibStore store, EventLoop loop, Action<long, string?> written, Action recovered,
         TimeSpan? tryAgain = null)
     {
@@ -44,7 +48,7 @@ internal sealed class CibWriter : IDisposable
         _thread.Start();
     }
 
-    /// <summary>What is wrong with the disk, as far as the last write shows; null: nothing.</summary>
+    /// <summary>Describes the disk's problem as the last write shows it, or is null if there is none.</summary>
     public string? Problem
     {
         get
@@ -73,7 +77,7 @@ internal sealed class CibWriter : IDisposable
         _wake.Set();
     }
 
-    /// <summary>Ends after what was given to it is on the disk, unless that hangs.</summary>
+    /// <summary>Stops the thread after the pending CIB is on disk. It gives up waiting if the write hangs.</summary>
     public void Dispose()
     {
         lock (_lock)
@@ -131,7 +135,7 @@ internal sealed class CibWriter : IDisposable
         }
     }
 
-    /// <summary>Null, or why the disk did not take it.</summary>
+    /// <summary>Writes the CIB. Returns the error message, or null on success.</summary>
     private string? Write(string xml)
     {
         try

@@ -12,8 +12,8 @@ namespace Buoy.Cluster.Host;
 /// Closes some clients' TCP connections to the floating IPs, on all members. A firewall rule on the active node reaches
 /// neither protected connections nor those that drain on another node.
 /// </summary>
-/// <param name="own">This node.</param>
-/// <param name="send">Into the total order.</param>
+/// <param name="own">This node's ID.</param>
+/// <param name="send">Multicasts a message on the ring.</param>
 internal sealed class ClientDisconnector(
     EventLoop loop, uint own, Func<SpliceService?> service, Func<IReadOnlyCollection<IPAddress>> floating,
     Action<byte[]> send, Action<string> log) : IDisposable
@@ -27,7 +27,7 @@ internal sealed class ClientDisconnector(
     private Task _work = Task.CompletedTask;
     private volatile bool _isDisposed;
 
-    /// <summary>On every member.</summary>
+    /// <summary>Raised on every member when a request to disconnect clients is delivered.</summary>
     public event Action<IPNetwork>? Requested;
 
     /// <summary>Responds when all members have closed the connections, or after five seconds.</summary>
@@ -67,7 +67,7 @@ internal sealed class ClientDisconnector(
         }
     }
 
-    /// <summary>A request or a result, also this node's own.</summary>
+    /// <summary>Handles a request or a result, including this node's own.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         switch (message is [_, _, 0, .. var body] ? Encoding.UTF8.GetString(body).Split(' ', 3) : [])
@@ -95,7 +95,8 @@ internal sealed class ClientDisconnector(
     {
         try
         {
-            // The client's host may be a server too. Connections to it come from a floating IP, and are others'.
+            // The client's host may be a server too. Connections to that server also use a floating IP, but belong to
+            // other clients.
             using var table = new SocketTable();
             var ports = table.ListenersByInode().Values.Select(static l => l.EndPoint.Port).ToHashSet();
             var meant = table.With(clients).FindAll(s => addresses.Contains(s.Own.Address)
@@ -118,7 +119,10 @@ internal sealed class ClientDisconnector(
         }
     }
 
-    /// <summary>Sockets go first, so a connection that is handed over meanwhile is not missed.</summary>
+    /// <summary>
+    /// Closes the kernel's sockets first and the spliced connections second, so that a connection that is handed over
+    /// to splicing meanwhile is not missed.
+    /// </summary>
     private void Work(string id, IPNetwork clients, HashSet<IPAddress> addresses)
     {
         var (sockets, failure) = CloseSockets(clients, addresses);

@@ -14,21 +14,23 @@ public enum AlertKind
 }
 
 /// <summary>One call of an alert agent (Pacemaker Explained, "Alerts").</summary>
-/// <param name="Id">Of the alert or recipient.</param>
+/// <param name="Id">The id of the alert or recipient.</param>
 /// <param name="TimestampFormat">As date(1) takes it.</param>
 /// <param name="Environment">Its instance attributes and <c>CRM_alert_recipient</c>.</param>
 public sealed record AlertCall(
     string Id, string Path, int TimeoutMs, string TimestampFormat, IReadOnlyDictionary<string, string> Environment);
 
-/// <summary>Reads who is to be called for an event.</summary>
+/// <summary>Reads from the CIB which alert agents to call for an event.</summary>
 internal static class AlertPlan
 {
     private const string DefaultFormat = "%H:%M:%S.%06N";
     private const int DefaultTimeoutMs = 30_000;
 
-    /// <summary>One call for each recipient, or one without any.</summary>
+    /// <summary>
+    /// Returns one call for each recipient of each matching alert. An alert without recipients gets one call.
+    /// </summary>
     /// <param name="configuration">The CIB's <c>configuration</c>.</param>
-    /// <param name="attribute">Of an attribute's alert: its name.</param>
+    /// <param name="attribute">The attribute's name, for an attribute alert.</param>
     public static IEnumerable<AlertCall> Calls(XElement configuration, AlertKind kind, string? attribute = null)
     {
         foreach (var alert in configuration.Elements("alerts").Elements("alert").Where(a => Wants(a, kind, attribute)))

@@ -5,7 +5,7 @@ using Buoy.Cluster.Controller.Fencing;
 namespace Buoy.Cluster.Controller.Alerts;
 
 /// <summary>
-/// Alerts: each event becomes calls of the configured agents on this node; the host runs them beside all else.
+/// Turns events into calls of the configured alert agents on this node. The host runs them in the background.
 /// </summary>
 internal sealed class AlertSender(ControllerContext context)
 {
@@ -15,7 +15,7 @@ internal sealed class AlertSender(ControllerContext context)
     private long _alerts;
 
     /// <param name="kind">What it is about.</param>
-    /// <param name="attribute">Of an attribute's alert: its name.</param>
+    /// <param name="attribute">The attribute's name, for an attribute alert.</param>
     /// <param name="values">CRM_alert_NAME and its value.</param>
     private void Notify(AlertKind kind, string? attribute, params ReadOnlySpan<(string Name, string Value)> values)
     {
@@ -25,7 +25,7 @@ internal sealed class AlertSender(ControllerContext context)
             return;
         }
 
-        // One event has one number, however many are told of it.
+        // An event has one sequence number, however many recipients get it.
         string sequence = (++_alerts).ToString(CultureInfo.InvariantCulture);
         foreach (var call in calls)
         {
@@ -42,12 +42,14 @@ internal sealed class AlertSender(ControllerContext context)
         }
     }
 
-    /// <summary>A member came or went; every member tells.</summary>
+    /// <summary>Sends the alerts for a member that joined or left. Every member sends them.</summary>
     public void Node(uint id, string name, bool here) => Notify(
         AlertKind.Node, null, ("node", name), ("nodeid", ControllerContext.NodeKey(id)),
         ("desc", here ? "member" : "lost"));
 
-    /// <summary>An operation ended here. A probe that found what was expected is no news.</summary>
+    /// <summary>
+    /// Sends the alerts for an operation that finished on this node, except for a probe with the expected result.
+    /// </summary>
     public void Operation(ResultMessage r)
     {
         if (r.Status == OperationStatus.Cancelled || (r.Task == "monitor" && r.IntervalMs == 0 && r.Rc == r.TargetRc))
@@ -78,7 +80,7 @@ internal sealed class AlertSender(ControllerContext context)
                 + $"{d.Client}@{context.NameOf(d.Origin)}: {result} (ref={d.Id})"));
     }
 
-    /// <summary>A value came into the CIB; the DC tells.</summary>
+    /// <summary>Sends the alerts for an attribute value that was written to the CIB. Only the DC sends them.</summary>
     public void Attribute(string id, string node, string name, string value)
     {
         Notify(AlertKind.Attribute, name, ("node", node), ("nodeid", id), ("attribute_name", name),

@@ -8,7 +8,9 @@ public static class DateFormat
 {
     private const int NanosecondDigits = 9;
 
-    /// <summary>Formats <paramref name="t"/> in its own offset. What is no conversion stays as it is.</summary>
+    /// <summary>
+    /// Formats <paramref name="t"/> in its own offset. Text that is not a known conversion is copied as it is.
+    /// </summary>
     public static string Format(string format, DateTimeOffset t)
     {
         var b = new StringBuilder();

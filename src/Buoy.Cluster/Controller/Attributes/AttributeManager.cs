@@ -9,31 +9,31 @@ using Buoy.Service.Verdicts;
 
 namespace Buoy.Cluster.Controller.Attributes;
 
-/// <summary>What attributes mean to the rest of their controller.</summary>
+/// <summary>The attribute manager's interface to the rest of the controller.</summary>
 internal interface IAttributeCluster
 {
-    /// <summary>This node times what waits.</summary>
+    /// <summary>This node is the DC, which runs the dampening timers.</summary>
     bool IsDc { get; }
 
-    /// <summary>The status changed: what was planned is void.</summary>
+    /// <summary>Called when the status has changed, which invalidates the current transition.</summary>
     void StatusChanged(string why, string cause);
 }
 
 /// <summary>
-/// The attribute manager: transient attributes reach the CIB's status at once, or at the end of their dampening, which
-/// the DC times; private ones never do.
+/// Manages transient node attributes. They are written to the CIB's status at once, or when their dampening ends, which
+/// the DC times. Private attributes are never written.
 /// </summary>
 internal sealed class AttributeManager(ControllerContext context, AlertSender alerts, IAttributeCluster cluster)
 {
-    /// <summary>Names of its deadlines begin so.</summary>
+    /// <summary>The prefix of the names of this class's deadlines.</summary>
     public const string Deadline = "attribute ";
 
     private readonly AttributeTable _attributes = new();
 
-    /// <summary>What this node tells of its own attributes in a new view.</summary>
+    /// <summary>The attribute state that this node reports in a new view.</summary>
     public AttributeState Own => _attributes.Of(context.Options.NodeName);
 
-    /// <summary>What all members of a new view know.</summary>
+    /// <summary>Merges the attribute states that the members of a new view have reported.</summary>
     public void Merge(IEnumerable<AttributeState> told) => _attributes.Merge(told);
 
     public void Ask(long id, ControlRequest r)
@@ -70,7 +70,8 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
                 return;
             }
 
-            // Agents repeat their dampening at each monitor. As a change, it would write what waits.
+            // Agents repeat their dampening in each monitor. If that counted as a change, it would write the pending
+            // values early.
             ms = _attributes.Rule(name)?.DampenMs == n && !r.Arguments.ContainsKey("keep") ? null : n;
         }
 
@@ -90,7 +91,7 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
         var counts = m.Keep ? [] : FailCounts(m.Name, m.Node);
         for (int i = 0; i < counts.Count; i++)
         {
-            // Failures are counted by operation. Who sets the resource's count means their sum.
+            // Failures are counted per operation. Setting the resource's count means setting their sum.
             context.Send(m with
             {
                 Name = counts[i], Value = i == 0 || value is null ? m.Value : "0",
@@ -149,7 +150,9 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
             [.. values.Select(v => new AttributeValue(v.Key, v.Value))], AttributeJson.Default.ListAttributeValue))));
     }
 
-    /// <summary>The value as all see it: one that waits goes before the CIB's.</summary>
+    /// <summary>
+    /// Returns an attribute's current value. A pending value takes precedence over the one in the CIB.
+    /// </summary>
     private string? ValueOf(string name, string node)
     {
         if (_attributes.Held(name).TryGetValue(node, out string? held))
@@ -166,8 +169,8 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
     }
 
     /// <summary>
-    /// Names of the fail counts of a resource's operations on a node, where an attribute's name means the whole
-    /// resource's (fail-count-RSC without an operation).
+    /// Returns the names of a resource's per-operation fail counts on a node, if <paramref name="name"/> is
+    /// fail-count-RSC without an operation.
     /// </summary>
     private List<string> FailCounts(string name, string node)
     {
@@ -195,20 +198,23 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
             }
             else if (!rule.Private && cluster.IsDc)
             {
-                // Each change begins the time anew, as Pacemaker's does.
+                // Each change restarts the dampening timer, as in Pacemaker.
                 context.Deadlines[Deadline + m.Name] = (context.Now.Ms + rule.DampenMs);
             }
         }
         else if (m.DampenMs is not null)
         {
-            // Who changes the dampening wants what waits to be written (attrd_updater(8), --update-delay).
+            // A change of the dampening writes the pending values (attrd_updater(8), --update-delay).
             Write(m.Name);
         }
 
         Done(m.Origin, m.RequestId);
     }
 
-    /// <summary><c>value++</c> and <c>value+=N</c>: up to INFINITY, as scores.</summary>
+    /// <summary>
+    /// Evaluates <c>value++</c> and <c>value+=N</c>, which saturate at INFINITY like scores. Other values are returned
+    /// unchanged.
+    /// </summary>
     private static string? Count(string? value, string? before)
     {
         const long Infinity = 1_000_000;
@@ -283,8 +289,10 @@ internal sealed class AttributeManager(ControllerContext context, AlertSender al
         }
     }
 
-    /// <summary>A new DC times what waits; it may wait a little longer than it was told, never less than the others
-    /// know.</summary>
+    /// <summary>
+    /// Restarts the dampening timers on the DC after a new view, and cancels them on other members. A value may so wait
+    /// a little longer than requested, but never shorter.
+    /// </summary>
     public void Resume()
     {
         foreach (string name in _attributes.Waiting)

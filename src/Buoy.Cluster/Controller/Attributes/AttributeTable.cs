@@ -1,35 +1,41 @@
 namespace Buoy.Cluster.Controller.Attributes;
 
-/// <summary>How an attribute is kept; the same for all nodes.</summary>
+/// <summary>The settings of an attribute, which are the same for all nodes.</summary>
 /// <param name="DampenMs">Changes wait this long for further ones before the CIB gets them.</param>
-/// <param name="Private">It never comes into the CIB.</param>
-/// <param name="Set">Id of its attribute set; null: the usual one.</param>
+/// <param name="Private">The attribute is never written to the CIB.</param>
+/// <param name="Set">The id of its attribute set, or null for the default set.</param>
 public sealed record AttributeRule(string Name, long DampenMs, bool Private, string? Set);
 
-/// <summary>A value that is not (or not yet) in the CIB. Null: unset.</summary>
+/// <summary>
+/// A value that is private, or not yet written to the CIB. A null value means that the attribute is unset.
+/// </summary>
 public sealed record AttributeHeld(string Name, string Node, string? Value);
 
-/// <summary>An attribute changes, for every member in the same order.</summary>
-/// <param name="Value">Null: it is unset. Counting is done where all agree on what it was.</param>
+/// <summary>A change of an attribute, which every member applies in the same order.</summary>
+/// <param name="Value">
+/// The new value, or null to unset it. Increments are evaluated on delivery, when all members agree on the old value.
+/// </param>
 /// <param name="Keep">Only the dampening changes.</param>
 public sealed record AttributeMessage(
     string Name, string Node, string? Value, bool Keep, long? DampenMs, bool Private, string? Set, uint Origin,
         long RequestId)
     : ClusterMessage;
 
-/// <summary>The dampening of an attribute is over: its values go into the CIB. Null: of all.</summary>
+/// <summary>
+/// Writes an attribute's pending values to the CIB, because its dampening is over. A null name means all attributes.
+/// </summary>
 public sealed record AttributeWriteMessage(string? Name, uint Origin, long RequestId) : ClusterMessage;
 
-/// <summary>What a member brings of attributes into a view; the values are its own node's.</summary>
+/// <summary>The attribute state that a member reports in a new view. The values are those of its own node.</summary>
 public sealed record AttributeState(List<AttributeRule> Rules, List<AttributeHeld> Held)
 {
-    /// <summary>Nothing at all.</summary>
+    /// <summary>The empty state.</summary>
     public static AttributeState None { get; } = new([], []);
 }
 
 /// <summary>
-/// The attribute manager's part that is not in the CIB: private attributes, and values whose dampening runs. Each
-/// change starts the time anew; the CIB gets what is there at its end.
+/// The attribute values that are not in the CIB: private ones, and those that are being dampened. Each change restarts
+/// the dampening, and the CIB gets the last value when it ends.
 /// </summary>
 internal sealed class AttributeTable
 {
@@ -38,13 +44,13 @@ internal sealed class AttributeTable
 
     public AttributeRule? Rule(string name) => _rules.GetValueOrDefault(name);
 
-    /// <summary>Names whose values wait for the CIB.</summary>
+    /// <summary>The names of the attributes whose values are still to be written to the CIB.</summary>
     public IReadOnlyList<string> Waiting => [.. _held.Keys.Where(n => !_rules[n].Private)];
 
-    /// <summary>Takes the settings of a change and gives those that hold now.</summary>
+    /// <summary>Applies the settings in a change, and returns the attribute's resulting settings.</summary>
     public AttributeRule Settle(AttributeMessage m)
     {
-        // Private and set are decided by who makes the attribute, its dampening by who says one last.
+        // The first change of an attribute fixes Private and Set. The dampening is the one that was given last.
         var rule = _rules.GetValueOrDefault(m.Name) ?? new AttributeRule(m.Name, 0, m.Private, m.Set);
         return _rules[m.Name] = rule with { DampenMs = m.DampenMs ?? rule.DampenMs };
     }
@@ -70,7 +76,7 @@ internal sealed class AttributeTable
         return new Dictionary<string, string?>();
     }
 
-    /// <summary>They are in the CIB now.</summary>
+    /// <summary>Drops an attribute's pending values after they were written to the CIB.</summary>
     public void Written(string name)
     {
         if (!_rules[name].Private)
@@ -79,13 +85,15 @@ internal sealed class AttributeTable
         }
     }
 
-    /// <summary>For the others of a new view.</summary>
+    /// <summary>Returns the state that a node reports to the others in a new view.</summary>
     public AttributeState Of(string node) => new(
         [.. _rules.Values],
         [.. _held.SelectMany(h => h.Value.Where(v => v.Key == node).Select(v =>
             new AttributeHeld(h.Key, node, v.Value)))]);
 
-    /// <summary>What all members of a view brought, in the order of their ids.</summary>
+    /// <summary>
+    /// Replaces the table with the states that the members of a view reported, given in the order of their ids.
+    /// </summary>
     public void Merge(IEnumerable<AttributeState> states)
     {
         _rules.Clear();

@@ -6,11 +6,11 @@ namespace Buoy.Cluster.Controller.Fencing;
 /// <summary>Reports for each member what a fencing would try after that node's loss. No I/O.</summary>
 internal sealed class FencingForecasts(ControllerContext context, WatchdogRules watchdogs)
 {
-    /// <summary>Tools ask several times a second, and each plan reads the whole CIB.</summary>
+    /// <summary>A cache, because tools ask several times a second and each plan reads the whole CIB.</summary>
     private readonly Dictionary<(string Node, long? WatchdogMs), FencingPreview> _known = [];
     private CibVersion? _version;
 
-    /// <summary>Null: fencing is off.</summary>
+    /// <summary>Returns a preview for each member, or null if fencing is disabled.</summary>
     public IReadOnlyList<FencingPreview>? Current()
     {
         var cib = context.Cib.Root;

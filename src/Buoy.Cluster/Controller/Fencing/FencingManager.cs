@@ -9,32 +9,33 @@ using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller.Fencing;
 
-/// <summary>What a fencing means to the rest of its controller.</summary>
+/// <summary>The fencing manager's interface to the rest of the controller.</summary>
 internal interface IFencingCluster
 {
-    /// <summary>A number for a call of an agent.</summary>
+    /// <summary>Returns a new call ID for running an agent.</summary>
     long NextCall();
 
-    /// <summary>A failover may begin with this.</summary>
+    /// <summary>Opens a tentative record in the failover history.</summary>
     void OpenRecord(string cause);
 
-    /// <summary>A step of a failover.</summary>
+    /// <summary>Adds a step to the current failover's record.</summary>
     void Step(string what);
 
-    /// <summary>A node is down, whatever it said.</summary>
+    /// <summary>Called when a node counts as down, whatever it reported last.</summary>
     void NodeLost(uint id);
 
-    /// <summary>The transition's action of this key is over.</summary>
+    /// <summary>Completes the transition's fencing action that has this key.</summary>
     void Settle(string id, FenceDoneMessage d);
 
-    /// <summary>The DC must look again.</summary>
+    /// <summary>Makes the DC run the scheduler again.</summary>
     void Changed();
 }
 
 /// <summary>
-/// Fencing. A request (the DC's transition, or a tool) is a message; one member, the coordinator, walks through devices
-/// and levels (<see cref="FencingRun"/>), any member calls the agents, and all record the end in the same order: then
-/// the node is down for the scheduler, and what it ran may start elsewhere.
+/// Manages fencing. A request from the DC's transition or from a tool is multicast. One member, the coordinator, goes
+/// through the levels and devices (<see cref="FencingRun"/>), and any member may run the agents. All members record the
+/// result at the same point in the message order. The scheduler then treats the node as down, and may start its
+/// resources elsewhere.
 /// </summary>
 internal sealed class FencingManager(
     ControllerContext context, ViewState state, AlertSender alerts, IFencingCluster cluster)
@@ -43,7 +44,7 @@ internal sealed class FencingManager(
     private const int MaxFencedRuns = 64;
     private const int DefaultMaxAttempts = 10;
     private const long DefaultFencingTimeoutMs = 60_000;
-    /// <summary>Names of its deadlines begin so.</summary>
+    /// <summary>The prefix of the names of this class's deadlines.</summary>
     public const string Deadline = "fence ";
 
     private readonly SortedDictionary<string, PendingFencing> _fencings = new(StringComparer.Ordinal);
@@ -53,11 +54,12 @@ internal sealed class FencingManager(
     private readonly List<FencedRun> _fencedRuns = [];
 
     /// <summary>
-    /// Failures since the last success, by <see cref="AttemptsOf"/>; and whether new attempts wait for news.
+    /// The number of failures since the last success, keyed by <see cref="AttemptsOf"/>, and whether further attempts
+    /// wait for a membership or configuration change.
     /// </summary>
     private readonly Dictionary<string, (int Count, bool Held)> _fenceFailures = new(StringComparer.Ordinal);
 
-    /// <summary>What is counted on where no device fences.</summary>
+    /// <summary>The rules for watchdog fencing, which is relied on if no device fences.</summary>
     public WatchdogRules Watchdogs { get; } = new(context, state);
 
     public FencingForecasts Outlooks => field ??= new(context, Watchdogs);
@@ -134,7 +136,7 @@ internal sealed class FencingManager(
             Ms("tolerance", 0), context.WallSeconds));
     }
 
-    /// <summary>The DC's transition fences: the same on every member.</summary>
+    /// <summary>Turns a fencing action of the DC's transition into a request. Every member does the same.</summary>
     public void ForTransition(ActionMessage m, uint dc)
     {
         long Meta(string name)
@@ -175,10 +177,15 @@ internal sealed class FencingManager(
         }
     }
 
-    /// <summary>Names the present life of a node's daemon; null: it was never seen from here.</summary>
+    /// <summary>
+    /// Returns the UUID of the current run of a node's daemon, or null if this node has never seen it.
+    /// </summary>
     private string? RunOf(string node) => Watchdogs.States.GetValueOrDefault(node)?.Uuid;
 
-    /// <summary>Who asked, unless that is the target itself and others are here.</summary>
+    /// <summary>
+    /// Chooses the coordinator. It is the requesting node, unless that is absent, or is the target while other members
+    /// are present.
+    /// </summary>
     private uint Coordinator(FenceMessage f)
     {
         if (context.Names.ContainsKey(f.Origin) && (context.NameOf(f.Origin) != f.Target || context.Names.Count == 1))
@@ -208,7 +215,7 @@ internal sealed class FencingManager(
         Continue(pending, run);
     }
 
-    /// <summary>Sends out what the run wants next, or its end.</summary>
+    /// <summary>Multicasts the run's next order, or its result.</summary>
     private void Continue(PendingFencing pending, FencingRun run)
     {
         var f = pending.Wish;
@@ -216,7 +223,7 @@ internal sealed class FencingManager(
         context.Deadlines.Remove(Deadline + f.Id);
         if (run.Verdict is { } v)
         {
-            // The run stays until its end is told: a view that comes between must not make another one.
+            // The run is kept until its result is delivered, so that a view in between does not start a second one.
             context.Send(new FenceDoneMessage(f.Id, f.Target, f.Action, v.Ok, v.Delegate, v.Device, v.Reason, f.Origin,
                 f.Client,
                 f.RequestId, context.WallSeconds, pending.Run));
@@ -304,7 +311,9 @@ internal sealed class FencingManager(
         Continue(pending, run);
     }
 
-    /// <summary>Whether the call was one of a fence agent.</summary>
+    /// <summary>
+    /// Reports the result of a fence agent's call. Returns false if the call was not one of a fence agent.
+    /// </summary>
     public bool OnCallEnded(OperationEnded e)
     {
         if (!_fenceCalls.Remove(e.CallId, out var call))
@@ -352,7 +361,8 @@ internal sealed class FencingManager(
     /// <summary>A fencing ended: every member does the same.</summary>
     public void OnDone(FenceDoneMessage d)
     {
-        // All that asked for the same have it now; who is certain that the node is down has answered every request.
+        // The result answers all requests with the same target and action. A manual confirmation answers every request
+        // for the target.
         bool confirmed = d.Device == "manual_ack";
         var answered = _fencings.Values.Select(p => p.Wish)
             .Where(f => f.Target == d.Target && (f.Action == d.Action || confirmed)).ToList();
@@ -389,7 +399,8 @@ internal sealed class FencingManager(
             }
             else if (!context.IsMember(d.Target) || d.Run == RunOf(d.Target))
             {
-                // One that is back already is another life: it was fenced before it came.
+                // A target that has already rejoined with a new daemon run is left alone: it was fenced before that run
+                // began.
                 OnFenced(d.Target, d.Run, d.Delegate ?? "somebody");
             }
         }
@@ -417,15 +428,18 @@ internal sealed class FencingManager(
         cluster.Changed();
     }
 
-    /// <summary>Given up until there is news.</summary>
+    /// <summary>Returns whether attempts are suspended until the next membership or configuration change.</summary>
     public bool IsHeld(string? node, string? action) => _fenceFailures.GetValueOrDefault(AttemptsOf(node, action)).Held;
 
-    /// <summary>A node that cannot be let in can be fenced all the same.</summary>
+    /// <summary>
+    /// Returns the key under which failures are counted. Unfencing has its own, so that a node that cannot be unfenced
+    /// can still be fenced.
+    /// </summary>
     private static string AttemptsOf(string? node, string? action) => action == "on" ? $"{node} on" : node ?? "";
 
     /// <summary>
-    /// What the scheduler looks for before anything that needs unfencing starts there; it ends with the node's other
-    /// transient attributes, so that whoever comes back is let in anew.
+    /// Sets #node-unfenced, which the scheduler requires before it starts anything that needs unfencing on the node. It
+    /// is removed with the node's other transient attributes, so a node that returns is unfenced again.
     /// </summary>
     private void OnUnfenced(FenceDoneMessage d)
     {
@@ -441,7 +455,7 @@ internal sealed class FencingManager(
         }
     }
 
-    /// <summary>The node is down: what it ran runs no more, and its history says nothing.</summary>
+    /// <summary>Marks a fenced node as down and removes its history, since its resources no longer run.</summary>
     private void OnFenced(string target, string? life, string by)
     {
         if (life is { Length: > 0 })
@@ -468,7 +482,7 @@ internal sealed class FencingManager(
         if (node is null && context.Cib.Configuration.Element("nodes")!.Elements("node")
             .FirstOrDefault(n => n.NodeName == target) is { } configured)
         {
-            // Never seen since the start: now its state is known.
+            // The node has not been seen since the cluster started, so it has no state yet.
             StatusWriter.Member(context.Cib.Status, configured.Id!, target);
             node = StatusWriter.FindNodeByName(context.Cib.Status, target);
         }
@@ -480,7 +494,8 @@ internal sealed class FencingManager(
     }
 
     /// <summary>
-    /// The others believe that this node is down, and start what it runs: it must end now, whoever is wrong.
+    /// Makes the daemon exit at once. The others believe that this node is down and start its resources, even if they
+    /// are wrong.
     /// </summary>
     public void EndAsFenced(string by)
     {
@@ -516,7 +531,7 @@ internal sealed class FencingManager(
         Respond(f.Origin, f.RequestId, true, "");
     }
 
-    /// <summary>News: a node that could not be fenced may be tried again.</summary>
+    /// <summary>Allows new attempts to fence the nodes for which they were suspended.</summary>
     public void Release()
     {
         foreach (string node in _fenceFailures.Keys.ToList())
@@ -531,8 +546,8 @@ internal sealed class FencingManager(
         context.Options.WatchdogMs);
 
     /// <summary>
-    /// Members of the new view that were fenced in this very life: they must end, and count for nothing until they
-    /// have. The same on every member.
+    /// Returns the members of a new view whose current daemon run was fenced. They must exit, and are ignored until
+    /// they have. The result is the same on every member.
     /// </summary>
     public HashSet<uint> FencedAmong(SortedDictionary<uint, StateMessage> states)
     {
@@ -541,7 +556,7 @@ internal sealed class FencingManager(
             .Select(s => s.Key)];
     }
 
-    /// <summary>What all members of the new view know of fencing becomes what each knows.</summary>
+    /// <summary>Merges the fencing states that the members of a new view have reported.</summary>
     public void Merge(SortedDictionary<uint, StateMessage> states)
     {
         foreach (var s in states.Values)
@@ -575,7 +590,7 @@ internal sealed class FencingManager(
             }
             else
             {
-                // Who asked is gone. The DC asks anew where it is still to be done.
+                // The requesting node is gone. The DC requests the fencing again if it is still needed.
                 Remember(new FencingReport(
                     f.Id, f.Target, f.Action, ControllerContext.NodeKey(f.Origin), f.Client, null,
                     "failed", f.At,
@@ -609,7 +624,7 @@ internal sealed class FencingManager(
             }
         }
 
-        // Who led it may be gone: another one begins anew.
+        // A fencing whose coordinator is gone is started again by the new one.
         foreach (var first in _fencings.Values.GroupBy(p => (p.Wish.Target, p.Wish.Action)).Select(g =>
             g.First()).ToList())
         {

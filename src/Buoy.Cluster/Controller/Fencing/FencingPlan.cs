@@ -10,8 +10,11 @@ namespace Buoy.Cluster.Controller.Fencing;
 /// <param name="Id">Its resource.</param>
 /// <param name="Agent">The agent's type.</param>
 /// <param name="Options">Its <c>pcmk_*</c> parameters.</param>
-/// <param name="Ask">It is not known before it was asked whether it can fence the node.</param>
-/// <param name="Nodes">Who may use it, the best first: where it runs, other members, the target itself.</param>
+/// <param name="Ask">The device must first be queried to learn whether it can fence the node.</param>
+/// <param name="Nodes">
+/// The nodes that may use the device, in order of preference: those where it runs, other members, and the target
+/// itself.
+/// </param>
 internal sealed record PlannedDevice(
     string Id, string Agent, FenceOptions Options, bool Ask, IReadOnlyList<string> Nodes);
 
@@ -19,10 +22,11 @@ internal sealed record PlannedDevice(
 internal sealed record PlannedLevel(int Index, IReadOnlyList<PlannedDevice> Devices);
 
 /// <summary>What may be tried to fence a node, in this order.</summary>
-/// <param name="Levels">One after another, until one succeeds.</param>
-/// <param name="WatchdogMs">After this time the node has ended itself; null: it has no watchdog, or that is not relied
-/// on.</param>
-/// <param name="Missing">Why devices that were expected are not there, for people.</param>
+/// <param name="Levels">The levels, which are tried in order until one succeeds.</param>
+/// <param name="WatchdogMs">
+/// After how many ms the node's watchdog has reset it. Null if it has none, or that is not relied on.
+/// </param>
+/// <param name="Missing">Messages for users about expected devices that cannot be used.</param>
 internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? WatchdogMs, IReadOnlyList<string> Missing)
 {
     /// <summary>The pseudo device that a topology may name.</summary>
@@ -35,8 +39,9 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
     public IReadOnlyList<string> Unfit { get; init; } = [];
 
     /// <summary>
-    /// How a node is let in: by each device that provides unfencing and is for it, all in one level; the node itself
-    /// calls them, since they register where they run (Pacemaker Explained, "Unfencing"). Null: no device does that.
+    /// Returns the plan for unfencing a node, or null if no device provides that. It has one level with every device
+    /// that unfences the node. The node itself calls them, since they register the node that they run on (Pacemaker
+    /// Explained, "Unfencing").
     /// </summary>
     public static FencingPlan? ForUnfencing(XElement cib, DateTimeOffset now, string target)
     {
@@ -56,7 +61,7 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
     /// <param name="cib">Configuration and status.</param>
     /// <param name="now">Wall clock, for rules.</param>
     /// <param name="target">The node to be fenced.</param>
-    /// <param name="members">Names of the nodes that are here.</param>
+    /// <param name="members">The names of the current members.</param>
     /// <param name="watchdogMs">See <see cref="WatchdogMs"/>.</param>
     public static FencingPlan For(
         XElement cib, DateTimeOffset now, string target, IReadOnlyCollection<string> members, long? watchdogMs)
@@ -90,7 +95,7 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
             var planned = new List<PlannedLevel>();
             foreach (var level in levels)
             {
-                // A topology names the device for this node: it is asked only if pcmk_host_check says so.
+                // The topology names the device for this node, so it is queried only if pcmk_host_check requires that.
                 var here = level.Devices.Select(id => watchdogs.Contains(id) && watchdogMs is not null ? WatchdogDevice
                     : devices.TryGetValue(id, out var d) ? Plan(d, target, members) : null).ToList();
                 if (here.All(d => d is { Nodes.Count: > 0 } && d.Options.CanFence(target) != false))

@@ -3,16 +3,16 @@ using Buoy.Agents;
 namespace Buoy.Cluster.Controller.Fencing;
 
 /// <summary>One call of a fence agent on a node.</summary>
-/// <param name="Step">Number of the call within the run; results of earlier ones count for nothing.</param>
+/// <param name="Step">The number of the call within the run. Results of earlier calls are ignored.</param>
 /// <param name="Task">reboot, off, on, or <see cref="FenceTask.Query"/>.</param>
-/// <param name="Node">Who makes it.</param>
-/// <param name="TimeoutMs">What the agent has.</param>
-/// <param name="DelayMs">Wait before it, beside the device's own.</param>
+/// <param name="Node">The node that runs the agent.</param>
+/// <param name="TimeoutMs">The agent's timeout.</param>
+/// <param name="DelayMs">A delay before the call, in addition to the device's own.</param>
 internal sealed record FencingOrder(
     int Step, string Device, string Agent, string Task, string Node, int TimeoutMs, long DelayMs);
 
 /// <summary>How a fencing ended.</summary>
-/// <param name="Delegate">Who did it; null: nobody.</param>
+/// <param name="Delegate">The node that executed it, or null if none did.</param>
 internal sealed record FencingVerdict(bool Ok, string? Delegate, string? Device, string Reason);
 
 /// <summary>
@@ -28,7 +28,9 @@ internal sealed record FencingVerdict(bool Ok, string? Delegate, string? Device,
 /// </summary>
 internal sealed class FencingRun
 {
-    /// <summary>For messages, meta-data and the end of a killed agent, beside its timeout, ms.</summary>
+    /// <summary>
+    /// The ms that are added to an agent's timeout, for messages, meta-data and the exit of a killed agent.
+    /// </summary>
     private const int SlackMs = 5000;
 
     private readonly FencingPlan _plan;
@@ -42,14 +44,14 @@ internal sealed class FencingRun
     private bool _asked, _turningOn;
     private string? _doer, _usedDevice;
 
-    /// <summary>Who tried last, with which device, and what came of it.</summary>
+    /// <summary>The node, device and error of the last failed attempt.</summary>
     private (string Node, string Device, string Reason)? _last;
 
     /// <param name="plan">What may be tried.</param>
     /// <param name="target">The node.</param>
     /// <param name="action">reboot, off or on.</param>
-    /// <param name="timeoutMs">Of an action whose device says none.</param>
-    /// <param name="delayMs">Wait before the first device.</param>
+    /// <param name="timeoutMs">The timeout of an action for which the device configures none.</param>
+    /// <param name="delayMs">The delay before the first device is used.</param>
     public FencingRun(FencingPlan plan, string target, string action, int timeoutMs, long delayMs)
     {
         bool fallsBack = plan.WatchdogMs is not null && action != "on"
@@ -62,22 +64,28 @@ internal sealed class FencingRun
         _reasons = [.. plan.Missing];
     }
 
-    /// <summary>What is under way; null: nothing. A <see cref="WatchdogWait"/> times the watchdog.</summary>
+    /// <summary>
+    /// The order in progress, or null if there is none. An order to the watchdog is timed by a
+    /// <see cref="WatchdogWait"/>.
+    /// </summary>
     public FencingOrder? Current { get; private set; }
 
     /// <summary>When <see cref="OnDeadline"/> is to be called; monotonic ms.</summary>
     public long? DueMs { get; private set; }
 
-    /// <summary>The end; null while it goes on.</summary>
+    /// <summary>The result, or null while the fencing is in progress.</summary>
     public FencingVerdict? Verdict { get; private set; }
 
-    /// <summary>Of the current order, once that is delivered.</summary>
+    /// <summary>The wait for the target's watchdog, once the current order to it has been delivered.</summary>
     public WatchdogWait? Wait { get; set; }
 
     /// <summary>Begins with the first level.</summary>
     public void Start(long nowMs) => NextLevel(nowMs);
 
-    /// <summary>A call ended: 0 well, for <see cref="FenceTask.Query"/> 7 = not this one.</summary>
+    /// <summary>
+    /// Handles the result of a call. 0 is success. For <see cref="FenceTask.Query"/>, 7 means that the device cannot
+    /// fence the target.
+    /// </summary>
     public void OnResult(int step, int rc, string reason, long nowMs)
     {
         if (Current is not { } order || order.Step != step)
@@ -103,7 +111,7 @@ internal sealed class FencingRun
         }
     }
 
-    /// <summary>A member went away: what it was doing is done by the next.</summary>
+    /// <summary>Handles the loss of a member. The next node takes over its call.</summary>
     public void OnNodeLost(string node, long nowMs)
     {
         _lost.Add(node);
@@ -133,7 +141,7 @@ internal sealed class FencingRun
 
     private PlannedLevel Level => _plan.Levels[_level];
 
-    /// <summary>What the devices of this level are told now.</summary>
+    /// <summary>The action that the devices of the current level get at this point.</summary>
     private string Action
     {
         get
@@ -212,7 +220,7 @@ internal sealed class FencingRun
                 _reasons.Add($"no device can fence {_target}");
             }
 
-            // One failure tells for itself; of several each says whose it is.
+            // A single failure is reported as it is. Several are each prefixed with their device and node.
             string reason = _last is { } one && _reasons.Count == 1 ? one.Reason : string.Join("; ", _reasons);
             End(new FencingVerdict(false, _last?.Node, _last?.Device, reason));
         }
@@ -230,7 +238,7 @@ internal sealed class FencingRun
         {
             if (_turningOn)
             {
-                // It was off with all its devices: that it does not come up again is no failure of the fencing.
+                // All devices have turned the node off, so a failure to turn it on again does not fail the fencing.
                 NextDevice(nowMs);
             }
             else
@@ -265,8 +273,9 @@ internal sealed class FencingRun
     }
 
     /// <summary>
-    /// A node fences itself only where no other can. A device whose reboot is an off, such as a storage switch, is not
-    /// turned on again, and a node that was just fenced does not let itself in.
+    /// Returns whether a node may run the device's agent. A node fences itself only if no other can. A device whose
+    /// reboot action is off, such as a storage switch, is not turned on again, and a node that was just fenced does not
+    /// turn itself on.
     /// </summary>
     private bool MayCall(string node, PlannedDevice device) => !_lost.Contains(node) && (_turningOn
         ? node != _target && device.Options.ActionFor("reboot") != "off"

@@ -8,7 +8,9 @@ public enum WatchdogDuty
 
     Feed,
 
-    /// <summary>The node has lost quorum. It may feed again if it is back in time.</summary>
+    /// <summary>
+    /// The node has lost quorum and stops feeding the watchdog. It may feed it again if quorum returns in time.
+    /// </summary>
     Starve,
 
     /// <summary>The node is being fenced, and never feeds again.</summary>

@@ -4,19 +4,21 @@ using Buoy.Cib;
 namespace Buoy.Cluster.Controller.Fencing;
 
 /// <summary>
-/// Watchdogs that end nodes which have lost the others: how long that takes, and whether it is certain.
+/// The rules for watchdogs, which reset nodes that have lost quorum: how long that takes, and whether it is certain.
 /// </summary>
 internal sealed class WatchdogRules(ControllerContext context, ViewState view)
 {
     /// <summary>
-    /// Exit status of a daemon that was fenced: whoever starts daemons leaves it stopped (CRM_EX_FATAL).
+    /// The exit status of a daemon that was fenced (CRM_EX_FATAL). The service manager does not restart it then.
     /// </summary>
     public const int FencedStatus = 100;
 
-    /// <summary>The others may be waiting for this node's reset. Ends when it has joined them again.</summary>
+    /// <summary>
+    /// The other nodes may be waiting for this node's reset. It is cleared when this node has rejoined them.
+    /// </summary>
     private bool _isCutOff = context.Options.WatchdogWasLeftArmed;
 
-    /// <summary>This node was told that it is fenced by its watchdog.</summary>
+    /// <summary>This node has received the order to fence itself with its watchdog.</summary>
     public bool IsTarget { get; set; }
 
     public WatchdogDuty Duty
@@ -47,18 +49,22 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
 
     private long MaxMs => States.Values.Select(static s => s.WatchdogMs).Append(context.Options.WatchdogMs).Max();
 
-    /// <summary>Both of two nodes keep their quorum when they are cut apart, and with "ignore" all go on.</summary>
+    /// <summary>
+    /// Whether a node that is cut off resets itself. It does not in a two-node cluster, where both keep quorum, nor
+    /// with no-quorum-policy=ignore.
+    /// </summary>
     public bool EndsWithoutQuorum => ExpectedVotes != 2 && !view.IgnoresQuorum;
 
-    /// <summary>What each node said of itself, by its name.</summary>
+    /// <summary>The fencing state that each node reported, by node name.</summary>
     public Dictionary<string, FencingState> States { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Of all nodes together.</summary>
+    /// <summary>The expected votes of the whole cluster.</summary>
     public int ExpectedVotes { get; set; }
 
     /// <summary>
-    /// After this time without the others a node has ended itself (stonith-watchdog-timeout; negative: twice the
-    /// watchdog's own time). Only where it said that its watchdog is armed, or was never seen.
+    /// Returns after how many ms a node that is cut off has reset itself (stonith-watchdog-timeout, or twice the
+    /// watchdog's timeout if that is negative), or null if this cannot be relied on. The node must have reported an
+    /// armed watchdog, or never have been seen.
     /// </summary>
     public long? Ms(string target)
     {
@@ -84,7 +90,10 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
         }
     }
 
-    /// <summary>stonith-watchdog-timeout, ms; below 0: twice the watchdogs' own time; 0: not set.</summary>
+    /// <summary>
+    /// Returns stonith-watchdog-timeout in ms, or 0 if it is not set. A negative value means twice the watchdogs' own
+    /// timeout.
+    /// </summary>
     private static long Timeout(CibReplica cib)
     {
         string? text = cib.Option("fencing-watchdog-timeout");
@@ -97,10 +106,12 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
     }
 
     /// <summary>
-    /// Why a stonith-watchdog-timeout is too short: the others would start a node's resources before its watchdog has
-    /// ended it. Null: it is not, or no watchdog is counted on.
+    /// Returns an error message if stonith-watchdog-timeout is too short, so that the others would start a node's
+    /// resources before its watchdog has reset it. Returns null if it is long enough, or no watchdog is relied on.
     /// </summary>
-    /// <param name="nodes">Whose watchdogs it must exceed; by all members' same knowledge.</param>
+    /// <param name="nodes">
+    /// The nodes whose watchdog timeouts it must exceed. All members know the same timeouts.
+    /// </param>
     private string? TooShort(CibReplica cib, IEnumerable<string> nodes)
     {
         long ms = Timeout(cib);
@@ -117,7 +128,7 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
         return null;
     }
 
-    /// <summary>Why a change of the configuration makes the watchdogs worthless; null: it does not.</summary>
+    /// <summary>Returns an error message if a change makes stonith-watchdog-timeout too short, or else null.</summary>
     public string? Shortens(XElement next, IEnumerable<string> nodes)
     {
         var changed = new CibReplica(new XElement(next));
@@ -130,8 +141,8 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
     }
 
     /// <summary>
-    /// Why this node must not take part, as Pacemaker's where its watchdog is slower than the others wait: it would go
-    /// on after they have started what it runs. Null: it may.
+    /// Returns why this node must not take part, or null if it may. As in Pacemaker, it must not if its watchdog takes
+    /// longer than the others wait, because it would still run after they have started its resources.
     /// </summary>
     public string? KeepsOut() => TooShort(context.Cib, [context.Options.NodeName]);
 }

@@ -10,7 +10,9 @@ internal sealed class WatchdogWait(long waitMs, long nowMs, bool wasMember, bool
 
     public long DueMs { get; private set; } = nowMs + waitMs;
 
-    /// <summary>The target has stopped feeding for good, at the latest now.</summary>
+    /// <summary>
+    /// Called when the target confirms that it has stopped feeding its watchdog for good. The wait starts again.
+    /// </summary>
     public void Confirm(long now)
     {
         _isConfirmed = true;
@@ -18,17 +20,23 @@ internal sealed class WatchdogWait(long waitMs, long nowMs, bool wasMember, bool
         DueMs = now + waitMs;
     }
 
-    /// <summary>After a new view: the target may have fed its watchdog until now, so the order is sent again.</summary>
+    /// <summary>
+    /// Returns whether the order must be sent again after a new view, because the target may have fed its watchdog
+    /// until then.
+    /// </summary>
     public bool IsVoid(bool isMember) => !_isConfirmed && (wasMember || isMember);
 
-    /// <summary>At each view and at <see cref="DueMs"/>. Null: not yet; empty: it is reset; else why not.</summary>
+    /// <summary>
+    /// Called at each view and at <see cref="DueMs"/>. Returns null while the wait goes on, an empty string if the node
+    /// has been reset, and otherwise the reason for the failure.
+    /// </summary>
     /// <param name="isAlive">The daemon that is to be fenced is a member.</param>
     public string? Judge(long now, bool isAlive, bool isQuorate)
     {
         hasQuorum &= isQuorate;
         if (_isConfirmed && !_isOver && now >= DueMs)
         {
-            // The ring may take longer to miss a node than its watchdog takes to reset it.
+            // The ring may take longer to detect a node's loss than the watchdog takes to reset the node.
             _isOver = true;
             DueMs = now + waitMs;
         }

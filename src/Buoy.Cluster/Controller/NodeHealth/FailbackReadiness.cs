@@ -19,12 +19,16 @@ internal sealed class FailbackReadiness(
     /// <summary>The other nodes report only closed ports, and take up to this long to find one.</summary>
     private const int PortCheckMs = 4000;
 
-    /// <summary>The resources that wait, each with the time since when nothing else has kept it. Null: something does.
+    /// <summary>
+    /// The resources that wait, each with the time since which only its delay has held it back. The time is null while
+    /// something else does.
     /// </summary>
     private readonly Dictionary<string, long?> _waiting = [];
 
-    /// <summary>The floating IPs whose wait has ended because no other node has them. That end makes the cluster
-    /// busy, which must not begin the next wait.</summary>
+    /// <summary>
+    /// The floating IPs whose wait has ended because no other node has them. Ending a wait makes the cluster busy, and
+    /// that must not start the next wait.
+    /// </summary>
     private readonly HashSet<string> _unrivalled = [];
     private readonly Dictionary<string, List<string>> _failing = [];
     private List<Preemption> _preemptions = [];
@@ -33,8 +37,8 @@ internal sealed class FailbackReadiness(
     private bool _hasMetOthers, _hasSeenActive;
 
     /// <summary>
-    /// The ids of balancers and floating IPs. A DC with 0.7.0 does not know <see cref="OnlyFailing"/>, and must still
-    /// wait after a vital check.
+    /// The ids of the balancers and floating IPs that wait. They include addresses with a failing vital check, because
+    /// a DC with 0.7.0 does not know <see cref="OnlyFailing"/> and must still wait after such a check.
     /// </summary>
     public IEnumerable<string> Waiting => _waiting.Keys.Union(
         _preemptions.Where(p => _failing.GetValueOrDefault(p.Address, []).Intersect(p.Vital).Any())
@@ -46,10 +50,10 @@ internal sealed class FailbackReadiness(
 
     private bool CanServeWithOthers => node is { Nodes.Count: > 1, Denied: null };
 
-    /// <summary>After each change of the CIB, and once a second.</summary>
+    /// <summary>Called after each change of the CIB, and once a second.</summary>
     public void Update()
     {
-        // The CIB from before the first meeting may be outdated, or empty on a new node.
+        // Before this node has first joined others, its CIB may be outdated, or empty if the node is new.
         bool isStart = !_hasMetOthers;
         _hasMetOthers |= node.Nodes.Count > 1;
         ReadConfiguration();
@@ -121,7 +125,8 @@ internal sealed class FailbackReadiness(
     {
         string address = preemption.Address;
 
-        // A conversion makes the token as long as keepalived's wait for three advertisements.
+        // The default is the token timeout, which a conversion from keepalived sets to keepalived's wait for three
+        // advertisements.
         long delayMs = Interval.Parse(preemption.DelayOn(controller.NodeName), 1000) ?? node.TokenMs;
         var failing = preemption.Failing(controller.Cib, controller.NodeName);
         bool hasRecovered = _failing.GetValueOrDefault(address, []).Except(failing).Any();

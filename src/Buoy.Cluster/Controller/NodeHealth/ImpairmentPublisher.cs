@@ -6,7 +6,8 @@ using Buoy.Service;
 
 namespace Buoy.Cluster.Controller.NodeHealth;
 
-/// <summary>Keeps this node's attributes equal to what it lacks. The daemon and the simulator run the same code.
+/// <summary>
+/// Publishes this node's failed health checks as node attributes. The daemon and the simulator run the same code.
 /// </summary>
 internal sealed class ImpairmentPublisher
 {
@@ -39,7 +40,7 @@ internal sealed class ImpairmentPublisher
 
     public required FailbackReadiness Returns { get; init; }
 
-    /// <summary>Logs what is no warning.</summary>
+    /// <summary>Logs an informational message.</summary>
     public required Action<string> Inform { get; init; }
 
     /// <summary>Sets an attribute of this node; null removes it.</summary>
@@ -47,7 +48,9 @@ internal sealed class ImpairmentPublisher
         new ControlRequest(AttributeCommand.Update, value is null ? new Dictionary<string, string> { ["name"] = name }
             : new Dictionary<string, string> { ["name"] = name, ["value"] = value }));
 
-    /// <summary>This node could not start a resource now; null: it could again.</summary>
+    /// <summary>
+    /// Called with the reason why this node could not start a resource at present, or with null when it could again.
+    /// </summary>
     public void OnReadiness(string resource, string? problem)
     {
         string name = ResourceIds.WithoutInstance(resource);
@@ -55,7 +58,8 @@ internal sealed class ImpairmentPublisher
         Publish();
     }
 
-    /// <summary>After each event of the controller. A wait must be known before the DC can move a floating IP.
+    /// <summary>
+    /// Called after each event of the controller, so that a wait is published before the DC can move a floating IP.
     /// </summary>
     public void OnTurn()
     {
@@ -141,7 +145,8 @@ internal sealed class ImpairmentPublisher
         var impairments = _node.Health.Impairments().ToDictionary(
             static l => NodeImpairment.NameOf(l.Resource, l.Kind), static l => StatusWriter.XmlText(l.Reason));
 
-        // Without its class a lack counts as total. So the class is set before it, and removed after it.
+        // An impairment counts as total unless another attribute marks it as partial. So that attribute is set before
+        // the impairment's, and removed after it.
         var wanted = _node.Health.Partial().Concat(_node.Health.Running.Intersect(_unstartable)
                 .Select(static balancer =>
                     (Resource: balancer, Kind: NodeImpairment.Start, Nodes: Enumerable.Empty<uint>())))
@@ -157,7 +162,7 @@ internal sealed class ImpairmentPublisher
 
         foreach (var (address, checks) in Returns.OnlyFailing)
         {
-            // A recovery from a lack of the floating IP itself waits in any case.
+            // A node that recovers from an impairment of the floating IP itself waits in any case.
             if (!wanted.ContainsKey(NodeImpairment.HealthierName(address)))
             {
                 wanted[NodeImpairment.StillFailingName(address)] = string.Join(' ', checks);

@@ -13,7 +13,7 @@ internal sealed class MergeSafetyCheck(XElement first, XElement second, IReadOnl
 {
     private List<string> Both => field ??= [.. Running(first).Intersect(Running(second))];
 
-    /// <summary>How many of them a merged CIB would not run.</summary>
+    /// <summary>Returns how many of those resources a merged CIB would not run.</summary>
     public long Stopped(XElement merged) => Both.Count == 0 ? 0 : Both.Except(Running(merged)).Count();
 
     private List<string> Running(XElement cib)
@@ -39,7 +39,7 @@ internal sealed class MergeSafetyCheck(XElement first, XElement second, IReadOnl
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // Nothing would be started with it.
+            // A CIB that the scheduler fails on starts nothing.
             return [];
         }
     }

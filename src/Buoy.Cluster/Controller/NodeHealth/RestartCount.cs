@@ -9,19 +9,19 @@ using Buoy.Service;
 namespace Buoy.Cluster.Controller.NodeHealth;
 
 /// <summary>
-/// Makes a lack of a balancer that fails again and again. Unlike a migration-threshold it bans no node, so a balancer
-/// that fails everywhere is still restarted.
+/// Reports a balancer that fails repeatedly as an impairment of this node. Unlike a migration-threshold it bans no
+/// node, so a balancer that fails everywhere is still restarted.
 /// </summary>
 internal sealed class RestartCount
 {
     private const int Failures = 3, WithinMs = 60_000;
 
-    /// <summary>For so long after its latest failure it counts as serving nobody.</summary>
+    /// <summary>For this many ms after its latest failure, the balancer counts as serving no clients.</summary>
     private const int AcuteMs = 3000;
     private const string Threshold = "migration-threshold";
     private readonly List<(string Resource, long At)> _failures = [];
 
-    /// <summary>An operation has a result.</summary>
+    /// <summary>Records the result of an operation.</summary>
     public void Note(AgentRequest request, int rc, long now)
     {
         _ = _failures.RemoveAll(f => now - f.At > WithinMs);
@@ -31,7 +31,7 @@ internal sealed class RestartCount
         }
     }
 
-    /// <summary>About once a second.</summary>
+    /// <summary>Updates the node's health. Called about once a second.</summary>
     public void Report(XElement cib, AddressNode node)
     {
         foreach (string balancer in node.Plans.Values.Select(static p => p.Balancer).OfType<string>().Distinct())

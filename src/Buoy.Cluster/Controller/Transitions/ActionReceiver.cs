@@ -5,14 +5,14 @@ using Buoy.Scheduler;
 namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>
-/// On every member: takes the DC's orders. An agent's operation runs on the node that it names. What needs no agent
-/// changes the status in the same way everywhere.
+/// Handles the DC's orders on every member. An agent's operation runs on the node that the order names. An action that
+/// needs no agent changes the status in the same way on all members.
 /// </summary>
 internal sealed class ActionReceiver(
     ControllerContext context, ViewState state, InFlightOperations inFlight, OperationRunner runner,
     TransitionDispatcher dispatcher, FencingManager fencing, NodeShutdown shutdown, FailoverHistory failovers)
 {
-    /// <summary>An order of the DC, in its place in the total order.</summary>
+    /// <summary>Handles an order of the DC when it is delivered.</summary>
     public void OnAction(uint sender, ActionMessage m)
     {
         if (sender != state.Dc || !state.ForThisView(m.RingSeq, m.RingRep))
@@ -49,9 +49,9 @@ internal sealed class ActionReceiver(
     }
 
     /// <summary>
-    /// Recurring operations of a resource (or the one with this key) end with its history: no result is awaited of them
-    /// any more, and one that is still on its way is not recorded (<see cref="ResultRecorder"/>). Else it would be all
-    /// that is known of the resource there, and stand in the way of the probe that tells the truth.
+    /// Stops waiting for a resource's recurring operations, or for the one with this key, when their history is
+    /// removed. A result that is still in transit is then not recorded (<see cref="ResultRecorder"/>). Otherwise it
+    /// would be the resource's only history on that node, and would prevent the probe that finds its real state.
     /// </summary>
     public void VoidRecurring(string node, string resource, string? key)
     {
@@ -68,7 +68,9 @@ internal sealed class ActionReceiver(
         }
     }
 
-    /// <summary>What the cluster does by itself: the same on every member.</summary>
+    /// <summary>
+    /// Executes an action that needs no agent, in the same way on every member. Returns false if it is unknown.
+    /// </summary>
     private bool CarryOut(GraphAction a)
     {
         var node = a.Node is null ? null : StatusWriter.FindNodeByName(context.Cib.Status, a.Node);

@@ -3,15 +3,18 @@ using Buoy.Cib;
 namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>
-/// Has a floating IP probed again whose address has changed. A passive node knows the parameters only from its last
-/// operation, and would otherwise stand by for the former address.
+/// Has a floating IP probed again when its address has changed. A passive node knows the parameters only from its last
+/// operation, and would otherwise stand by for the old address.
 /// </summary>
 internal sealed class AddressChanges(ControllerContext context)
 {
     private static readonly string[] Place = ["ip", "cidr_netmask", "nic", "port_map", "announce"];
     private Dictionary<string, string> _known = [];
 
-    /// <summary>Only now is it known whether the change has moved the floating IP away from here.</summary>
+    /// <summary>
+    /// Called when the cluster is idle, because only then is it known whether the change has moved the floating IP away
+    /// from this node.
+    /// </summary>
     public void OnIdle()
     {
         var before = _known;

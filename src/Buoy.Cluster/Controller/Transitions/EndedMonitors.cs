@@ -10,7 +10,9 @@ namespace Buoy.Cluster.Controller.Transitions;
 /// </summary>
 internal static class EndedMonitors
 {
-    /// <summary>With each change of the configuration, once all members do it.</summary>
+    /// <summary>
+    /// Removes these outdated results. Called for each change of the configuration, once all members support it.
+    /// </summary>
     public static void Forget(XElement status) => (
         from node in status.Elements("node_state")
         from resource in node.Elements("lrm").Elements("lrm_resources").Elements("lrm_resource")

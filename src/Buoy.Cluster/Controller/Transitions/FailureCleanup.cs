@@ -4,7 +4,7 @@ using Buoy.Control;
 
 namespace Buoy.Cluster.Controller.Transitions;
 
-/// <summary>Forgets failures of resources: at an operator's request, or when their cause is gone.</summary>
+/// <summary>Clears resources' failures, at an operator's request or when their cause is gone.</summary>
 internal sealed class FailureCleanup(
     ControllerContext context, ViewState state, ActionReceiver actions, TransitionPlanner planner)
 {
@@ -49,7 +49,7 @@ internal sealed class FailureCleanup(
             foreach (string id in ids)
             {
                 changed |= StatusWriter.ClearFailCounts(node, id);
-                // Of a node that is not here the history cannot be probed anew: it stays.
+                // An absent node keeps its history, because it cannot be probed again.
                 if (here && StatusWriter.FindResource(node, id) is { } history)
                 {
                     history.Remove();
@@ -85,14 +85,14 @@ internal sealed class FailureCleanup(
         else if (f.IsKnown && StatusWriter.FindNodeByName(context.Cib.Status, context.NodeName) is { } node
             && StartRetries.MayBeForgotten(node, f.ResourceId))
         {
-            // A member of the first release only knows the clean-up by hand.
+            // A member of the first release knows only the manual cleanup.
             context.Send(new CleanupMessage(0, 0, f.ResourceId, context.NodeName));
         }
     }
 
     /// <summary>
-    /// Why a resource failed on a node is over. What is known of it there stays, if it was found out after the failure;
-    /// else it is probed anew, as after a clean-up by hand.
+    /// Clears a resource's failure on a node because its cause is gone. The history is kept if it has a result from
+    /// after the failure. Otherwise the resource is probed again, as after a manual cleanup.
     /// </summary>
     public void OnFailureOver(FailureOverMessage m)
     {

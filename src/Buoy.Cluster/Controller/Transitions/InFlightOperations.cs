@@ -19,14 +19,17 @@ internal sealed class InFlightOperations(ControllerContext context, ViewState st
 
     public void Add(InFlight operation) => _byKey[operation.TransitionKey] = operation;
 
-    /// <summary>True: it was in flight.</summary>
+    /// <summary>Returns true if the operation was in flight.</summary>
     public bool Remove(string key)
     {
         context.Deadlines.Remove(key);
         return _byKey.Remove(key);
     }
 
-    /// <summary>With what the members of a new view report. <see cref="DropStaleDeadlines"/> must follow.</summary>
+    /// <summary>
+    /// Replaces all operations with those that the members of a new view report. <see cref="DropStaleDeadlines"/> must
+    /// follow.
+    /// </summary>
     public void Replace(IEnumerable<InFlight> operations)
     {
         _byKey.Clear();
@@ -45,14 +48,14 @@ internal sealed class InFlightOperations(ControllerContext context, ViewState st
         }
     }
 
-    /// <summary>What the node itself does not report in its time is reported for it.</summary>
+    /// <summary>Sets the deadline after which the DC reports a timeout, if the node has sent no result.</summary>
     public void Watch(string key, GraphAction action) => context.SetDeadline(
         key, context.Now.Ms + StartDelayMs(action) + action.TimeoutMs
             + context.Duration("cluster-delay", ClusterDelayMs));
 
     /// <summary>
-    /// What a new view must wait for on this node. A monitor with a start delay would hold up a failover for that
-    /// long, so it is left out, and planned again.
+    /// The operations on this node that a new view must wait for. A monitor with a start delay would hold up a failover
+    /// for that long, so it is left out and scheduled again.
     /// </summary>
     public IEnumerable<InFlight> Own =>
         All.Where(f => f.Node == context.NodeName && (f.Action.IntervalMs == 0 || StartDelayMs(f.Action) == 0));
@@ -69,7 +72,7 @@ internal sealed class InFlightOperations(ControllerContext context, ViewState st
 
     public void DropStaleDeadlines()
     {
-        // Of deadlines only those of actions have a transition key as their name.
+        // Only the deadlines of actions have a transition key as their name.
         foreach (string key in context.Deadlines.Keys.Where(k => k.Contains(':') && !k.Contains(' ') && !Contains(k))
             .ToList())
         {
@@ -77,7 +80,10 @@ internal sealed class InFlightOperations(ControllerContext context, ViewState st
         }
     }
 
-    /// <summary>A node that is here but says nothing of an operation in its time and the cluster delay.</summary>
+    /// <summary>
+    /// Reports a timeout for an operation whose node is a member, but has sent no result within the operation's timeout
+    /// plus cluster-delay.
+    /// </summary>
     public void OnDeadline(string transitionKey)
     {
         if (!state.IsDc || !_byKey.TryGetValue(transitionKey, out var f))

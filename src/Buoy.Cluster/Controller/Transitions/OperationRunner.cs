@@ -12,15 +12,20 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
     private readonly RunningParameters _running = new(context);
     private long _callId;
 
-    /// <summary>The last start or monitor of each resource: a stop that nobody ordered is made from it.</summary>
+    /// <summary>
+    /// The last start or monitor of each resource. After a stall it is the template for a stop that the DC has not
+    /// ordered.
+    /// </summary>
     public Dictionary<string, GraphAction> LastOrders { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Transition keys of starts that failed here lately: nobody yields to them.</summary>
+    /// <summary>
+    /// The transition keys of starts that recently failed here. A node that stalled must not yield to them.
+    /// </summary>
     public List<string> FailedStarts { get; } = [];
 
     public bool MayRunResources => _running.Any;
 
-    /// <summary>A number for a call of an agent.</summary>
+    /// <summary>Returns a new call ID for running an agent.</summary>
     public long NextCall() => ++_callId;
 
     public void Execute(ActionMessage m)
@@ -66,7 +71,9 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
         Begin(new Call(m, calls[0], calls[1..], []));
     }
 
-    /// <summary>Results of cancelled recurring operations that are still on their way mean nothing.</summary>
+    /// <summary>
+    /// Forgets cancelled recurring operations, so that results which are still in transit are ignored.
+    /// </summary>
     public void Forget(string resource, string? key)
     {
         foreach (long call in _executing.Where(e => e.Value.Action is { IntervalMs: > 0 } a
@@ -134,7 +141,10 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
                 attributes)));
     }
 
-    /// <summary>The resource is stopped once every set is. A rejected set counts only if it is the oldest.</summary>
+    /// <summary>
+    /// Handles the result of a stop. The resource is stopped once the stop has run with each of its parameter sets. If
+    /// the agent rejects a set, that is a failure only for the oldest set.
+    /// </summary>
     private void OnStopEnded(Call call, OperationEnded e)
     {
         if (call.Next is { } next)
@@ -152,8 +162,9 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
     }
 
     /// <summary>
-    /// A probe that finds nothing is repeated with earlier parameters. What it finds then is recorded with their
-    /// digest, so the scheduler restarts it instead of starting a second instance.
+    /// Handles the result of a probe. A probe that finds nothing is repeated with earlier parameters. If it finds the
+    /// resource then, the result gets their digest, so that the scheduler restarts it instead of starting a second
+    /// instance.
     /// </summary>
     private void OnProbeEnded(Call call, OperationEnded e)
     {
@@ -228,8 +239,9 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
         context.Send(result);
         if (a.Task == "start" && r.LeftNothing && !context.Options.Broken.HasFlag(BrokenRules.StopsWhatNeverStarted))
         {
-            // Else whoever meets this node before it was told to stop holds the resource for active here too, and
-            // stops it where it runs.
+            // A start that left nothing behind is reported as stopped at once. Otherwise a node that joins this one
+            // before the stop is ordered would consider the resource active here too, and would stop it where it really
+            // runs.
             context.Send(result with
             {
                 Task = "stop", Key = $"{a.Resource!.Id}_stop_0", CallId = NextCall(), Rc = 0,
@@ -239,9 +251,9 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
     }
 
     /// <summary>
-    /// As what a reload is recorded. A resource that took its new parameters is as if it had been started with them.
-    /// Pacemaker records that of a promoted one too, and may then promote a second one; here it keeps its role. A
-    /// reload without a result is a failed probe, which does not ban the node.
+    /// Returns the operation name under which a reload is recorded. A resource that accepted its new parameters counts
+    /// as started with them. Pacemaker records a start for a promoted instance too, and may then promote a second one,
+    /// while Buoy keeps the role. A reload without a result counts as a failed probe, which does not ban the node.
     /// </summary>
     private string TaskOfReload(string resource, AgentResult result)
     {
@@ -259,11 +271,11 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
         return "start";
     }
 
-    /// <summary>Names between blanks, as the history has them.</summary>
+    /// <summary>Joins names with blanks, and pads the list with blanks as the operation history does.</summary>
     private static string Listed(IReadOnlyList<string> names) => $"  {string.Join(' ', names)}  ";
 
     /// <summary>One call of an agent. A stop or a probe takes one for each set of parameters.</summary>
-    /// <param name="Results">Of the order's calls so far.</param>
+    /// <param name="Results">The results of the order's calls so far.</param>
     private sealed record Call(
         ActionMessage Order, GraphAction Action, List<GraphAction> Later, List<AgentResult> Results)
     {

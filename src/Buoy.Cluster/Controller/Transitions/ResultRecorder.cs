@@ -10,7 +10,10 @@ internal sealed class ResultRecorder(
 {
     private readonly Dictionary<string, long> _released = new(StringComparer.Ordinal);
 
-    /// <summary>When the one node that ran the resource reported its stop; null: it has started since.</summary>
+    /// <summary>
+    /// Returns when the only node that ran the resource reported its stop. Null if there was no such stop, or the
+    /// resource has been started since.
+    /// </summary>
     public long? ReleasedAt(string resource) => _released.TryGetValue(resource, out long at) ? at : null;
 
     public void OnResult(ResultMessage r)
@@ -24,7 +27,7 @@ internal sealed class ResultRecorder(
         if (r.IntervalMs > 0 && !inFlight.Contains(r.TransitionKey)
             && !StatusWriter.KnowsTransition(node, r.Resource.Id, r.TransitionKey))
         {
-            // Its history was cleaned up, or it was cancelled, before this came in the total order.
+            // The operation was cancelled, or its history was cleaned up, before this result was delivered.
             return;
         }
 
@@ -72,8 +75,8 @@ internal sealed class ResultRecorder(
     }
 
     /// <summary>
-    /// The one node that ran it has stopped it: until somebody starts it nobody does. Not where a monitor had failed
-    /// before: an address is also lost to a node that is not in this view.
+    /// Records that the only node that ran a resource has stopped it, so that it runs nowhere until its next start.
+    /// That does not hold after a failed monitor, because the address may have been lost to a node outside this view.
     /// </summary>
     private void NoteRelease(XElement node, ResultMessage r, bool failed)
     {

@@ -25,16 +25,18 @@ public sealed record ParameterSet(GraphResource Resource, IReadOnlyDictionary<st
 }
 
 /// <summary>
-/// The parameters with which each resource may be running here. With other ones an agent would look for another mount,
-/// address or process, and leave this one behind. A set counts from the moment it is tried or seen running, until a
-/// stop or a probe with that set shows that it is gone, or a reload replaces it.
+/// Tracks the parameter sets with which each resource may be running on this node. With other parameters an agent would
+/// look for a different mount, address or process, and leave the running one behind. A set counts from the moment it is
+/// tried or seen running, until a stop or a probe with that set shows that it is gone, or a reload replaces it.
 /// </summary>
 internal sealed class RunningParameters(ControllerContext context)
 {
     private readonly Dictionary<string, List<ParameterSet>> _sets = context.Options.RunningParameters
         .GroupBy(static s => s.Resource.Id).ToDictionary(static g => g.Key, static g => g.ToList());
 
-    /// <summary>A started fence device is only monitored.</summary>
+    /// <summary>
+    /// Whether any resource may be running here. Fence devices do not count, since a started one is only monitored.
+    /// </summary>
     public bool Any => _sets.Values.Any(static sets => sets.Exists(static s => s.Resource.Class != "stonith"));
 
     /// <summary>Running, promoted, or either of them degraded.</summary>
@@ -47,13 +49,15 @@ internal sealed class RunningParameters(ControllerContext context)
     public bool AreSame(GraphAction a, GraphAction b) => Matches(ParameterSet.Of(a), b);
 
     /// <summary>Whether the resource runs here, but not with the action's parameters.</summary>
-    /// <param name="names">The parameters that count; null: all.</param>
+    /// <param name="names">The parameters to compare, or null for all.</param>
     public bool IsOutdated(GraphAction a, IReadOnlyList<string>? names = null) =>
         SetsOf(a) is [_, ..] sets && !sets.Exists(s => Matches(s, a, names));
 
     public bool HasStopFailed(GraphAction a) => SetsOf(a).Exists(s => s.StopFailed && Matches(s, a));
 
-    /// <summary>Before the agent runs: it may fail half-way, or outlive this daemon.</summary>
+    /// <summary>
+    /// Records the parameters before the agent runs, because it may fail half-way or outlive this daemon.
+    /// </summary>
     public void OnCall(GraphAction a)
     {
         if (a.Task is "start" or "migrate_from" or "reload-agent")
@@ -68,7 +72,8 @@ internal sealed class RunningParameters(ControllerContext context)
         bool isOk = r is { Status: OperationStatus.Done, Rc: 0 }, isProbe = a is { Task: "monitor", IntervalMs: 0 };
         if (a.Task == "monitor" && IsRunning(r))
         {
-            // After a failed stop the operator corrects the parameters and cleans up. That must be a way out.
+            // After a failed stop the operator corrects the parameters and cleans up. The probe that follows must then
+            // drop the failed set.
             var kept = sets.FindAll(s => !(isProbe && s.StopFailed));
             Store(a, kept.Exists(s => Matches(s, a)) ? kept : [ParameterSet.Of(a), .. kept]);
         }
@@ -99,7 +104,7 @@ internal sealed class RunningParameters(ControllerContext context)
         }
     }
 
-    /// <param name="names">The parameters that count; null: all.</param>
+    /// <param name="names">The parameters to compare, or null for all.</param>
     private bool Matches(ParameterSet set, GraphAction a, IReadOnlyList<string>? names = null)
     {
         var other = ParameterSet.Of(a).Parameters;

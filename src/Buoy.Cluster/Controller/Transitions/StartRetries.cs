@@ -4,18 +4,20 @@ using Buoy.Scheduler;
 namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>
-/// Starts that failed for a reason that nobody knows. Only another try tells whether it is gone, and a try must cost
-/// nothing: the DC looks what the scheduler would do if the failure were forgotten, whenever the cluster has nothing
-/// else to do. Where anything that runs would have to stop or move for it, the failure stands.
+/// Retries starts that failed for an unknown reason. Only another attempt shows whether the cause is gone, and an
+/// attempt must not disturb anything. So whenever the cluster is idle, the DC computes what the scheduler would do if
+/// the failure were cleared. If any running resource would have to stop or move, the failure stays.
 /// </summary>
 internal sealed class StartRetries(IClusterScheduler scheduler)
 {
     private readonly SortedSet<(string Node, string Resource)> _open = [];
 
-    /// <summary>The node would try the resource again.</summary>
+    /// <summary>Registers a resource that a node would like to try again.</summary>
     public void Add(string node, string resource) => _open.Add((node, resource));
 
-    /// <summary>Those whose try costs nothing now; they are handed out once.</summary>
+    /// <summary>
+    /// Returns at most one retry that would disturb nothing at present, and removes it from the list.
+    /// </summary>
     public List<(string Node, string Resource)> Due(CibReplica cib, DateTimeOffset now)
     {
         _open.RemoveWhere(r => StatusWriter.FindNodeByName(cib.Status, r.Node) is not { } node
@@ -25,7 +27,9 @@ internal sealed class StartRetries(IClusterScheduler scheduler)
         return due;
     }
 
-    /// <summary>A failure of the resource is on record, and what it left behind is not for a person to see.</summary>
+    /// <summary>
+    /// Returns whether the resource has a recorded failure, and no failed stop that an operator must look into.
+    /// </summary>
     public static bool MayBeForgotten(XElement node, string resource) =>
         StatusWriter.HasFailed(node, resource) && !StatusWriter.CannotStop(node, resource);
 
@@ -48,7 +52,7 @@ internal sealed class StartRetries(IClusterScheduler scheduler)
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // What cannot be foreseen is not tried.
+            // If the scheduler fails, the effect of a retry is unknown, so none is made.
             return false;
         }
 

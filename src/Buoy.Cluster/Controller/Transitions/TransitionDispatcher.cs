@@ -7,7 +7,8 @@ using Buoy.Service.Placing;
 
 namespace Buoy.Cluster.Controller.Transitions;
 
-/// <summary>On the DC: sends out the actions of one transition as their turn comes, and ticks off their results.
+/// <summary>
+/// Runs on the DC. It sends out the actions of one transition as they become ready, and tracks their results.
 /// </summary>
 internal sealed class TransitionDispatcher(
     ControllerContext context, ViewState state, InFlightOperations inFlight, FencingManager fencing)
@@ -31,12 +32,12 @@ internal sealed class TransitionDispatcher(
         Fire();
     }
 
-    /// <summary>Drops a transition that is over. True: the scheduler must look at what it left.</summary>
+    /// <summary>Drops a transition that is over. Returns true if the scheduler must run again.</summary>
     public bool Finish()
     {
         if (_run is { Aborted: not null, Over: false })
         {
-            // Notifications that waited for an action limit, or for a new view's agreement.
+            // This fires the notifications that waited for an action limit, or for a new view's agreement.
             Fire();
         }
 
@@ -54,7 +55,7 @@ internal sealed class TransitionDispatcher(
         return !done.Held || done.Aborted is not null;
     }
 
-    /// <summary>Nothing new is fired. What runs is waited for.</summary>
+    /// <summary>Aborts the transition. No new action is fired, and running ones are awaited.</summary>
     public void Abort(string why)
     {
         if (_run is { Aborted: null } run)
@@ -63,7 +64,7 @@ internal sealed class TransitionDispatcher(
             context.Log(LogTopic.Decision, $"transition {run.Number} aborted: {why}");
             foreach (int id in run.Waiting.Where(w => w.Value.Task == "stonith").Select(w => w.Key).ToList())
             {
-                // A fencing goes on by itself; the next transition's request for the same joins it.
+                // A fencing continues on its own. If the next transition requests the same fencing, it joins this one.
                 run.Drop(id);
             }
         }
@@ -72,7 +73,10 @@ internal sealed class TransitionDispatcher(
     /// <summary>What runs is known from the states; what was not yet delivered is void. Notifications go on.</summary>
     public void OnView() => _run = _run is { Notifies: true } ? _run : null;
 
-    /// <summary>After a view the (perhaps new) DC watches over what is still running.</summary>
+    /// <summary>
+    /// Called after a view's agreement. The DC, which may be a new one, sets deadlines for the operations that are
+    /// still running.
+    /// </summary>
     public void Resume()
     {
         inFlight.DropStaleDeadlines();
@@ -94,7 +98,7 @@ internal sealed class TransitionDispatcher(
     }
 
     /// <summary>An action that needs no agent has been carried out.</summary>
-    /// <param name="failure">Null: it succeeded.</param>
+    /// <param name="failure">The error, or null if the action succeeded.</param>
     public void Settle(ActionMessage m, string? failure)
     {
         if (state.WasChosenDc && _run?.Number == m.Transition && m.Uuid == context.Options.TransitionUuid)
@@ -103,8 +107,10 @@ internal sealed class TransitionDispatcher(
         }
     }
 
-    /// <summary>An operation or a fencing is over. True: this node's transition waited for it.</summary>
-    /// <param name="failure">Null: it succeeded.</param>
+    /// <summary>
+    /// Completes an operation or a fencing. Returns true if this node's transition was waiting for it.
+    /// </summary>
+    /// <param name="failure">The error, or null if the action succeeded.</param>
     public bool Settle(string key, string? failure) => Awaited(key) is { } id && Settle(id, failure);
 
     /// <summary>No result will come for this action.</summary>
@@ -149,7 +155,8 @@ internal sealed class TransitionDispatcher(
             if (action.Task == "stonith" && fencing.IsHeld(
                 action.Node, action.Attributes.GetValueOrDefault("CRM_meta_stonith_action")))
             {
-                // Given up until there is news. What waits for it waits too; all else goes on.
+                // This fencing is suspended after too many failures. Actions that depend on it wait too, and all others
+                // go on.
                 _run.Drop(action.Id);
                 _run.Held = true;
                 continue;
@@ -180,7 +187,10 @@ internal sealed class TransitionDispatcher(
         }
     }
 
-    /// <summary>Operations at once on a node: node-action-limit, or what the node said of itself.</summary>
+    /// <summary>
+    /// Returns how many operations may run at once on a node: node-action-limit, or else the limit that the node
+    /// reported.
+    /// </summary>
     private int ActionLimit(string node)
     {
         if (int.TryParse(
@@ -196,7 +206,7 @@ internal sealed class TransitionDispatcher(
     private string KeyOf(GraphAction a) => $"{a.Id}:{_run!.Number}:{a.TargetRc}:{context.Options.TransitionUuid}";
 
     /// <summary>
-    /// Tells the agents of a moving address where it goes: what they do until it is there is their matter.
+    /// Adds to a stop the node that the floating IP moves to. The agents decide what to do until it is active there.
     /// </summary>
     private GraphAction WithSuccessor(GraphAction action)
     {
@@ -214,8 +224,8 @@ internal sealed class TransitionDispatcher(
     }
 
     /// <summary>
-    /// A balancer is stopped on a node that its floating IPs have left earlier, as when an impaired node of a clone is
-    /// put in standby. It still has their old connections.
+    /// Returns whether the action stops a balancer on a node that its floating IPs have left earlier, as when an
+    /// impaired node of a clone is put in standby. The balancer still has their draining connections.
     /// </summary>
     private bool OnlyDrains(GraphAction action) =>
         action is { Task: "stop", Resource: { Provider: "heartbeat", Type: "haproxy" } } && !_run!.StartsAgain(action)
@@ -225,8 +235,9 @@ internal sealed class TransitionDispatcher(
             .Any(node => node.NodeName == action.Node);
 
     /// <summary>
-    /// Without quorum the lease has silenced a floating IP already. So it and its balancer are stopped as for a restart
-    /// in place, which keeps their connections. That is not for what may write.
+    /// Returns whether the action stops a floating IP or its balancer because quorum is lost. The lease has muted the
+    /// floating IP already, so both are stopped as for a restart in place, which keeps their connections. This does not
+    /// apply if the service may write data.
     /// </summary>
     private bool AwaitsQuorum(GraphAction action) => !state.Quorate && !state.KeepsWithoutQuorum
         && action is { Task: "stop", Resource: { Provider: "heartbeat", Type: "IPaddr2" or "haproxy" } resource }

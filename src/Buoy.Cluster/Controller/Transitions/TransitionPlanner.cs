@@ -17,8 +17,8 @@ internal sealed class TransitionPlanner(
     private const long RecheckIntervalMs = 15 * 60_000;
 
     /// <summary>
-    /// The same transition this often, each time within <see cref="LoopWindowMs"/> of the one before, is a loop: a
-    /// recovery that is real takes its resource's stop and start, and the failure that follows it.
+    /// The same transition this many times, each within <see cref="LoopWindowMs"/> of the previous one, counts as a
+    /// loop. A real recovery is slower, since it takes the resource's stop and start, and the next failure.
     /// </summary>
     private const int LoopLimit = 10;
     private const long LoopWindowMs = 1000;
@@ -31,10 +31,10 @@ internal sealed class TransitionPlanner(
     private int _repeats;
     private long _holdUntilMs;
 
-    /// <summary>Why the scheduler's last run failed; null: it did not.</summary>
+    /// <summary>Why the scheduler's last run failed, or null if it succeeded.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>Something changed that the DC must look at.</summary>
+    /// <summary>Notes a change for which the DC must run the scheduler again.</summary>
     public void Changed()
     {
         _dirty = true;
@@ -45,9 +45,11 @@ internal sealed class TransitionPlanner(
         }
     }
 
-    /// <summary>What was planned is void.</summary>
-    /// <param name="why">For the log.</param>
-    /// <param name="external">Not a result of the transition itself: what follows is no loop.</param>
+    /// <summary>Aborts the current transition.</summary>
+    /// <param name="why">The reason, for the log.</param>
+    /// <param name="external">
+    /// True if the cause is not a result of the transition itself. Loop detection then starts over.
+    /// </param>
     public void Abort(string why, bool external = true)
     {
         dispatcher.Abort(why);
@@ -68,7 +70,7 @@ internal sealed class TransitionPlanner(
         context.RequestTurn();
     }
 
-    /// <summary>The last report of idleness was overtaken by another message.</summary>
+    /// <summary>Sends the idle message again, because another message was delivered before the last one.</summary>
     public void RepeatIdle()
     {
         _idleSent = false;
@@ -101,7 +103,7 @@ internal sealed class TransitionPlanner(
             return;
         }
 
-        // An operation that another DC sent out must end before it can be seen what is to be done.
+        // Operations that a previous DC sent out must finish before the scheduler can run.
         if (inFlight.All.Count == 0 && _dirty)
         {
             Decide();
@@ -129,8 +131,8 @@ internal sealed class TransitionPlanner(
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // A fault of the scheduler must not take the node's running resources with it.
-            // What was to be decided stays to be decided, so nobody is told that the cluster is idle.
+            // A bug in the scheduler must not take down the node's running resources. The decision stays pending, so
+            // the cluster is not reported as idle.
             context.Fault(Control.FaultReport.Scheduler, e, "the scheduler failed");
             Failure = e.Message;
             _dirty = true;
@@ -155,7 +157,8 @@ internal sealed class TransitionPlanner(
             return;
         }
 
-        // A node that was told to leave stays until its addresses are handed over. The next view brings the next look.
+        // A node that was ordered to leave stays until its addresses are handed over. The next view runs the scheduler
+        // again.
         if (t.Synapses.All(s => s.Action.Kind == ActionKind.Pseudo || IsOrderedAlready(s.Action)))
         {
             _dirty = true;
@@ -200,7 +203,8 @@ internal sealed class TransitionPlanner(
     {
         if (fencing.IsUnderWay)
         {
-            // The node may be back, but it is still going to lose its power. The fencing's end brings the next look.
+            // The node may be back, but it is still going to lose its power. The scheduler runs again when the fencing
+            // has finished.
             return;
         }
 

@@ -2,10 +2,12 @@ using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller.Transitions;
 
-/// <summary>How much of a transition may be under way at once; 0 or less: no limit.</summary>
-/// <param name="OnNode">On one node (node-action-limit, by default twice its processors).</param>
+/// <summary>Limits on how many actions of a transition may run at once. 0 or less means no limit.</summary>
+/// <param name="OnNode">Returns the limit for one node (node-action-limit, by default twice its processors).</param>
 /// <param name="Migrations">Migrations from or to one node (migration-limit).</param>
-/// <param name="ForAddresses">Floating IPs may exceed a lower limit up to this: they mostly wait.</param>
+/// <param name="ForAddresses">
+/// A higher limit that applies to floating IPs, because their operations mostly wait.
+/// </param>
 internal readonly record struct RunLimits(Func<string, int> OnNode, int Migrations, int ForAddresses = 0);
 
 /// <summary>
@@ -23,8 +25,10 @@ internal sealed class TransitionRun
     private readonly Transition _transition;
     private readonly RunLimits _limits;
 
-    /// <summary>By action: inputs that are not confirmed, and who has it as an input (positions in the
-    /// graph).</summary>
+    /// <summary>
+    /// For each action id, the graph positions of the actions that have it as an input. The next field counts the
+    /// unconfirmed inputs of each position.
+    /// </summary>
     private readonly Dictionary<int, List<int>> _followers = [];
     private readonly int[] _missing;
     private readonly SortedSet<int> _ready = [];
@@ -64,15 +68,15 @@ internal sealed class TransitionRun
 
     public int Number { get; }
 
-    /// <summary>Why the rest of the plan is void; null while it goes on.</summary>
+    /// <summary>Why the transition was aborted, or null if it was not.</summary>
     public string? Aborted { get; private set; }
 
     public bool Failed { get; private set; }
 
-    /// <summary>Something was left out on purpose until there is news.</summary>
+    /// <summary>A fencing was left out on purpose, until the next membership or configuration change.</summary>
     public bool Held { get; set; }
 
-    /// <summary>Actions sent out whose result is not here, by id.</summary>
+    /// <summary>The actions that were sent out and have no result yet, by id.</summary>
     public IReadOnlyDictionary<int, GraphAction> Waiting => _waiting;
 
     /// <summary>Nothing is under way and nothing more can be fired.</summary>
@@ -82,8 +86,9 @@ internal sealed class TransitionRun
     public int Left => _transition.Synapses.Count - _fired;
 
     /// <summary>
-    /// Where the same transition starts what this stop ends, if that is a floating IP or the balancer behind one; null:
-    /// nowhere. The agent then serves on until the successor does.
+    /// Returns the node on which this transition starts the floating IP, or the balancer behind one, that the action
+    /// stops. The agent then keeps serving until the successor does. Returns null for other actions, and if there is no
+    /// such node.
     /// </summary>
     public string? SuccessorOf(GraphAction stop)
     {
@@ -99,8 +104,8 @@ internal sealed class TransitionRun
             return to;
         }
 
-        // After a split brain or an early takeover the address is started where this balancer serves it already,
-        // which restarts the balancer.
+        // After a split brain or an early takeover, the address may be started on the node where this balancer already
+        // serves it. That restarts the balancer.
         if (Actions("start").Any(a => a.Resource == stop.Resource && a.Node == stop.Node)
             && Actions("start").Any(a => a.Resource!.Type == "IPaddr2" && a.Node == stop.Node && !IsRestart(a)))
         {
@@ -120,7 +125,8 @@ internal sealed class TransitionRun
     }
 
     /// <summary>
-    /// A restart on the same node counts only for a resource that was found on several: nothing is wrong with it there.
+    /// Returns the node on which a stopped resource is started again. A restart on the same node counts only if the
+    /// resource was found on several nodes, since nothing is wrong with it there.
     /// </summary>
     private string? TargetOf(GraphAction stop)
     {
@@ -176,8 +182,10 @@ internal sealed class TransitionRun
     private static bool IsPostNotification(GraphAction a) => a is { Kind: ActionKind.Resource, Task: "notify" }
         && a.Attributes.GetValueOrDefault("CRM_meta_notify_type") == "post";
 
-    /// <summary>Takes the actions that may be fired now, marks them fired, confirms the pseudo ones and what they
-    /// release.</summary>
+    /// <summary>
+    /// Returns the actions that may be fired now, and marks them as fired. Pseudo actions are confirmed at once, which
+    /// may make further actions ready.
+    /// </summary>
     public List<GraphAction> Advance()
     {
         var actions = new List<GraphAction>();
@@ -191,7 +199,7 @@ internal sealed class TransitionRun
                 _ready.Remove(position);
                 _fired++;
                 Release(action.Id);
-                // What it released may stand before it in the graph.
+                // The actions that this one made ready may come earlier in the graph.
                 from = 0;
             }
             else if (HasCapacity(action, limits))
@@ -211,7 +219,7 @@ internal sealed class TransitionRun
         return actions;
     }
 
-    /// <summary>An action was carried out as planned. False: it was not waited for.</summary>
+    /// <summary>Confirms an action that succeeded. Returns false if it was not awaited.</summary>
     public bool Confirm(int id)
     {
         if (!Take(id))
@@ -227,8 +235,8 @@ internal sealed class TransitionRun
     public void Drop(int id) => Take(id);
 
     /// <summary>
-    /// An action failed, and all must be decided again. The "post" notifications of an agent's action follow all the
-    /// same, as with Pacemaker. Those of a failed fencing do not: they would say that the node is down.
+    /// Marks an action as failed, which aborts the transition. The "post" notifications of an agent's action are still
+    /// sent, as in Pacemaker. Those of a failed fencing are not, because they would report the node as down.
     /// </summary>
     public bool Fail(int id, string why)
     {
@@ -253,8 +261,8 @@ internal sealed class TransitionRun
         .Select(static a => (a.Resource?.Id, a.Node));
 
     /// <summary>
-    /// The plan renews a monitor whose failure has expired also on a node that the resource leaves, as Pacemaker's
-    /// does. After the stop it would report a failure that is none.
+    /// Returns whether the action is a monitor on a node that its resource leaves. The scheduler, like Pacemaker's,
+    /// renews a monitor whose failure has expired even there. After the stop it would report a false failure.
     /// </summary>
     private bool WouldMissItsResource(GraphAction a) =>
         a is { Kind: ActionKind.Resource, Task: "monitor", IntervalMs: > 0, TargetRc: not NotRunning }
@@ -295,7 +303,7 @@ internal sealed class TransitionRun
         return true;
     }
 
-    /// <param name="limits">Those of the nodes that were looked up already: hundreds of actions may wait.</param>
+    /// <param name="limits">Caches the nodes' limits, because hundreds of actions may be waiting.</param>
     private bool HasCapacity(GraphAction a, Dictionary<string, int> limits)
     {
         if (_transition.BatchLimit > 0 && _waiting.Count >= _transition.BatchLimit)

@@ -6,9 +6,9 @@ using Buoy.Service.Placing;
 namespace Buoy.Cluster.Controller.Validation;
 
 /// <summary>
-/// The plan while the scheduler fails. A restarted daemon adopts its floating IPs and balancers when it probes them,
-/// and until then nobody renews their leases. A probe starts and moves nothing, and the adoption checks for another
-/// owner as it does after any restart. Other resources run on without a daemon.
+/// The fallback transition while the scheduler fails. A restarted daemon adopts its floating IPs and balancers when it
+/// probes them, and until then nobody renews their leases. A probe starts and moves nothing, and the adoption checks
+/// for another owner as it does after any restart. Other resources keep running without a daemon.
 /// </summary>
 internal static class AdoptionProbes
 {

@@ -11,10 +11,13 @@ namespace Buoy.Cluster.Controller.Validation;
 /// </summary>
 internal sealed class ChangeDryRun(ControllerContext context, ViewState state)
 {
-    /// <summary>An attribute of the root of a CIB that is only tried.</summary>
+    /// <summary>The attribute on the root element that marks the CIB of a dry run.</summary>
     public const string DryRunAttribute = "trial";
 
-    /// <summary>What no reader may be given, not even the one that checks access rights; null: nothing.</summary>
+    /// <summary>
+    /// Returns an error message if the change is too large or too deeply nested for any code to read, including the ACL
+    /// check. Returns null otherwise.
+    /// </summary>
     public static string? Excess(ApplyMessage change)
     {
         if (ClusterJson.Encode(change).Length is > MessageParts.MaxBytes and var size)
@@ -26,7 +29,7 @@ internal sealed class ChangeDryRun(ControllerContext context, ViewState state)
         {
             foreach (var operation in change.Operations.Where(static o => !string.IsNullOrWhiteSpace(o.Xml)))
             {
-                // Building the tree would take time with the square of its depth.
+                // The XML is only scanned, because the time to build a tree grows with the square of its depth.
                 using var reader = XmlReader.Create(new StringReader(operation.Xml!),
                     new() { DtdProcessing = DtdProcessing.Parse, MaxCharactersFromEntities = 10_000_000 });
                 while (reader.Read())
@@ -67,7 +70,8 @@ internal sealed class ChangeDryRun(ControllerContext context, ViewState state)
         {
             next = context.Options.Editor(new XElement(present), change.Operations);
 
-            // Only this node refuses: a member of an earlier release would accept it, and the CIBs would differ.
+            // This is checked only here and not on delivery, where a member of an earlier release would accept the
+            // change and the CIBs would differ.
             bool hasOlderMember = state.Protocols.Values.Any(static p => p <= ClusterProtocol.Fifth);
             if (ParameterValidation.Refusal(present, next, hasOlderMember) is { } wrong)
             {
@@ -85,7 +89,7 @@ internal sealed class ChangeDryRun(ControllerContext context, ViewState state)
             return null;
         }
 
-        // What is wrong already must not block other changes, because a repair may take several.
+        // Existing problems must not block other changes, because a repair may take several.
         if (Problems(next).Except(Problems(present)).FirstOrDefault() is { } problem)
         {
             return problem;
@@ -126,7 +130,9 @@ internal sealed class ChangeDryRun(ControllerContext context, ViewState state)
     private static IEnumerable<string> Problems(XElement cib) =>
         CibNesting.RuleProblems(cib).Prepend(CibNesting.TooDeep(cib)).OfType<string>();
 
-    /// <summary>The last few elements that are new or changed, and so the innermost.</summary>
+    /// <summary>
+    /// Names the last few elements that are new or changed, which are the innermost ones, for an error message.
+    /// </summary>
     private static string PlacesOf(XElement next, XElement present)
     {
         return string.Join(", ", next.Descendants().ExceptBy(present.Descendants().Select(Tag), Tag)

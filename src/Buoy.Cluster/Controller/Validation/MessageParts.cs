@@ -3,8 +3,9 @@ using Buoy.Membership.Totem;
 namespace Buoy.Cluster.Controller.Validation;
 
 /// <summary>
-/// Carries a message that is too large for the ring, such as a node's long history: <c>kind:1 index:1 count:1</c> and
-/// a part of it. Nodes up to 0.3.0 drop the parts, which is why a tool's change has to fit one message.
+/// Splits and reassembles a message that is too large for the ring, such as a node's long history. Each part has the
+/// header <c>kind:1 index:1 count:1</c>. Nodes up to 0.3.0 drop the parts, which is why a tool's change has to fit one
+/// message.
 /// </summary>
 internal sealed class MessageParts
 {
@@ -24,7 +25,10 @@ internal sealed class MessageParts
             .DefaultIfEmpty(message);
     }
 
-    /// <summary>The whole message, once this part completes it. A node that missed the first part gets none.</summary>
+    /// <summary>
+    /// Returns the whole message if this part completes it, or else null. A node that missed the first part never gets
+    /// the message.
+    /// </summary>
     public byte[]? Add(uint sender, ReadOnlySpan<byte> part)
     {
         List<byte[]> parts = _begun.Remove(sender, out var begun) && part[1] > 0 ? begun : [];

@@ -8,12 +8,12 @@ using Buoy.Service.Placing;
 namespace Buoy.Cluster.Controller.Validation;
 
 /// <summary>
-/// Gives a change's parameters to the built-in agents' readers. A value that they cannot read would stop its resource
-/// on all nodes. A mistake that is stored already blocks nothing, because a repair may take several changes.
+/// Validates a change's parameters with the built-in agents' own parsers. A value that they cannot parse would stop its
+/// resource on all nodes. An error that is already stored blocks nothing, because a repair may take several changes.
 /// </summary>
 internal static class ParameterValidation
 {
-    /// <summary>The first mistake that the change brings in; null: none.</summary>
+    /// <summary>Returns the first error that the change introduces, or null if there is none.</summary>
     /// <param name="hasOlderMember">A node runs 0.6.0 or earlier, and must read the values too.</param>
     public static string? Refusal(XElement present, XElement next, bool hasOlderMember)
     {
@@ -75,11 +75,16 @@ internal static class ParameterValidation
     private static AgentDeclaration? AgentOf(CibPrimitive resource) =>
         BuiltInAgents.Find($"{resource.Class}:{resource.Provider}:{resource.Type}");
 
-    /// <summary>The daemon reads this parameter itself, and evaluates no rule for it.</summary>
+    /// <summary>
+    /// Validates the parameter <c>protection</c>, which the daemon reads itself without evaluating rules.
+    /// </summary>
     private static IEnumerable<string> ProtectionProblems(XElement cib) =>
         ProtectionSetting.Of(cib, ProtectionMode.Off).Select(static s => s.Problem).OfType<string>();
 
-    /// <summary>Where rules choose among values, each is read once. Which of them meet on a node is unknown.</summary>
+    /// <summary>
+    /// Validates a resource's parameters. If rules choose among values, each value is checked but their combinations
+    /// are not, since it is unknown which of them apply together on a node.
+    /// </summary>
     private static List<ParameterProblem> Problems(CibPrimitive resource, AgentDeclaration agent, bool hasOlderMember)
     {
         var choices = resource.Parameters.ToDictionary(static p => p.Key, Choices);
@@ -104,7 +109,10 @@ internal static class ParameterValidation
         return problems;
     }
 
-    /// <summary>Of the values without a rule, the first hides the others, such as a template's.</summary>
+    /// <summary>
+    /// Returns the values that may apply: all that have a rule, and the first that has none. That one hides the others,
+    /// such as a template's.
+    /// </summary>
     private static List<string> Choices(IEnumerable<ResourceParameter> values) =>
     [
         .. values.Where(static v => v.HasRule).Concat(values.Where(static v => !v.HasRule).Take(1))
