@@ -47,9 +47,11 @@ public sealed record AgentDeclaration(
         {
             var content = new XElement("content", new XAttribute("type", TypeName(p.Type)),
                 p.Default is null ? null : new XAttribute("default", p.Default));
+            int unique = p.IsUnique ? 1 : 0;
+            int required = p.IsRequired ? 1 : 0;
             string reload = p.IsReloadable ? " reloadable=\"1\"" : "";
             b.Append(CultureInfo.InvariantCulture, $"""
-                <parameter name="{p.Name}" unique="{(p.IsUnique ? 1 : 0)}" required="{(p.IsRequired ? 1 : 0)}"{reload}>
+                <parameter name="{p.Name}" unique="{unique}" required="{required}"{reload}>
                 {Text("longdesc", p.Explanation)}
                 {Text("shortdesc", p.Short)}
                 {content}
@@ -61,10 +63,10 @@ public sealed record AgentDeclaration(
         b.Append("</parameters>\n<actions>\n");
         foreach (var o in Operations)
         {
-            bool looks = o.Name is "monitor" or "status";
-            b.Append(new XElement("action", new XAttribute("name", o.Name), looks ? new XAttribute("depth", 0) : null,
-                new XAttribute("timeout", $"{o.Timeout}s"), o.Interval is { } s ? new XAttribute("interval", $"{s}s")
-                    : null)).Append('\n');
+            var depth = o.Name is "monitor" or "status" ? new XAttribute("depth", 0) : null;
+            var timeout = new XAttribute("timeout", $"{o.Timeout}s");
+            var interval = o.Interval is { } s ? new XAttribute("interval", $"{s}s") : null;
+            b.Append(new XElement("action", new XAttribute("name", o.Name), depth, timeout, interval)).Append('\n');
         }
 
         return b.Append("</actions>\n</resource-agent>\n").ToString();

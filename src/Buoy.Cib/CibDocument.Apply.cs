@@ -23,11 +23,8 @@ public sealed partial class CibDocument
     /// <summary>
     /// Whether any of the operations may change more than the status section (then the epoch must grow).
     /// </summary>
-    public static bool TouchesConfiguration(IReadOnlyList<CibOperation> operations) => operations.Any(o =>
-        o.Kind == CibOperationKind.Erase || !(o.Section == "status"
-            || (o.XPath?.StartsWith("/cib/status", StringComparison.Ordinal) ?? false)
-            || (o.XPath?.StartsWith("//node_state", StringComparison.Ordinal) ?? false)
-            || (o.Section is null && o.XPath is null && o.Xml is not null && IsStatusElement(o.Xml))));
+    public static bool TouchesConfiguration(IReadOnlyList<CibOperation> operations) =>
+        operations.Any(o => o.Kind == CibOperationKind.Erase || !TargetsStatus(o));
 
     /// <summary>
     /// Applies all operations, or none. If one fails, the document is restored and a <see cref="CibException"/> gives
@@ -145,6 +142,22 @@ public sealed partial class CibDocument
             + l.ToString(" HH:mm:ss yyyy", CultureInfo.InvariantCulture);
     }
 
+    private static bool TargetsStatus(CibOperation o)
+    {
+        if (o.Section == "status")
+        {
+            return true;
+        }
+
+        if (o.XPath is not null)
+        {
+            return o.XPath.StartsWith("/cib/status", StringComparison.Ordinal)
+                || o.XPath.StartsWith("//node_state", StringComparison.Ordinal);
+        }
+
+        return o.Section is null && o.Xml is not null && IsStatusElement(o.Xml);
+    }
+
     private static bool IsStatusElement(string xml) =>
         xml.TrimStart() is { } t && (t.StartsWith("<node_state", StringComparison.Ordinal) || t.StartsWith("<status",
             StringComparison.Ordinal));
@@ -234,9 +247,16 @@ public sealed partial class CibDocument
             return;
         }
 
-        XElement parent = o.XPath is not null
-            ? Targets(o.XPath).FirstOrDefault() ?? throw new CibException(105, $"nothing is at {o.XPath}")
-            : SectionOrMake(o.Section ?? SectionOf(e), undo);
+        XElement parent;
+        if (o.XPath is not null)
+        {
+            parent = Targets(o.XPath).FirstOrDefault() ?? throw new CibException(105, $"nothing is at {o.XPath}");
+        }
+        else
+        {
+            parent = SectionOrMake(o.Section ?? SectionOf(e), undo);
+        }
+
         CreateIn(parent, e, undo);
     }
 
@@ -318,9 +338,10 @@ public sealed partial class CibDocument
         {
             if (o.Section is not (null or "all" or "cib"))
             {
-                e = (o.Section is "configuration" or "status" ? e.Element(o.Section)
-                    : e.Element("configuration")?.Element(o.Section))
-                    ?? throw new CibException(105, $"the XML has no section {o.Section}");
+                XElement? named = o.Section is "configuration" or "status"
+                    ? e.Element(o.Section)
+                    : e.Element("configuration")?.Element(o.Section);
+                e = named ?? throw new CibException(105, $"the XML has no section {o.Section}");
             }
             else
             {

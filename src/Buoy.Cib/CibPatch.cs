@@ -94,9 +94,10 @@ public static partial class CibPatch
             }
             else if (now is not null && (was is null || !XNode.DeepEquals(Bare(was), Bare(now))))
             {
+                string xml = CibText.Compact(now);
                 operations.Add(was is null
-                    ? new CibOperation(CibOperationKind.Create, "configuration", Xml: CibText.Compact(now))
-                    : new CibOperation(CibOperationKind.Replace, name, Xml: CibText.Compact(now)));
+                    ? new CibOperation(CibOperationKind.Create, "configuration", Xml: xml)
+                    : new CibOperation(CibOperationKind.Replace, name, Xml: xml));
             }
         }
 
@@ -152,8 +153,13 @@ public static partial class CibPatch
         foreach (XName name in was.Attributes().Concat(now.Attributes()).Select(a => a.Name).Distinct())
         {
             string? old = (string?)was.Attribute(name), fresh = (string?)now.Attribute(name);
-            if (old == fresh || (top && !versions
-                && (Versions.Contains(name.LocalName) || Marks.Contains(name.LocalName) || fresh is null)))
+            if (old == fresh)
+            {
+                continue;
+            }
+
+            if (top && !versions
+                && (Versions.Contains(name.LocalName) || Marks.Contains(name.LocalName) || fresh is null))
             {
                 continue;
             }

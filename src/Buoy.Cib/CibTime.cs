@@ -8,11 +8,13 @@ public static class CibTime
     /// <summary>About 30,000 years. Sums of many such durations still fit a long.</summary>
     private const long MaxMs = 1_000_000_000_000_000;
 
-    /// <summary>As <see cref="Signed"/>, but a negative time is none. Nor is a fraction, since 0.5h would be 0.
+    /// <summary>
+    /// Works like <see cref="Signed"/>, but returns null for a negative time, and for a fraction, since 0.5h would
+    /// become 0.
     /// </summary>
     public static long? Milliseconds(string? text)
     {
-        if (text?.Contains('.') == false && Signed(text) is >= 0 and var ms)
+        if (text?.Contains('.') == false && Signed(text) is long ms and >= 0)
         {
             return ms;
         }

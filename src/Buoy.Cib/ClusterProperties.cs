@@ -57,10 +57,14 @@ public static class ClusterProperties
     /// elsewhere, and no resource can damage data by running in two partitions. The floating IP's guard still prevents
     /// split brain. serve-alone=always relies on that guard with any number of nodes.
     /// </summary>
-    public static bool ServesAlone(XElement cib) =>
-        ((AsksToServeAlone(cib) && !HasThirdVote(cib)) || AlwaysServesAlone(cib))
-        && new CibResources(cib).Primitives.All(static p => p.IsBuiltInFloatingIp || p.IsBalancer
-            || p.IsBalancerService || p is { Class: "ocf", Provider: "buoy", Type: "Check" or "Notify" });
+    public static bool ServesAlone(XElement cib)
+    {
+        bool isRequested = (AsksToServeAlone(cib) && !HasThirdVote(cib)) || AlwaysServesAlone(cib);
+        return isRequested && new CibResources(cib).Primitives.All(IsSafeInTwoPartitions);
+
+        static bool IsSafeInTwoPartitions(CibPrimitive p) => p.IsBuiltInFloatingIp || p.IsBalancer
+            || p.IsBalancerService || p is { Class: "ocf", Provider: "buoy", Type: "Check" or "Notify" };
+    }
 
     public static bool AlwaysServesAlone(XElement cib) => Value(cib, "serve-alone")?.ToLowerInvariant() == "always";
 

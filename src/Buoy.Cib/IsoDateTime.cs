@@ -20,7 +20,8 @@ public static class IsoDateTime
         }
 
         int split = s.IndexOfAny(['T', 't', ' ']);
-        string date = split < 0 ? s : s[..split], time = split < 0 ? "" : s[(split + 1)..].TrimStart();
+        string date = split < 0 ? s : s[..split];
+        string time = split < 0 ? "" : s[(split + 1)..].TrimStart();
         if (split < 0 && s.IndexOf(':') is 1 or 2)
         {
             date = "";
@@ -35,8 +36,15 @@ public static class IsoDateTime
 
         try
         {
-            if ((date.Length == 0 ? now.Date : Day(date)) is { } day
-                && (time.Length == 0 ? (TimeSpan.Zero, TimeSpan.Zero) : Clock(time, now.Offset)) is { } clock)
+            DateTime? parsedDay = date.Length == 0 ? now.Date : Day(date);
+            if (parsedDay is not { } day)
+            {
+                return null;
+            }
+
+            (TimeSpan Time, TimeSpan Offset)? parsedClock =
+                time.Length == 0 ? (TimeSpan.Zero, TimeSpan.Zero) : Clock(time, now.Offset);
+            if (parsedClock is { } clock)
             {
                 return new DateTimeOffset(day + clock.Time, clock.Offset);
             }
@@ -58,15 +66,15 @@ public static class IsoDateTime
             p = [basic[..4], basic[4..6], basic[6..]];
         }
 
-        if (p.Length is < 2 or > 3 || p[0].Length != 4 || Number(p[0]) is not (>= 1 and var year))
+        if (p.Length is < 2 or > 3 || p[0].Length != 4 || Number(p[0]) is not { } year || year < 1)
         {
             return null;
         }
 
         if (p is [_, ['W', .. var w], var weekday])
         {
-            if (Number(w) is >= 1 and var week && week <= ISOWeek.GetWeeksInYear(year)
-                && Number(weekday) is >= 1 and <= 7 and var wd)
+            if (Number(w) is int week and >= 1 && week <= ISOWeek.GetWeeksInYear(year)
+                && Number(weekday) is int wd and >= 1 and <= 7)
             {
                 return ISOWeek.ToDateTime(year, week, (DayOfWeek)(wd % 7));
             }
@@ -76,7 +84,7 @@ public static class IsoDateTime
 
         if (p.Length == 2)
         {
-            if (Number(p[1]) is >= 1 and var ordinal && ordinal <= (DateTime.IsLeapYear(year) ? 366 : 365))
+            if (Number(p[1]) is int ordinal and >= 1 && ordinal <= (DateTime.IsLeapYear(year) ? 366 : 365))
             {
                 return new DateTime(year, 1, 1).AddDays(ordinal - 1);
             }
@@ -84,8 +92,8 @@ public static class IsoDateTime
             return null;
         }
 
-        if (Number(p[1]) is >= 1 and <= 12 and var month
-            && Number(p[2]) is >= 1 and var d && d <= DateTime.DaysInMonth(year, month))
+        if (Number(p[1]) is int month and >= 1 and <= 12
+            && Number(p[2]) is int d and >= 1 && d <= DateTime.DaysInMonth(year, month))
         {
             return new DateTime(year, month, d);
         }
@@ -129,8 +137,20 @@ public static class IsoDateTime
     /// <summary>Parses HH, HH:MM, HH:MM:SS, HHMM or HHMMSS. 24:00:00 is the end of the day.</summary>
     private static TimeSpan? Span(string text)
     {
-        string[] p = text.Contains(':') ? text.Split(':')
-            : text.Length is 2 or 4 or 6 ? [.. text.Chunk(2).Select(c => new string(c))] : [""];
+        string[] p;
+        if (text.Contains(':'))
+        {
+            p = text.Split(':');
+        }
+        else if (text.Length is 2 or 4 or 6)
+        {
+            p = [.. text.Chunk(2).Select(c => new string(c))];
+        }
+        else
+        {
+            return null;
+        }
+
         if (p.Length > 3 || p.Any(n => n.Length is 0 or > 2 || Number(n) is null))
         {
             return null;

@@ -91,6 +91,10 @@ public static class Md5
         ReadOnlySpan<byte> block, int i, int word, uint mixed, ref uint a, ref uint b, ref uint c, ref uint d)
     {
         uint sum = a + mixed + Sines[i] + BinaryPrimitives.ReadUInt32LittleEndian(block[(4 * (word & 15))..]);
-        (a, d, c, b) = (d, c, b, b + BitOperations.RotateLeft(sum, Shifts[(i / 16 * 4) + (i & 3)]));
+        uint next = b + BitOperations.RotateLeft(sum, Shifts[(i / 16 * 4) + (i & 3)]);
+        a = d;
+        d = c;
+        c = b;
+        b = next;
     }
 }

@@ -53,7 +53,8 @@ public static class NodeState
             var attributes = node.Element("transient_attributes");
             if (attributes is null)
             {
-                node.Add(attributes = new XElement("transient_attributes", new XAttribute("id", id)));
+                attributes = new XElement("transient_attributes", new XAttribute("id", id));
+                node.Add(attributes);
             }
 
             attributes.Add(pairs);

@@ -21,8 +21,7 @@ public sealed class ResourceDependencies
         var parents = configuration.Elements("resources").Descendants()
             .Where(static e => e.Name.LocalName is "group" or "clone" or "master").ToList();
         var constraints = configuration.Elements("constraints").Elements()
-            .Where(c => !onOneNode ? c.Name.LocalName is "rsc_colocation" or "rsc_order"
-                : c.Name == "rsc_colocation" && c.Score is "INFINITY" or "+INFINITY")
+            .Where(c => onOneNode ? IsMandatoryColocation(c) : c.Name.LocalName is "rsc_colocation" or "rsc_order")
             .Select(static c => ((string[])["rsc", "with-rsc", "first", "then"]).Select(a => (string?)c.Attribute(a))
                 .OfType<string>().Concat(Ids(c.Descendants("resource_ref"))));
 
@@ -58,6 +57,9 @@ public sealed class ResourceDependencies
         tied.ExceptWith(_parents);
         return tied;
     }
+
+    private static bool IsMandatoryColocation(XElement constraint) =>
+        constraint.Name == "rsc_colocation" && constraint.Score is "INFINITY" or "+INFINITY";
 
     private static IEnumerable<string> Ids(IEnumerable<XElement> elements) =>
         elements.Attributes("id").Select(static a => a.Value);

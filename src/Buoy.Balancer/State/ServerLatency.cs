@@ -59,7 +59,8 @@ public sealed class ServerLatency(int room)
             return 0;
         }
 
-        if (Volatile.Read(ref _responseMs[server]) is > 0 and var usual)
+        int usual = Volatile.Read(ref _responseMs[server]);
+        if (usual > 0)
         {
             return Math.Max(MinDelayMs, RoundTrips * usual);
         }

@@ -119,7 +119,12 @@ public sealed unsafe class ServerTable : IDisposable
             Volatile.Write(ref s.Eligible, 0);
         }
 
-        s.Family = address is null ? 0 : address.AddressFamily == AddressFamily.InterNetworkV6 ? 10 : 2;
+        s.Family = address switch
+        {
+            null => 0,
+            { AddressFamily: AddressFamily.InterNetworkV6 } => 10,
+            _ => 2,
+        };
         s.Port = port;
         s.AnyAddress = IPAddress.Any.Equals(address) || IPAddress.IPv6Any.Equals(address) ? 1 : 0;
         fixed (byte* a = s.Address)

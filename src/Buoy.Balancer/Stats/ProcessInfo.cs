@@ -226,9 +226,15 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
 
         foreach (var i in items)
         {
-            s.Append(
-                typed ? FormattableString.Invariant($"{i.Position}.{i.Name}.1:{i.Tags}:{i.Type}:{i.Value}")
-                    : $"{i.Name}: {i.Value}");
+            if (typed)
+            {
+                s.Append(FormattableString.Invariant($"{i.Position}.{i.Name}.1:{i.Tags}:{i.Type}:{i.Value}"));
+            }
+            else
+            {
+                s.Append(i.Name).Append(": ").Append(i.Value);
+            }
+
             s.Append(description ? $":\"{StatDescriptions.Info(i.Name) ?? i.Description}\"\n" : "\n");
         }
 

@@ -63,14 +63,20 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
                 yield return Frontend(p, now);
             }
 
-            foreach (var bind in p.Config.SocketStats ? p.Config.Binds : [])
+            if (p.Config.SocketStats)
             {
-                yield return Listener(p, bind, details);
+                foreach (var bind in p.Config.Binds)
+                {
+                    yield return Listener(p, bind, details);
+                }
             }
 
-            foreach (var s in withServers ? p.Servers : [])
+            if (withServers)
             {
-                yield return Server(s, now, details, cells);
+                foreach (var s in p.Servers)
+                {
+                    yield return Server(s, now, details, cells);
+                }
             }
 
             if (p.Config.HasBackend)
@@ -125,7 +131,12 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("stot", c.Sum(e, Counter.SessionsTotal));
         Traffic(r, e);
         r.Set("ereq", c.Sum(e, Counter.RequestErrors));
-        r["status"] = p.Stopped ? "STOP" : p.Paused ? "PAUSED" : "OPEN";
+        r["status"] = p switch
+        {
+            { Stopped: true } => "STOP",
+            { Paused: true } => "PAUSED",
+            _ => "OPEN",
+        };
         r.Set("rate", p.FrontendRate.Read(c.Sum(e, Counter.SessionsTotal), now));
         r.Set("rate_lim", p.Config.SessionRate);
         r.Set("rate_max", p.FrontendRate.Max);
@@ -184,9 +195,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
         r.Set("eint", c.Sum(e, Counter.InternalErrors));
         r.Set("conn_tot", c.Sum(e, Counter.SessionsTotal));
-        r["proto"] = bind.EndPoint is { } end ? end.AddressFamily == AddressFamily.InterNetwork ? "tcpv4" : "tcpv6"
-            : bind.Quic is { } quic ? quic.EndPoint.AddressFamily == AddressFamily.InterNetwork ? "quic4" : "quic6"
-            : bind.UnixPath is null ? null : "unix_stream";
+        r["proto"] = ProtocolName(bind);
         Tls(r, e);
         r["status"] = p.Stopped || p.Paused || state.Quic.Unbound.Exists(f => f.Bind == bind) ? "WAITING" : "OPEN";
         if (details)
@@ -195,6 +204,21 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         }
 
         return r;
+    }
+
+    private static string? ProtocolName(BindConfig bind)
+    {
+        if (bind.EndPoint is { } endPoint)
+        {
+            return endPoint.AddressFamily == AddressFamily.InterNetwork ? "tcpv4" : "tcpv6";
+        }
+
+        if (bind.Quic is { } quic)
+        {
+            return quic.EndPoint.AddressFamily == AddressFamily.InterNetwork ? "quic4" : "quic6";
+        }
+
+        return bind.UnixPath is null ? null : "unix_stream";
     }
 
     private static void Versions(StatRow r, string what, bool http, long all, long http2, long http3)
@@ -490,7 +514,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     /// </summary>
     private long FullConn(ProxyRuntime p)
     {
-        if (p.Config.FullConn is > 0 and var given)
+        if (p.Config.FullConn is int given and > 0)
         {
             return given;
         }
@@ -538,8 +562,16 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             return FormattableString.Invariant($"DOWN {counters.Health}/{counters.Rise}");
         }
 
-        string name = h.Draining ? agent && !root.CheckEnabled ? "DRAIN (agent)" : "DRAIN"
-            : h.State == OperationalState.Stopping ? "NOLB" : "UP";
+        string name;
+        if (h.Draining)
+        {
+            name = agent && !root.CheckEnabled ? "DRAIN (agent)" : "DRAIN";
+        }
+        else
+        {
+            name = h.State == OperationalState.Stopping ? "NOLB" : "UP";
+        }
+
         if (!root.CheckEnabled)
         {
             return name == "UP" ? "no check" : name;
@@ -572,7 +604,13 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("iid", p.Id);
         r.Set("sid", sid);
         r.Set("type", (int)type);
-        r["mode"] = p.Udp is not null ? "udp" : p.IsForLogs ? "syslog" : p.Mode == ProxyMode.Http ? "http" : "tcp";
+        r["mode"] = p switch
+        {
+            { Udp: not null } => "udp",
+            { IsForLogs: true } => "syslog",
+            { Mode: ProxyMode.Http } => "http",
+            _ => "tcp",
+        };
         return r;
     }
 

@@ -130,9 +130,18 @@ public static class StatFormats
 
     private static string Nature(char c) => c switch
     {
-        'A' => "Age", 'a' => "Avg", 'C' => "Counter", 'D' => "Duration", 'G' => "Gauge", 'L' => "Limit", 'M' =>
-            "Max", 'm' => "Min",
-        'N' => "Name", 'R' => "Rate", 'T' => "Time", _ => "Output",
+        'A' => "Age",
+        'a' => "Avg",
+        'C' => "Counter",
+        'D' => "Duration",
+        'G' => "Gauge",
+        'L' => "Limit",
+        'M' => "Max",
+        'm' => "Min",
+        'N' => "Name",
+        'R' => "Rate",
+        'T' => "Time",
+        _ => "Output",
     };
 
     private static string Scope(char c) =>

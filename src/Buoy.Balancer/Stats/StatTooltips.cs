@@ -46,8 +46,12 @@ internal static class StatTooltips
                 break;
             case "check" when r["check_desc"] is { Length: > 0 } about:
                 s.Append(about).Append(r["last_chk"] is { Length: > 0 } last ? $": {last}" : "");
-                Line("\nAgent", r["agent_desc"] is { Length: > 0 } agent
-                    ? agent + (r["last_agt"] is { Length: > 0 } l ? $": {l}" : "") : null);
+                if (r["agent_desc"] is { Length: > 0 } agent)
+                {
+                    string agentReport = r["last_agt"] is { Length: > 0 } report ? $": {report}" : "";
+                    Line("\nAgent", agent + agentReport);
+                }
+
                 break;
             case "chkfail":
                 Line("Failed health checks", r["chkfail"]);

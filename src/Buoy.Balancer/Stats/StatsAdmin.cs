@@ -65,8 +65,13 @@ internal static class StatsAdmin
     /// </summary>
     public static bool IsSameSite(LocalRequest request)
     {
-        return (Field("origin") ?? Field("referer")) is not { } from || (from.Split("://", 2) is [_, var rest]
-            && rest.Split('/')[0].Equals(Field("host"), StringComparison.OrdinalIgnoreCase));
+        if ((Field("origin") ?? Field("referer")) is not { } from)
+        {
+            return true;
+        }
+
+        return from.Split("://", 2) is [_, var rest]
+            && rest.Split('/')[0].Equals(Field("host"), StringComparison.OrdinalIgnoreCase);
 
         string? Field(string name) =>
             request.Headers.FirstOrDefault(h => h.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;

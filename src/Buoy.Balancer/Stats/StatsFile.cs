@@ -81,14 +81,21 @@ internal static class StatsFile
     {
         var proxies = state.Config.Proxies;
         var counters = state.Counters;
-        var all = side == "#be"
-            ? proxies.Where(static p => p.HasBackend).SelectMany(
+        IEnumerable<(string?, int)> all;
+        if (side == "#be")
+        {
+            all = proxies.Where(static p => p.HasBackend).SelectMany(
                 p => p.Servers.Select(s => (s.Guid, counters.Server(s.Index)))
-                    .Append((p.Guid, counters.Backend(p.Index))))
-            : proxies.Where(static p => p.HasFrontend).Select(p => (p.Guid, counters.Frontend(p.Index))).Concat(
-                state.Config.Binds.GroupBy(static b => b.GuidPrefix).SelectMany(
-                    line => line.Select((b, i) =>
-                        (line.Key is null ? null : $"{line.Key}-{i}", counters.Bind(b.Index)))));
+                    .Append((p.Guid, counters.Backend(p.Index))));
+        }
+        else
+        {
+            var frontends = proxies.Where(static p => p.HasFrontend).Select(p => (p.Guid, counters.Frontend(p.Index)));
+            var listeners = state.Config.Binds.GroupBy(static b => b.GuidPrefix).SelectMany(
+                line => line.Select((b, i) => (line.Key is null ? null : $"{line.Key}-{i}", counters.Bind(b.Index))));
+            all = frontends.Concat(listeners);
+        }
+
         return all.Where(static one => one.Item1 is not null).Select(static one => (one.Item1!, one.Item2));
     }
 }

@@ -122,15 +122,20 @@ internal static class StatsPage
         s.Append($"<nav><a href=\"{uri}\">Refresh now</a>");
         if (stats.Refresh is > 0)
         {
-            s.Append(
-                wanted.NoRefresh ? $"<a href=\"{uri}\">Enable refresh</a>"
-                    : $"<a href=\"{uri};norefresh\">Disable refresh</a>");
+            if (wanted.NoRefresh)
+            {
+                s.Append($"<a href=\"{uri}\">Enable refresh</a>");
+            }
+            else
+            {
+                s.Append($"<a href=\"{uri};norefresh\">Disable refresh</a>");
+            }
         }
 
         s.Append(
             $"<a href=\"{uri};up\">Hide what is down</a>").Append(
             $"<a href=\"{uri};csv\">CSV</a><a href=\"{uri};json\">JSON</a></nav>\n");
-        if (StatsAdmin.Message(wanted.Result) is var (kind, html))
+        if (StatsAdmin.Message(wanted.Result) is (string kind, string html))
         {
             s.Append($"<p class=\"result {kind}\"><a href=\"{uri}\" title=\"Remove this message\">[X]</a> ")
                 .Append($"<span class=\"s\">{html}</span></p>\n");
@@ -236,7 +241,8 @@ internal static class StatsPage
             return "";
         }
 
-        return $"<input class='{Text(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" value=\"{Text(r["svname"]!)}\">";
+        return $"<input class='{Text(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" "
+            + $"value=\"{Text(r["svname"]!)}\">";
     }
 
     private static string Name(StatRow r) => r.Type switch
@@ -249,10 +255,14 @@ internal static class StatsPage
     private static string Class(StatRow r)
     {
         string status = r["status"] ?? "";
-        string kind =
-            status.StartsWith("MAINT", StringComparison.Ordinal) || status is "no check" or "STOP" or "PAUSED" ? "off"
-            : status.StartsWith("DOWN", StringComparison.Ordinal) ? "down"
-            : status is "UP" or "OPEN" ? "up" : "half";
+        string kind = status switch
+        {
+            "no check" or "STOP" or "PAUSED" => "off",
+            "UP" or "OPEN" => "up",
+            _ when status.StartsWith("MAINT", StringComparison.Ordinal) => "off",
+            _ when status.StartsWith("DOWN", StringComparison.Ordinal) => "down",
+            _ => "half",
+        };
         return r.Type == StatObject.Server ? kind : kind + " total";
     }
 
@@ -270,11 +280,15 @@ internal static class StatsPage
     {
         "status" when r.Type != StatObject.Frontend && r["lastchg"] is { } c => $"{Ago(c)} {r["status"]}",
         "status" => r["status"] ?? "",
-        "check" when r["check_status"] is { } check => check + (r["check_code"] is { } code ? "/" + code : "")
-            + (r["check_duration"] is { } ms ? $" in {ms}ms" : ""),
+        "check" when r["check_status"] is { } check => LastCheck(r, check),
         "weight" when r["uweight"] is { } wanted => $"{r["weight"]}/{wanted}",
         "check" => "",
-        "lastsess" => r["lastsess"] is { } l ? l == "-1" ? "?" : Ago(l) : "",
+        "lastsess" => r["lastsess"] switch
+        {
+            null => "",
+            "-1" => "?",
+            string seconds => Ago(seconds),
+        },
         "downtime" => r["downtime"] is { } d ? Ago(d) : "",
         "act" when r.Type == StatObject.Server => r["act"] == "1" ? "Y" : "-",
         "bck" when r.Type == StatObject.Server => r["bck"] == "1" ? "Y" : "-",
@@ -282,6 +296,13 @@ internal static class StatsPage
         "rate_lim" => r["rate_lim"] is null or "0" ? "-" : r["rate_lim"]!,
         _ => r[StatFields.Position[field]] ?? "",
     };
+
+    private static string LastCheck(StatRow r, string status)
+    {
+        string codeText = r["check_code"] is { } code ? "/" + code : "";
+        string durationText = r["check_duration"] is { } ms ? $" in {ms}ms" : "";
+        return status + codeText + durationText;
+    }
 
     /// <summary>Formats a number of seconds in its two largest units.</summary>
     private static string Ago(string seconds)

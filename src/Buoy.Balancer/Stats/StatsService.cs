@@ -79,10 +79,14 @@ public sealed class StatsService : ILocalService
             return false;
         }
 
-        panel.Ask(_loop, html => reply(
-            html is null ? PageReply.Error(request, "503 Service Unavailable", "The cluster daemon does not answer.")
-                : PageReply.Page(request, "text/html; charset=utf-8", html),
-            proxy.HttpConnection == HttpConnectionMode.Close || PageReply.Closes(request)));
+        panel.Ask(_loop, html =>
+        {
+            byte[] response = html is null
+                ? PageReply.Error(request, "503 Service Unavailable", "The cluster daemon does not answer.")
+                : PageReply.Page(request, "text/html; charset=utf-8", html);
+            bool close = proxy.HttpConnection == HttpConnectionMode.Close || PageReply.Closes(request);
+            reply(response, close);
+        });
         return true;
     }
 
@@ -108,10 +112,12 @@ public sealed class StatsService : ILocalService
             // HAProxy does not keep a scope of one letter.
             string scope = wanted.Scope is { Length: > 1 } part
                 ? "?scope=" + Uri.EscapeDataString(ByteText.ToSystem(part)) : "";
+            string upOption = wanted.Up ? ";up" : "";
+            string closeHeader = close ? "connection: close\r\n" : "";
             return (ByteText.Bytes(
                 "HTTP/1.1 303 See Other\r\ncache-control: no-cache\r\ncontent-type: text/plain\r\ncontent-length: 0\r\n"
-                + $"location: {stats.Uri};st={result}{(wanted.Up ? ";up" : "")}{scope}\r\n"
-                + $"{(close ? "connection: close\r\n" : "")}\r\n"), close);
+                + $"location: {stats.Uri};st={result}{upOption}{scope}\r\n"
+                + $"{closeHeader}\r\n"), close);
         }
 
         string type = wanted.Format switch
@@ -175,11 +181,16 @@ public sealed class StatsService : ILocalService
             return false;
         }
 
+        if (r.Type != StatObject.Server)
+        {
+            return true;
+        }
+
         string status = r["status"] ?? "";
         bool maintenance = status.StartsWith("MAINT", StringComparison.Ordinal);
-        return r.Type != StatObject.Server
-            || !((wanted.Up && (maintenance || status.StartsWith("DOWN", StringComparison.Ordinal)))
-                || (wanted.NoMaintenance && maintenance));
+        bool hiddenAsDown = wanted.Up && (maintenance || status.StartsWith("DOWN", StringComparison.Ordinal));
+        bool hiddenAsMaintenance = wanted.NoMaintenance && maintenance;
+        return !hiddenAsDown && !hiddenAsMaintenance;
     }
 
     internal static Request Parse(string target, string uri)

@@ -22,8 +22,12 @@ internal static class StickDataTypes
     /// <summary>Its name in configurations and on the runtime API.</summary>
     public static string Name(this StickData data) => Names[(int)data];
 
-    /// <summary>The type of that name, null = there is none.</summary>
-    public static StickData? Find(string name) => Array.IndexOf(Names, name) is >= 0 and var i ? (StickData)i : null;
+    /// <summary>Returns the type of that name, or null if there is none.</summary>
+    public static StickData? Find(string name)
+    {
+        int index = Array.IndexOf(Names, name);
+        return index >= 0 ? (StickData)index : null;
+    }
 
     /// <summary>Returns whether the type is a rate, which is measured over a period.</summary>
     public static bool IsRate(this StickData data) => data is StickData.GpcRate

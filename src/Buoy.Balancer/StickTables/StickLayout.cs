@@ -113,9 +113,13 @@ internal sealed class StickLayout
             return false;
         }
 
-        value = type == StickData.ServerId ? e.ServerId : type == StickData.ServerKey ? 0
-            : type.IsRate() ? StickRate.Read(Rate(e, slot, index), slot.Period, now) * slot.Unit
-            : e.Data[slot.Offset + index];
+        value = type switch
+        {
+            StickData.ServerId => e.ServerId,
+            StickData.ServerKey => 0,
+            _ when type.IsRate() => StickRate.Read(Rate(e, slot, index), slot.Period, now) * slot.Unit,
+            _ => e.Data[slot.Offset + index],
+        };
         return true;
     }
 
@@ -133,9 +137,17 @@ internal sealed class StickLayout
         return WriteHere(e, type, index, value, now);
     }
 
-    /// <summary>For rules. One that repeats a value for each request must not undo another node's write.</summary>
-    public void WriteIfOther(StickEntry e, StickData type, int index, long value, long now) =>
-        _ = Read(e, type, index, now, out long present) && present != value && Write(e, type, index, value, now);
+    /// <summary>
+    /// Writes only a value that differs. A rule that repeats a value for each request must not undo another node's
+    /// write.
+    /// </summary>
+    public void WriteIfOther(StickEntry e, StickData type, int index, long value, long now)
+    {
+        if (Read(e, type, index, now, out long present) && present != value)
+        {
+            _ = Write(e, type, index, value, now);
+        }
+    }
 
     /// <summary>
     /// Works like <see cref="Write"/>, but records no edit, because the other nodes already have the change.

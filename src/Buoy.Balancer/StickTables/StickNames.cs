@@ -40,7 +40,8 @@ internal sealed class StickNames
 
             if (!_numbers.TryGetValue(name, out int number))
             {
-                _numbers[name] = number = _free.Count > 0 ? _free.Pop() : Grow();
+                number = _free.Count > 0 ? _free.Pop() : Grow();
+                _numbers[name] = number;
                 _names[number] = name;
             }
 

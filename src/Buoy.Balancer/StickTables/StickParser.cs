@@ -41,10 +41,6 @@ internal static class StickParser
                         if (length <= 0)
                         {
                             value = context[i + 3];
-                        }
-
-                        if (length <= 0)
-                        {
                             type = null;
                         }
 
@@ -161,14 +157,26 @@ internal static class StickParser
     {
         foreach (var table in tables.Where(static t => t.CopyName is not null))
         {
-            string? error = find(table.CopyName!) is not { } target ? "does not exist"
-                : target.CopyName is not null && !ReferenceEquals(target, table) ? "has a 'write-to' itself"
-                : (target.Type, target.Length) != (table.Type, table.Length) ? "has another type or length" : null;
-            if (error is not null)
+            if (CopyError(table, find(table.CopyName!)) is { } error)
             {
                 context.AlertAt(table.Place, $"'write-to' : the table '{table.CopyName}' {error}.");
             }
         }
+    }
+
+    private static string? CopyError(StickTableConfig table, StickTableConfig? target)
+    {
+        if (target is null)
+        {
+            return "does not exist";
+        }
+
+        if (target.CopyName is not null && !ReferenceEquals(target, table))
+        {
+            return "has a 'write-to' itself";
+        }
+
+        return (target.Type, target.Length) != (table.Type, table.Length) ? "has another type or length" : null;
     }
 
     /// <summary>Parses a number with an optional k, m or g for powers of 1024. It must fit into 32 bits.</summary>

@@ -42,7 +42,8 @@ internal static class StickStoreParser
                 }
 
                 arguments = list[(end + 1)..close];
-                end = list.IndexOf(',', close) is >= 0 and var comma ? comma : list.Length;
+                int comma = list.IndexOf(',', close);
+                end = comma >= 0 ? comma : list.Length;
                 if (end > close + 1)
                 {
                     context.WarningTight(
@@ -76,7 +77,9 @@ internal static class StickStoreParser
         }
 
         string[] given = arguments?.Split(',') ?? [];
-        int wanted = (type.IsArray() ? 1 : 0) + (type.IsRate() ? 1 : 0);
+        int sizeArguments = type.IsArray() ? 1 : 0;
+        int periodArguments = type.IsRate() ? 1 : 0;
+        int wanted = sizeArguments + periodArguments;
         if (wanted == 0 && arguments is not null)
         {
             return $"unexpected argument to store option '{name}'.";

@@ -173,8 +173,13 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
     /// <summary>Clears an entry's edits after they have been sent. The time stamps of writes are kept.</summary>
     public void ClearEdits(StickEntry e)
     {
+        if (e.Slot->History == null)
+        {
+            return;
+        }
+
         bool hasStamps = false;
-        foreach (ref var history in e.Slot->History == null ? [] : HistoryOf(e.Slot))
+        foreach (ref var history in HistoryOf(e.Slot))
         {
             history.Edit = default;
             hasStamps |= history.WrittenAt != 0;
@@ -233,7 +238,8 @@ internal sealed unsafe class StickStripe(int numbers, StickNames names)
 
         var bucket = BucketOf(_bucketCount);
         var slot = *bucket;
-        *bucket = _buckets[_bucketCount++] = null;
+        _buckets[_bucketCount++] = null;
+        *bucket = null;
         while (slot != null)
         {
             var next = slot->Next;

@@ -25,11 +25,14 @@ internal sealed class StickTable
         Name = name;
         Config = config;
         var stores = new List<StickStore>(config.Stores);
-        foreach (var type in servers ? [StickData.ServerId, StickData.ServerKey] : (StickData[])[])
+        if (servers)
         {
-            if (stores.TrueForAll(s => s.Type != type))
+            foreach (var type in (StickData[])[StickData.ServerId, StickData.ServerKey])
             {
-                stores.Add(new StickStore(type));
+                if (stores.TrueForAll(s => s.Type != type))
+                {
+                    stores.Add(new StickStore(type));
+                }
             }
         }
 
@@ -176,7 +179,8 @@ internal sealed class StickTable
             lock (stripe.Gate)
             {
                 var e = stripe.Add(key);
-                (e.LastUse, e.Expires) = (now, ExpiryOf(now));
+                e.LastUse = now;
+                e.Expires = ExpiryOf(now);
                 visitor.Visit(e, Layout, now);
                 Changes(e);
                 return true;
@@ -387,7 +391,13 @@ internal sealed class StickTable
             long first = long.MaxValue;
             foreach (var stripe in _stripes)
             {
-                if (stripe.Oldest is { } e && (e.Expires <= now ? long.MinValue : e.LastUse) is var use && use < first)
+                if (stripe.Oldest is not { } e)
+                {
+                    continue;
+                }
+
+                long use = e.Expires <= now ? long.MinValue : e.LastUse;
+                if (use < first)
                 {
                     oldest = stripe;
                     first = use;
@@ -426,7 +436,11 @@ internal sealed class StickTable
 
     private struct ServerStore(int id, string key) : IStickVisitor
     {
-        public readonly void Visit(StickEntry e, StickLayout layout, long now) => (e.ServerId, e.ServerKey) = (id, key);
+        public readonly void Visit(StickEntry e, StickLayout layout, long now)
+        {
+            e.ServerId = id;
+            e.ServerKey = key;
+        }
     }
 
     private struct TrackStart(StickEvents events) : IStickVisitor

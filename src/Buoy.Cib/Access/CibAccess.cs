@@ -34,12 +34,15 @@ public sealed class CibAccess
         }
 
         List<XElement> acls = [.. document.Section("acls")?.Elements() ?? []];
-        HashSet<string> roles = [.. acls.Where(a => (a.Name == "acl_target" && Named(a) == user)
-            || (a.Name == "acl_group" && (groups?.Contains(Named(a)) ?? false)))
+        HashSet<string> roles = [.. acls.Where(a => IsUser(a) || IsGroupOfUser(a))
             .Elements("role").Select(r => r.Id ?? "")];
         return new CibAccess([.. acls.Where(a => a.Name == "acl_role"
             && roles.Contains(a.Id ?? ""))
             .Elements("acl_permission")]) { HasRole = roles.Count > 0 };
+
+        bool IsUser(XElement a) => a.Name == "acl_target" && Named(a) == user;
+
+        bool IsGroupOfUser(XElement a) => a.Name == "acl_group" && groups is not null && groups.Contains(Named(a));
 
         static string Named(XElement a) => a.NameAttribute ?? a.Id ?? "";
     }
@@ -100,10 +103,16 @@ public sealed class CibAccess
             Dictionary<string, XElement> children = was.Elements().DistinctBy(Key).ToDictionary(Key);
             foreach (XElement child in gets.Elements())
             {
-                string? refusal = children.Remove(Key(child), out XElement? there)
-                    ? Compare(there, child, right, rightNow)
-                    : now.GetValueOrDefault(child, rightNow) == AclPermission.Write ? null
-                        : $"permission to create {Describe(child)} denied";
+                string? refusal = null;
+                if (children.Remove(Key(child), out XElement? there))
+                {
+                    refusal = Compare(there, child, right, rightNow);
+                }
+                else if (now.GetValueOrDefault(child, rightNow) != AclPermission.Write)
+                {
+                    refusal = $"permission to create {Describe(child)} denied";
+                }
+
                 if (refusal is not null)
                 {
                     return refusal;

@@ -102,12 +102,20 @@ public sealed record CibChanges(IReadOnlyList<CibOperation> Operations, bool Nee
         }
 
         operations.AddRange(replaced);
-        if (created.Count > 0)
+        if (created.Count == 0)
         {
-            operations.AddRange(gets.Parent?.Name == "configuration"
-                ? [new CibOperation(CibOperationKind.Create, gets.Name.LocalName,
-                    Xml: CibText.Compact(new XElement(gets.Name, created)))]
-                : created.Select(c => new CibOperation(CibOperationKind.Create, XPath: path, Xml: CibText.Compact(c))));
+            return true;
+        }
+
+        if (gets.Parent?.Name == "configuration")
+        {
+            operations.Add(new CibOperation(
+                CibOperationKind.Create, gets.Name.LocalName, Xml: CibText.Compact(new XElement(gets.Name, created))));
+        }
+        else
+        {
+            operations.AddRange(
+                created.Select(c => new CibOperation(CibOperationKind.Create, XPath: path, Xml: CibText.Compact(c))));
         }
 
         return true;

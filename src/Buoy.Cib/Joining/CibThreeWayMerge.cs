@@ -241,8 +241,9 @@ public sealed class CibThreeWayMerge
         XElement o = at.AncestorsAndSelf().FirstOrDefault(a => a.Parent?.Parent?.Name == "configuration") ?? at;
         XElement? pair = at.AncestorsAndSelf().FirstOrDefault(a => a.Name == "nvpair");
         string section = o.Parent?.Name.LocalName ?? o.Name.LocalName;
-        return new CibConflict(section == Objects ? "resources" : section, o.Name.LocalName,
-            o.Name == "node" ? o.NodeName ?? Id(o) : Id(o),
-            pair?.NameAttribute ?? (o == at ? null : at.Name.LocalName) ?? attribute);
+        string id = o.Name == "node" ? o.NodeName ?? Id(o) : Id(o);
+        string? innerElement = o == at ? null : at.Name.LocalName;
+        string? option = pair?.NameAttribute ?? innerElement ?? attribute;
+        return new CibConflict(section == Objects ? "resources" : section, o.Name.LocalName, id, option);
     }
 }

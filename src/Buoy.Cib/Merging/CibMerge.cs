@@ -44,26 +44,52 @@ public sealed class CibMerge
     private static bool IsSet(CibPart part) =>
         CibThreeWayMerge.IsContainer(part.Element) && part.Element.Name != "node";
 
+    /// <summary>Returns whether one side deleted a set that stays because it still holds options.</summary>
+    private static bool IsKeptSet(CibParts side, CibParts result, ulong key) =>
+        side[key] is null && result[key] is { } kept && IsSet(kept);
+
     /// <summary>The changes of one side that are not in the result, by object.</summary>
     private static IEnumerable<LostChange> Lost(CibParts side, Dictionary<ulong, CibChange> changes, CibParts result) =>
         from w in changes
-        where w.Value.Rank > ChangeRank.Automatic && side.Differs(result, w.Key)
-            && !(side[w.Key] is null && result[w.Key] is { } kept && IsSet(kept))
+        where w.Value.Rank > ChangeRank.Automatic && side.Differs(result, w.Key) && !IsKeptSet(side, result, w.Key)
         let part = side[w.Key] ?? result[w.Key] ?? side[CibParts.OrderKey(w.Key)]!
         orderby w.Key
         group (Change: w.Value, part.Element) by part.Owner into lost
-        let owner = (side[lost.Key] ?? result[lost.Key])!.Element
-        let options = string.Join(", ", lost.Select(static l => l.Element.NameAttribute).OfType<string>()
-            .Distinct().Order(StringComparer.Ordinal))
-        select new LostChange(lost.MaxBy(static l => l.Change.Priority).Change,
-            $"{owner.Name} {(string?)(owner.Attribute("uname") ?? owner.Attribute("id"))}".TrimEnd()
-            + (options == "" || lost.Any(l => l.Element == owner) ? "" : $" ({options})"),
-            side[lost.Key] is null ? "" : owner.ToString(SaveOptions.DisableFormatting));
+        select Describe(side[lost.Key], result[lost.Key], lost);
+
+    /// <param name="onSide">The object on the losing side, or null if that side deleted it.</param>
+    private static LostChange Describe(
+        CibPart? onSide, CibPart? inResult, IEnumerable<(CibChange Change, XElement Element)> lost)
+    {
+        var owner = (onSide ?? inResult)!.Element;
+        string options = string.Join(", ", lost.Select(static l => l.Element.NameAttribute).OfType<string>()
+            .Distinct().Order(StringComparer.Ordinal));
+        string subject = $"{owner.Name} {(string?)(owner.Attribute("uname") ?? owner.Attribute("id"))}".TrimEnd();
+        if (options != "" && lost.All(l => l.Element != owner))
+        {
+            subject += $" ({options})";
+        }
+
+        string xml = onSide is null ? "" : owner.ToString(SaveOptions.DisableFormatting);
+        return new LostChange(lost.MaxBy(static l => l.Change.Priority).Change, subject, xml);
+    }
 
     private CibHistory Merge(Func<XElement, long> countProblems)
     {
-        var result = _newInSecond.Count == 0 ? _first.Parts
-            : _newInFirst.Count == 0 ? _second.Parts : new CibParts(LargestValidMerge(countProblems));
+        CibParts result;
+        if (_newInSecond.Count == 0)
+        {
+            result = _first.Parts;
+        }
+        else if (_newInFirst.Count == 0)
+        {
+            result = _second.Parts;
+        }
+        else
+        {
+            result = new CibParts(LargestValidMerge(countProblems));
+        }
+
         var taken = Winners(_newInSecond);
         var writers = new Dictionary<ulong, CibChange>(_first.Writers);
         foreach (ulong key in taken)
@@ -138,9 +164,17 @@ public sealed class CibMerge
             // An object that one side deleted, or both created, is taken whole from one side, because neither side
             // wanted a mix.
             var owner = (first[keys.Key] ?? second[keys.Key])!;
-            bool isWhole = first[keys.Key] is null || second[keys.Key] is null ? !IsSet(owner)
-                : _newInFirst.ContainsKey(keys.Key) && offered.ContainsKey(keys.Key)
+            bool isWhole;
+            if (first[keys.Key] is null || second[keys.Key] is null)
+            {
+                isWhole = !IsSet(owner);
+            }
+            else
+            {
+                isWhole = _newInFirst.ContainsKey(keys.Key) && offered.ContainsKey(keys.Key)
                     && !CibThreeWayMerge.IsContainer(owner.Element);
+            }
+
             if (isWhole && Best(offered) is { } offer && Best(_newInFirst) is { } rival)
             {
                 taken.ExceptWith(keys);

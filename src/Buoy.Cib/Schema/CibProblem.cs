@@ -10,6 +10,10 @@ namespace Buoy.Cib.Schema;
 public sealed record CibProblem(string Element, string? Id, string Rule, int Line)
 {
     /// <summary>One line for a person: <c>line 12: primitive vip: attribute class is missing</c>.</summary>
-    public override string ToString() =>
-        $"{(Line > 0 ? $"line {Line}: " : "")}{Element}{(Id is null ? "" : " " + Id)}: {Rule}";
+    public override string ToString()
+    {
+        string linePrefix = Line > 0 ? $"line {Line}: " : "";
+        string idSuffix = Id is null ? "" : " " + Id;
+        return $"{linePrefix}{Element}{idSuffix}: {Rule}";
+    }
 }

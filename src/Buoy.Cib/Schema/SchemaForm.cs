@@ -66,7 +66,8 @@ internal sealed class SchemaForm
             SchemaForm form = Line(line);
             if (!forms.TryGetValue(form.Element, out List<SchemaForm>? list))
             {
-                forms[form.Element] = list = [];
+                list = [];
+                forms[form.Element] = list;
             }
 
             list.Add(form);
@@ -90,7 +91,8 @@ internal sealed class SchemaForm
         int end = text.IndexOfAny(['!', ':', '=']);
         string name = end < 0 ? text : text[..end];
         bool required = end >= 0 && text[end] == '!';
-        string rest = end < 0 ? "" : text[(required ? end + 1 : end)..];
+        int restStart = required ? end + 1 : end;
+        string rest = end < 0 ? "" : text[restStart..];
         if (rest.Length == 0)
         {
             return new AttributeRule(name, required, ValueKind.Text, []);

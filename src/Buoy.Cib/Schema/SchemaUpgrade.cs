@@ -107,7 +107,8 @@ internal static class SchemaUpgrade
         XElement? set = parent.Elements("meta_attributes").FirstOrDefault(s => s.Id == id);
         if (set is null)
         {
-            parent.Add(set = new XElement("meta_attributes", new XAttribute("id", id)));
+            set = new XElement("meta_attributes", new XAttribute("id", id));
+            parent.Add(set);
         }
 
         return set;
@@ -117,7 +118,8 @@ internal static class SchemaUpgrade
     {
         if (parent.Element(name) is not { } child)
         {
-            parent.Add(child = new XElement(name));
+            child = new XElement(name);
+            parent.Add(child);
         }
 
         return child;

@@ -65,7 +65,8 @@ internal sealed class AddressClusterView
     /// <summary>Called when a new membership view is installed.</summary>
     public void OnView(ClusterView view)
     {
-        (_view, _viewAt) = (view, _node.Clock.Now);
+        _view = view;
+        _viewAt = _node.Clock.Now;
         if (view.Came.Any(id => id != _node.Node))
         {
             _node.HasNewMemberUntil = _viewAt + AddressTimes.LeaseMs;
@@ -141,7 +142,8 @@ internal sealed class AddressClusterView
 
         if (_controller.Version != _foreseen && (_controller.Idle || _node.Clock.Now - _foreseenAt >= PlanMs))
         {
-            (_foreseen, _foreseenAt) = (_controller.Version, _node.Clock.Now);
+            _foreseen = _controller.Version;
+            _foreseenAt = _node.Clock.Now;
             _mayMoveHere.Clear();
             _node.SetPlans(WithBars(_node.Plans));
             Foresee();
@@ -166,13 +168,22 @@ internal sealed class AddressClusterView
     private bool ChecksServers(string address, AddressPlan plan) =>
         IsAskedForProof(address, plan) || IsWithdrawn(plan) || IsReturning(address, plan);
 
-    /// <summary>It needs a balancer to pass its checks. One floating IP asks for it, to save runs of the scheduler.
+    /// <summary>
+    /// Returns whether this node is recovering and needs a running balancer to pass its checks. Only one floating IP
+    /// for each balancer asks for that, to save runs of the scheduler.
     /// </summary>
-    private bool IsReturning(string address, AddressPlan plan) =>
-        plan is { Balancer: { } balancer } and not { IsShared: false, HasStandby: true, NotNext: null }
-        && _node is { Nodes.Count: > 1, Denied: null } && _node.Health.Returning.Contains(balancer)
-        && _node.Plans.FirstOrDefault(p => p.Value.Balancer == balancer && !p.Value.IsBarred).Key == address
-        && MayMoveHere(address);
+    private bool IsReturning(string address, AddressPlan plan)
+    {
+        if (plan.Balancer is not { } balancer || plan is { IsShared: false, HasStandby: true, NotNext: null })
+        {
+            return false;
+        }
+
+        return _node is { Nodes.Count: > 1, Denied: null }
+            && _node.Health.Returning.Contains(balancer)
+            && _node.Plans.FirstOrDefault(p => p.Value.Balancer == balancer && !p.Value.IsBarred).Key == address
+            && MayMoveHere(address);
+    }
 
     /// <summary>
     /// Returns whether this node has withdrawn a shared address's route because others are healthier. A constraint may
@@ -204,14 +215,23 @@ internal sealed class AddressClusterView
             EarlyTakeoverPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall);
     }
 
-    private void Judge() => _node.SetDenied(_quorate || _controller.KeepsWithoutQuorum
-        ? _node.Balancers?.Fault ?? _node.Yield.Reason : "this node has no quorum");
+    private void Judge()
+    {
+        if (_quorate || _controller.KeepsWithoutQuorum)
+        {
+            _node.SetDenied(_node.Balancers?.Fault ?? _node.Yield.Reason);
+        }
+        else
+        {
+            _node.SetDenied("this node has no quorum");
+        }
+    }
 
     private void Configure()
     {
         var cib = _controller.Cib;
-        string? other = _votes().HasDevice || (WitnessCoordinator.HostOf(cib) is not null && !_node.HasWitness)
-            ? "a quorum device decides who may have it" : null;
+        bool hasQuorumDevice = _votes().HasDevice || (WitnessCoordinator.HostOf(cib) is not null && !_node.HasWitness);
+        string? other = hasQuorumDevice ? "a quorum device decides who may have it" : null;
         _node.SetPlans(WithBars(EarlyTakeoverPolicy.Plans(cib, _node.TokenMs, _node.HasWitness).ToDictionary(
             static p => p.Key, p => p.Value with
             {

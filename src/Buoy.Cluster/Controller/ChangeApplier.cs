@@ -45,8 +45,10 @@ internal sealed class ChangeApplier(
                 return;
             }
 
-            if ((state.AllKnow ? fencing.Watchdogs.Shortens(next, context.Names.Values)
-                : ClusterProtocol.FirstRefuses(context.Cib.Root, next)) is { } why)
+            string? why = state.AllKnow
+                ? fencing.Watchdogs.Shortens(next, context.Names.Values)
+                : ClusterProtocol.FirstRefuses(context.Cib.Root, next);
+            if (why is not null)
             {
                 Refuse(ControlStatus.Invalid, why);
                 return;

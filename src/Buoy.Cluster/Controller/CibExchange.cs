@@ -64,8 +64,16 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
         // The default protection comes from the members that hold the chosen CIB. One that runs an earlier release may
         // hold it without knowing that default.
         var owners = States.Values.Where(s => s.Digest == best.Digest).ToList();
-        var protection = owners.Exists(static s => s.ProtectsByDefault) ? ProtectionMode.Auto
-            : owners.Exists(static s => s.ProtectsKubernetes) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
+        var protection = ProtectionMode.Off;
+        if (owners.Exists(static s => s.ProtectsByDefault))
+        {
+            protection = ProtectionMode.Auto;
+        }
+        else if (owners.Exists(static s => s.ProtectsKubernetes))
+        {
+            protection = ProtectionMode.Kubernetes;
+        }
+
         ulong origin = context.Cib.History.Origin;
         context.Cib.KeepHistory(Merges);
         HasChanged |= protection != context.Cib.DefaultProtection || origin != context.Cib.History.Origin;
@@ -111,12 +119,23 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
             ulong before = history.Digest;
             var other = CibHistory.TakeFrom(_transfers[id].Received!);
             bool isRelated = NewestCib.AreRelated(best, States[id]);
-            var common = States.Values.All(static s => s.Protocol > ClusterProtocol.Fourth)
-                ? new MergeSafetyCheck(cib, _transfers[id].Received!, [.. States.Values.Select(static s => s.Name)],
-                    Math.Max(history.LastChangeAt, other.LastChangeAt))
-                : null;
-            history = isRelated ? CibMerge.Of(history, other, c => CountProblems(c) + ((common?.Stopped(c) ?? 0) << 16))
-                : CibMerge.Overrule(history, other);
+            MergeSafetyCheck? common = null;
+            if (States.Values.All(static s => s.Protocol > ClusterProtocol.Fourth))
+            {
+                common = new MergeSafetyCheck(
+                    cib, _transfers[id].Received!, [.. States.Values.Select(static s => s.Name)],
+                    Math.Max(history.LastChangeAt, other.LastChangeAt));
+            }
+
+            if (isRelated)
+            {
+                history = CibMerge.Of(history, other, c => CountProblems(c) + ((common?.Stopped(c) ?? 0) << 16));
+            }
+            else
+            {
+                history = CibMerge.Overrule(history, other);
+            }
+
             if (isRelated && history.Digest != before)
             {
                 context.Log(LogTopic.Configuration, $"merged CIB {States[id].Version} from {States[id].Name}");

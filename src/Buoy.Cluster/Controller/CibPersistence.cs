@@ -124,11 +124,7 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
         foreach (var request in _unwritten.ToList())
         {
             var nodes = state.KnownNodeIds().Union(context.Names.Keys).Union([context.NodeId, .. _expected]).ToList();
-
-            // Until the members have agreed, one version can stand for different contents.
-            var stored = nodes.FindAll(id => (id == context.NodeId ? Written
-                : !state.Syncing && context.Names.ContainsKey(id) ? _writtenBy.GetValueOrDefault(id) : default)
-                .CompareTo(request.Version) >= 0);
+            var stored = nodes.FindAll(id => VersionOnDisk(id).CompareTo(request.Version) >= 0);
             bool isSafe = stored.Contains(context.NodeId) && 2 * stored.Count > nodes.Count;
             long waited = context.Now.Ms - request.Since;
             if (isSafe || (stored.Count > 0 && (waited >= WarnMs || context.Names.Keys.All(stored.Contains))))
@@ -147,8 +143,27 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
         }
     }
 
-    private string Warning(List<uint> missing) => "the change is applied" + (state.Quorate ? "" : " without quorum")
-        + (missing.Count == 0 ? "" : $", but not yet stored on {string.Join(", ", missing.Select(NameOf))}");
+    private CibVersion VersionOnDisk(uint node)
+    {
+        if (node == context.NodeId)
+        {
+            return Written;
+        }
+
+        // Until the members have agreed, one version can stand for different contents.
+        return !state.Syncing && context.Names.ContainsKey(node) ? _writtenBy.GetValueOrDefault(node) : default;
+    }
+
+    private string Warning(List<uint> missing)
+    {
+        string text = state.Quorate ? "the change is applied" : "the change is applied without quorum";
+        if (missing.Count > 0)
+        {
+            text += $", but not yet stored on {string.Join(", ", missing.Select(NameOf))}";
+        }
+
+        return text;
+    }
 
     private string NameOf(uint id) => context.Cib.Configuration.Element("nodes")!.Elements("node")
         .FirstOrDefault(n => n.Id == ControllerContext.NodeKey(id))?.NodeName

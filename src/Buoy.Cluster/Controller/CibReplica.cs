@@ -52,8 +52,7 @@ internal sealed class CibReplica(XElement root)
     /// The default protection mode of the release that created the cluster. It is kept because the servers are set up
     /// for the source address that this mode gives. No edit of the configuration changes it.
     /// </summary>
-    public ProtectionMode DefaultProtection { get; set; } = TakeFlag(root, AutoAttribute) ? ProtectionMode.Auto
-        : TakeFlag(root, KubernetesAttribute) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
+    public ProtectionMode DefaultProtection { get; set; } = TakeDefaultProtection(root);
 
     /// <summary>The ring in which changes are made now.</summary>
     public ulong Ring { get; set; }
@@ -114,8 +113,19 @@ internal sealed class CibReplica(XElement root)
         _quorate = quorate ?? _quorate;
     }
 
-    /// <summary>Without one, it begins anew with each change. An upgraded member then finds the same origin.</summary>
-    public void KeepHistory(bool keeps) => (KeepsHistory, History) = (keeps, keeps ? History : History.Restart());
+    /// <summary>
+    /// Sets whether a history is kept. If not, it restarts with each change, so that a member that is upgraded later
+    /// finds the same origin.
+    /// </summary>
+    public void KeepHistory(bool keeps)
+    {
+        if (!keeps)
+        {
+            History = History.Restart();
+        }
+
+        KeepsHistory = keeps;
+    }
 
     public void BumpUpdates() => Set("num_updates", Number("num_updates") + 1);
 
@@ -136,8 +146,12 @@ internal sealed class CibReplica(XElement root)
             _quorate.Ring = Math.Max(Ring, _quorate.Ring);
         }
 
-        var rank = client == OwnClient ? ChangeRank.Automatic
-            : HadQuorum || ServesAlone() ? ChangeRank.WithQuorum : ChangeRank.WithoutQuorum;
+        var rank = ChangeRank.Automatic;
+        if (client != OwnClient)
+        {
+            rank = HadQuorum || ServesAlone() ? ChangeRank.WithQuorum : ChangeRank.WithoutQuorum;
+        }
+
         History = History.After(new CibChange(rank, at, origin, user), Root, repeated);
         KeepHistory(KeepsHistory);
         Set("epoch", Math.Max(Number("epoch"), above) + 1);
@@ -165,9 +179,22 @@ internal sealed class CibReplica(XElement root)
     {
         var mark = root.Element("status")?.Element(QuorateAttribute);
         mark?.Remove();
-        return (long.TryParse((string?)mark?.Attribute("epoch"), out long epoch) ? epoch
-            : long.TryParse((string?)root.Attribute("epoch"), out epoch) ? epoch - 1 : 0,
-            ulong.TryParse((string?)mark?.Attribute("ring"), out ulong ring) ? ring : 0);
+        if (!long.TryParse((string?)mark?.Attribute("epoch"), out long epoch))
+        {
+            epoch = long.TryParse((string?)root.Attribute("epoch"), out long current) ? current - 1 : 0;
+        }
+
+        return (epoch, ulong.TryParse((string?)mark?.Attribute("ring"), out ulong ring) ? ring : 0);
+    }
+
+    private static ProtectionMode TakeDefaultProtection(XElement root)
+    {
+        if (TakeFlag(root, AutoAttribute))
+        {
+            return ProtectionMode.Auto;
+        }
+
+        return TakeFlag(root, KubernetesAttribute) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
     }
 
     private static bool TakeFlag(XElement root, string name)
@@ -182,7 +209,8 @@ internal sealed class CibReplica(XElement root)
         var configuration = root.Element("configuration");
         if (configuration is null)
         {
-            root.AddFirst(configuration = new XElement("configuration"));
+            configuration = new XElement("configuration");
+            root.AddFirst(configuration);
         }
 
         foreach (string s in Sections.Where(s => configuration.Element(s) is null))

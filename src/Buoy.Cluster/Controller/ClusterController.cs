@@ -144,12 +144,24 @@ public sealed class ClusterController
     /// Whether the watchdog may be disarmed as the daemon exits. It may not if resources still run and the other nodes
     /// will consider this node lost, because they would start the resources a second time.
     /// </summary>
-    public bool MayDisarm => !_parts.Runner.MayRunResources || !_parts.Fencing.Watchdogs.EndsWithoutQuorum
-        || (_state.Quorate
-            ? (string?)StatusWriter.FindNodeByName(_context.Cib.Status, NodeName)?.Attribute("expected") == "down"
-                || !_state.Established
-            : WatchdogDuty != WatchdogDuty.Starve
-                || CibBoolean.IsTrue(_context.Cib.Option("maintenance-mode")));
+    public bool MayDisarm
+    {
+        get
+        {
+            if (!_parts.Runner.MayRunResources || !_parts.Fencing.Watchdogs.EndsWithoutQuorum)
+            {
+                return true;
+            }
+
+            if (_state.Quorate)
+            {
+                var node = StatusWriter.FindNodeByName(_context.Cib.Status, NodeName);
+                return (string?)node?.Attribute("expected") == "down" || !_state.Established;
+            }
+
+            return WatchdogDuty != WatchdogDuty.Starve || CibBoolean.IsTrue(_context.Cib.Option("maintenance-mode"));
+        }
+    }
 
     public bool MayRunResources => _parts.Runner.MayRunResources;
 

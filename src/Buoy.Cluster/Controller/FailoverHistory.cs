@@ -93,7 +93,7 @@ internal sealed class FailoverHistory(ControllerContext context)
 
     public void OnScheduled(bool isStop)
     {
-        if (isStop && _open is null && _change is var (cause, atMs))
+        if (isStop && _open is null && _change is (string cause, double atMs))
         {
             Open(cause, atMs, tentative: true);
         }
@@ -115,9 +115,16 @@ internal sealed class FailoverHistory(ControllerContext context)
     /// <summary>Adds a step that a member reported, unless the record already has it.</summary>
     public void NoteStep(StepMessage step)
     {
-        var record = step.Cause is { } cause
-            ? Undone(cause, context.Now.ExactMs - (step.AgoMs ?? 0) - (step.OutageMs ?? 0))
-            : _open ?? (context.Now.Ms < _closed?.Until ? _closed.Value.Record : null);
+        OpenedRecord? record;
+        if (step.Cause is { } cause)
+        {
+            record = Undone(cause, context.Now.ExactMs - (step.AgoMs ?? 0) - (step.OutageMs ?? 0));
+        }
+        else
+        {
+            record = _open ?? (context.Now.Ms < _closed?.Until ? _closed.Value.Record : null);
+        }
+
         if (record?.Steps.Exists(s => s.What == step.What) == false)
         {
             Add(record, step.What, step.AgoMs ?? 0, step.OutageMs);

@@ -27,12 +27,13 @@ internal sealed class MajorityLease(Func<long> backedAt)
     {
         get
         {
-            if (Applies && backedAt() is var at and < long.MaxValue)
+            if (!Applies)
             {
-                return at + LastsMs(TokenMs);
+                return long.MaxValue;
             }
 
-            return long.MaxValue;
+            long at = backedAt();
+            return at < long.MaxValue ? at + LastsMs(TokenMs) : long.MaxValue;
         }
     }
 

@@ -58,9 +58,12 @@ internal sealed class OwnConfiguration(ControllerContext context)
             changed = true;
         }
 
-        foreach (var (id, name) in renames ? context.Names : [])
+        if (renames)
         {
-            changed |= Rename(context.Cib.Configuration, _formerNames[id], name);
+            foreach (var (id, name) in context.Names)
+            {
+                changed |= Rename(context.Cib.Configuration, _formerNames[id], name);
+            }
         }
 
         return SetOptions(_dc!.Fencing.Watchdog, _dc.DcVersion, _dc.ClusterName) | changed;
@@ -150,7 +153,8 @@ internal sealed class OwnConfiguration(ControllerContext context)
         var set = config.Elements("cluster_property_set").FirstOrDefault(s => s.Id == Bootstrap);
         if (set is null)
         {
-            config.AddFirst(set = new XElement("cluster_property_set", new XAttribute("id", Bootstrap)));
+            set = new XElement("cluster_property_set", new XAttribute("id", Bootstrap));
+            config.AddFirst(set);
         }
 
         var pair = set.Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);

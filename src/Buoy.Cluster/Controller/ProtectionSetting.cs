@@ -57,15 +57,21 @@ public sealed record ProtectionSetting(
             string id = primitive.Id;
             string? text = primitive.Value(Parameter);
             var mode = text is null ? byDefault : Parse(text);
-            string? problem = mode is null
-                ? $"{id}: parameter {Parameter}=\"{text}\": expected auto, on or off, or kubernetes"
-                : primitive.Values(Parameter).Any(static p => p.HasRule)
-                    ? $"{id}: parameter {Parameter} depends on a rule: expected one value for the whole cluster"
-                : null;
+            string? problem = null;
+            if (mode is null)
+            {
+                problem = $"{id}: parameter {Parameter}=\"{text}\": expected auto, on or off, or kubernetes";
+            }
+            else if (primitive.Values(Parameter).Any(static p => p.HasRule))
+            {
+                problem = $"{id}: parameter {Parameter} depends on a rule: expected one value for the whole cluster";
+            }
+
+            var effectiveMode = problem is null ? mode!.Value : ProtectionMode.Off;
             found.AddRange(primitive.Values("ip")
                 .Select(static p => IPAddress.TryParse(p.Value, out var ip) ? ip : null)
-                .OfType<IPAddress>().Distinct().Select(ip => new ProtectionSetting(
-                    id, ip, problem is null ? mode!.Value : ProtectionMode.Off, text is not null, problem)
+                .OfType<IPAddress>().Distinct()
+                .Select(ip => new ProtectionSetting(id, ip, effectiveMode, text is not null, problem)
                 {
                     IsShared = primitive.IsSharedFloatingIp,
                     IsUnguarded = CibBoolean.OfParameter(primitive.Value("guard")) == false,

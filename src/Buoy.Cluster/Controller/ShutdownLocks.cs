@@ -24,8 +24,8 @@ internal sealed class ShutdownLocks(CibReplica cib)
             return;
         }
 
-        string? since = r.Task == "stop" && !failed && IsOn && IsLockable(r.Resource)
-            ? StatusWriter.Attribute(node, "shutdown") : null;
+        bool isLockingStop = r.Task == "stop" && !failed && IsOn && IsLockable(r.Resource);
+        string? since = isLockingStop ? StatusWriter.Attribute(node, "shutdown") : null;
         bool probedAway = r.Task == "monitor" && r.IntervalMs == 0 && r.Rc == 7;
         if (since is not null || !probedAway)
         {

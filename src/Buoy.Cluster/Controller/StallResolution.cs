@@ -49,10 +49,9 @@ internal static class StallResolution
         foreach (var (id, s) in states.Where(static s => s.Value.Yields is { Count: > 0 }))
         {
             var awake = all.Where(a => GivesWay(s, a.Said)).ToList();
-            var stops = s.Yields!.Where(y => y.Action.Resource is { } r && !MayRunTwice(cib, r.Id)
-                && !(areCurrent && FollowsEpochs(r.Type)) && awake.Any(a => LrmHistory.RanLast(a.State, r.Id)
-                || inFlight.Any(f => f.Node == a.Name && f.Action.Task == "start" && !failed.Contains(f.TransitionKey)
-                    && f.Action.Resource?.Id == r.Id))).ToList();
+            var stops = s.Yields!.Where(y => y.Action.Resource is { } r
+                && MustYield(r)
+                && awake.Any(a => LrmHistory.RanLast(a.State, r.Id) || IsStarting(a.Name, r.Id))).ToList();
             if (stops.Count > 0)
             {
                 due.Add((id, stops));
@@ -60,6 +59,11 @@ internal static class StallResolution
         }
 
         return due;
+
+        bool MustYield(GraphResource r) => !MayRunTwice(cib, r.Id) && !(areCurrent && FollowsEpochs(r.Type));
+
+        bool IsStarting(string node, string resource) => inFlight.Any(f => f.Node == node
+            && f.Action.Task == "start" && !failed.Contains(f.TransitionKey) && f.Action.Resource?.Id == resource);
     }
 
     /// <summary>

@@ -71,8 +71,9 @@ internal static class StatusWriter
             var now = own?.Element(part);
             if (part == "lrm")
             {
-                now = now is not null ? new XElement(now) : new XElement("lrm",
-                    new XAttribute("id", node.Id!), new XElement("lrm_resources"));
+                now = now is null
+                    ? new XElement("lrm", new XAttribute("id", node.Id!), new XElement("lrm_resources"))
+                    : new XElement(now);
                 KeepLocks(old, now);
             }
 
@@ -179,9 +180,13 @@ internal static class StatusWriter
 
         string op = $"{r.Resource.Id}#{r.Task}_{r.IntervalMs.ToString(CultureInfo.InvariantCulture)}";
         string? before = Attribute(node, $"fail-count-{op}");
-        string count = step == Infinity || before == Infinity
-            ? Infinity
-            : ((long.TryParse(before, out long n) ? n : 0) + 1).ToString(CultureInfo.InvariantCulture);
+        string count = Infinity;
+        if (step != Infinity && before != Infinity)
+        {
+            long failures = long.TryParse(before, out long n) ? n : 0;
+            count = (failures + 1).ToString(CultureInfo.InvariantCulture);
+        }
+
         NodeState.Set(node, $"last-failure-{op}", r.At.ToString(CultureInfo.InvariantCulture));
         NodeState.Set(node, $"fail-count-{op}", count);
         return true;
@@ -218,13 +223,23 @@ internal static class StatusWriter
     /// Returns whether a non-recurring operation succeeded after the last failure, so that the resource's state is
     /// known.
     /// </summary>
-    public static bool IsKnownSinceFailure(XElement node, string resource) =>
-        Operation(node, resource, "last_0") is { } last
-        && (string?)last.Attribute("op-status") == "0"
-        && ((string?)last.Attribute("rc-code") == "0"
-            || (last.Operation == "monitor" && (string?)last.Attribute("rc-code") == "7"))
-        && (Operation(node, resource, "last_failure_0") is not { } failure
-            || (long?)failure.Attribute("call-id") < (long?)last.Attribute("call-id"));
+    public static bool IsKnownSinceFailure(XElement node, string resource)
+    {
+        if (Operation(node, resource, "last_0") is not { } last || (string?)last.Attribute("op-status") != "0")
+        {
+            return false;
+        }
+
+        string? rc = (string?)last.Attribute("rc-code");
+        bool succeeded = rc == "0" || (last.Operation == "monitor" && rc == "7");
+        if (!succeeded)
+        {
+            return false;
+        }
+
+        return Operation(node, resource, "last_failure_0") is not { } failure
+            || (long?)failure.Attribute("call-id") < (long?)last.Attribute("call-id");
+    }
 
     private static XElement? Operation(XElement node, string resource, string which) =>
         FindResource(node, resource)?.Elements("lrm_rsc_op")
@@ -324,19 +339,22 @@ internal static class StatusWriter
         var lrm = node.Element("lrm");
         if (lrm is null)
         {
-            node.Add(lrm = new XElement("lrm", new XAttribute("id", node.Id!)));
+            lrm = new XElement("lrm", new XAttribute("id", node.Id!));
+            node.Add(lrm);
         }
 
         var list = lrm.Element("lrm_resources");
         if (list is null)
         {
-            lrm.Add(list = new XElement("lrm_resources"));
+            list = new XElement("lrm_resources");
+            lrm.Add(list);
         }
 
         var resource = FindResource(node, r.Resource.Id);
         if (resource is null)
         {
-            list.Add(resource = new XElement("lrm_resource", new XAttribute("id", r.Resource.Id)));
+            resource = new XElement("lrm_resource", new XAttribute("id", r.Resource.Id));
+            list.Add(resource);
         }
 
         resource.SetAttributeValue("type", r.Resource.Type);

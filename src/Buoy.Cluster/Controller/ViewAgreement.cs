@@ -77,6 +77,7 @@ internal sealed class ViewAgreement(
     {
         var view = e.View;
         var own = StatusWriter.FindNode(context.Cib.Status, ControllerContext.NodeKey(context.NodeId));
+        bool isQuorumIrrelevant = (state.KeepsWithoutQuorum && state.IgnoresQuorum) || state.KnownNodeIds().Count() < 2;
         context.Send(new StateMessage
         {
             RingSeq = view.RingId.Seq,
@@ -87,8 +88,7 @@ internal sealed class ViewAgreement(
             FeatureSet = CibDocument.FeatureSet,
             Version = context.Cib.Version,
             ChangedAlone = !context.Cib.HadQuorum,
-            QuorateEpoch = state.KeepsWithoutQuorum && state.IgnoresQuorum || state.KnownNodeIds().Count() < 2 ? null
-                : context.Cib.QuorateEpoch,
+            QuorateEpoch = isQuorumIrrelevant ? null : context.Cib.QuorateEpoch,
             QuorateRing = context.Cib.QuorateRing,
             History = context.Cib.HistoryMark,
             KnownNodes = [.. context.Cib.Configuration.Elements("nodes").Elements().Attributes("uname")
@@ -187,8 +187,16 @@ internal sealed class ViewAgreement(
         }
 
         configurationChanged |= parts.Startup.OnAgreed(dcState);
-        string waiting = !state.Established ? ", waiting for others"
-            : wasEstablished ? "" : ", all known nodes are here";
+        string waiting = "";
+        if (!state.Established)
+        {
+            waiting = ", waiting for others";
+        }
+        else if (!wasEstablished)
+        {
+            waiting = ", all known nodes are here";
+        }
+
         context.Log(LogTopic.Membership, $"view {state.View!.RingId}: {string.Join(' ', context.Names.Values)}, "
             + $"DC {context.NameOf(state.Dc)}, {(dcState.Quorate ? "quorum" : "no quorum")}, "
             + $"CIB {context.Cib.Version}{waiting}");

@@ -62,7 +62,8 @@ internal sealed class WitnessCoordinator : IAddressQuorum
                 return Client.LeaseUntil(Peer, _guard!.ShortLeaseUntil);
             }
 
-            if (_majority.Until is < long.MaxValue and var until)
+            long until = _majority.Until;
+            if (until < long.MaxValue)
             {
                 return Math.Min(until, _guard!.IsolatedUntil);
             }

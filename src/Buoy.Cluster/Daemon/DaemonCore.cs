@@ -291,7 +291,8 @@ internal sealed class DaemonCore : IDisposable
 
         void Leave()
         {
-            if (Witness.Client.LeavesFrom - _loop.Now is > 0 and var wait && _loop.Now < limit)
+            long wait = Witness.Client.LeavesFrom - _loop.Now;
+            if (wait > 0 && _loop.Now < limit)
             {
                 _ = _loop.Schedule(Math.Min(wait, limit - _loop.Now), Leave);
             }

@@ -12,6 +12,13 @@ internal static class RingReport
     {
         var s = engine.Status;
         bool quorate = core.Witness.IsQuorate ?? s.Quorate;
+        var flags = s.Flags;
+        if (quorate != s.Quorate)
+        {
+            var otherFlags = s.Flags.Where(static f => f != "Quorate");
+            flags = quorate ? [.. otherFlags, "Quorate"] : [.. otherFlags];
+        }
+
         return new MembershipReport
         {
             NodeId = engine.LocalNodeId, NodeName = engine.LocalNodeName, ClusterName = engine.ClusterName,
@@ -19,8 +26,7 @@ internal static class RingReport
             Quorate = quorate, QuorumProvider = "corosync_votequorum", ExpectedVotes = s.ExpectedVotes,
             HighestExpected = s.HighestExpected, TotalVotes = s.TotalVotes, Quorum = s.Quorum, Counters = s.Counters,
             Dispensable = s.Dispensable,
-            Flags = quorate == s.Quorate ? s.Flags
-                : [.. s.Flags.Where(static f => f != "Quorate"), .. quorate ? (string[])["Quorate"] : []],
+            Flags = flags,
             Members = [.. s.Nodes.Select(n => new MemberReport(
                 n.NodeId, nameOf(n.NodeId, n.Name), n.Votes, n.Present, n.NodeId == engine.LocalNodeId, n.Addresses))],
             Links = [.. s.Links.Select(l => new LinkReport(l.LinkId, TransportOf(s, l.LinkId), l.Address,
@@ -33,7 +39,7 @@ internal static class RingReport
                 .Where(static a => a.Node is not null)
                 .ToDictionary(static a => a.Resource, a => nameOf(a.Node!.Value, null)),
             Refused = [.. s.Refused.Select(static r => new RefusedSender(r.Address, r.IsKey))],
-            Device = s.Device is var (brief, full) ? new DeviceReport(brief, full) : null,
+            Device = s.Device is { } device ? new DeviceReport(device.Short, device.Long) : null,
             Witness = core.Witness.Report(id => nameOf(id, null)),
         };
     }

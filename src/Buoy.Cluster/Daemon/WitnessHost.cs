@@ -113,10 +113,7 @@ internal sealed class WitnessHost : IDisposable
         }
 
         var client = _coordinator.Client;
-        string state = !client.Applies ? "unused" : client.IsAbsent ? "absent" : _engine.Status.Nodes.Count(
-            static n => n.Present) > 1 ? "together" : client.IsLong ? "long" : client.IsQuorate ? "granted"
-                : client.Reaches(_loop.Now) ? "refused" : "unreached";
-        return new WitnessReport(_name, state,
+        return new WitnessReport(_name, StateName(client),
             [.. client.Reach.Where(r => r.Key != _engine.LocalNodeId || !r.Value || client.HasResponded)
                 .Select(r => new WitnessMemberReport(nameOf(r.Key), r.Value)).OrderBy(static r => r.Node)]);
     }
@@ -133,6 +130,36 @@ internal sealed class WitnessHost : IDisposable
         _timer?.Cancel();
         _link?.Dispose();
         _link = null;
+    }
+
+    private string StateName(WitnessClient client)
+    {
+        if (!client.Applies)
+        {
+            return "unused";
+        }
+
+        if (client.IsAbsent)
+        {
+            return "absent";
+        }
+
+        if (_engine.Status.Nodes.Count(static n => n.Present) > 1)
+        {
+            return "together";
+        }
+
+        if (client.IsLong)
+        {
+            return "long";
+        }
+
+        if (client.IsQuorate)
+        {
+            return "granted";
+        }
+
+        return client.Reaches(_loop.Now) ? "refused" : "unreached";
     }
 
     private void Poll()
@@ -167,7 +194,13 @@ internal sealed class WitnessHost : IDisposable
     {
         _timer?.Cancel();
         long wait = _coordinator.Client.NextAt - _loop.Now;
-        _timer = _disposed || wait > PollMs ? null : _loop.Schedule(Math.Max(0, wait), () =>
+        if (_disposed || wait > PollMs)
+        {
+            _timer = null;
+            return;
+        }
+
+        _timer = _loop.Schedule(Math.Max(0, wait), () =>
         {
             _coordinator.Poll(_loop.Now);
             Rearm();
@@ -177,8 +210,12 @@ internal sealed class WitnessHost : IDisposable
     private void Configure()
     {
         var cib = _controller.Cib;
-        var wanted = WitnessCoordinator.HostOf(cib) is not { } host ? default
-            : (host, WitnessCoordinator.KeyOf(cib), WitnessCoordinator.AuthorityOf(cib));
+        (string?, string?, string?) wanted = default;
+        if (WitnessCoordinator.HostOf(cib) is { } host)
+        {
+            wanted = (host, WitnessCoordinator.KeyOf(cib), WitnessCoordinator.AuthorityOf(cib));
+        }
+
         if (wanted == (_name, _key, _authority))
         {
             return;

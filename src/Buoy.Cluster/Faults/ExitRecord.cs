@@ -30,7 +30,7 @@ internal sealed class ExitRecord : IClusterScheduler, IDisposable
         _scheduler = scheduler;
         string line = "";
         Try(() => line = File.Exists(_path) ? File.ReadAllText(_path) : "");
-        if (line.TrimEnd().Split(' ') is ["1", (Running or Scheduling) and var phase, var a, var b, var version]
+        if (line.TrimEnd().Split(' ') is ["1", var phase, var a, var b, var version] && phase is Running or Scheduling
             && int.TryParse(a, out int exits) && int.TryParse(b, out int deaths))
         {
             UncleanExits = exits + 1;

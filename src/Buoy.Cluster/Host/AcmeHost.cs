@@ -110,8 +110,13 @@ internal sealed class AcmeHost : IDisposable
 
     private void Connect(string path)
     {
-        if (path.EndsWith(SharedSecrets.SocketEnd, StringComparison.Ordinal)
-            && ControlSocket.ConnectUnix(path) is >= 0 and var fd)
+        if (!path.EndsWith(SharedSecrets.SocketEnd, StringComparison.Ordinal))
+        {
+            return;
+        }
+
+        int fd = ControlSocket.ConnectUnix(path);
+        if (fd >= 0)
         {
             _balancers.Add(fd, _secrets.All);
         }

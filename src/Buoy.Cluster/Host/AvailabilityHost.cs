@@ -216,10 +216,17 @@ internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
     private void Rearm()
     {
         _timer?.Cancel();
-        _timer = _manager.NextDeadline is var due && due == long.MaxValue ? null
-            : _loop.Schedule(due - EventLoop.Now, () =>
+        long due = _manager.NextDeadline;
+        if (due == long.MaxValue)
         {
-            // A turn later: if this daemon stood still, what the processes said meanwhile is not read yet.
+            _timer = null;
+            return;
+        }
+
+        _timer = _loop.Schedule(due - EventLoop.Now, () =>
+        {
+            // The timers run one loop iteration later. If this daemon stalled, the heartbeats that the processes sent
+            // meanwhile have not been read yet.
             long now = EventLoop.Now;
             _loop.Schedule(0, () =>
             {

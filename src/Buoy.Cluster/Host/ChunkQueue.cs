@@ -42,9 +42,20 @@ internal sealed class ChunkQueue(ChunkQueue.Store store)
     /// <summary>The number of queued bytes.</summary>
     public long Length { get; private set; }
 
-    /// <summary>The first of them that lie together; empty where none wait.</summary>
-    public ReadOnlySpan<byte> First => _chunks.TryPeek(out byte[]? chunk)
-        ? chunk.AsSpan(_begin, (_chunks.Count == 1 ? _end : chunk.Length) - _begin) : default;
+    /// <summary>The contiguous bytes at the front of the queue. Empty if the queue is empty.</summary>
+    public ReadOnlySpan<byte> First
+    {
+        get
+        {
+            if (!_chunks.TryPeek(out byte[]? chunk))
+            {
+                return default;
+            }
+
+            int end = _chunks.Count == 1 ? _end : chunk.Length;
+            return chunk.AsSpan(_begin, end - _begin);
+        }
+    }
 
     /// <summary>Appends bytes to the queue.</summary>
     public void Write(ReadOnlySpan<byte> bytes)

@@ -62,8 +62,14 @@ internal sealed class ClientDisconnector(
             _ = _asked.Remove(id);
             string lines = string.Join('\n', results.OrderBy(static r => r.Key)
                 .Select(r => $"{name(r.Key)}: {r.Value.Text}"));
-            respond(results.Values.All(static r => r.IsDone) ? new ControlResponse(ControlStatus.Ok, lines)
-                : new ControlResponse(ControlStatus.Error, "", $"some connections may still be open\n{lines}"));
+            if (results.Values.All(static r => r.IsDone))
+            {
+                respond(new ControlResponse(ControlStatus.Ok, lines));
+            }
+            else
+            {
+                respond(new ControlResponse(ControlStatus.Error, "", $"some connections may still be open\n{lines}"));
+            }
         }
     }
 

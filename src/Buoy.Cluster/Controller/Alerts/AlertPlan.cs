@@ -86,10 +86,11 @@ internal static class AlertPlan
             environment["CRM_alert_recipient"] = recipient.ValueAttribute ?? "";
         }
 
-        return new AlertCall(
-            (recipient ?? alert).Id ?? "", (string?)alert.Attribute("path") ?? "",
-            (int)Math.Clamp(CibTime.Milliseconds(Meta("timeout")) ?? DefaultTimeoutMs, 1, int.MaxValue / 2),
-            Meta("timestamp-format") is { Length: > 0 } format ? format : DefaultFormat, environment);
+        string id = (recipient ?? alert).Id ?? "";
+        string path = (string?)alert.Attribute("path") ?? "";
+        int timeoutMs = (int)Math.Clamp(CibTime.Milliseconds(Meta("timeout")) ?? DefaultTimeoutMs, 1, int.MaxValue / 2);
+        string timestampFormat = Meta("timestamp-format") is { Length: > 0 } format ? format : DefaultFormat;
+        return new AlertCall(id, path, timeoutMs, timestampFormat, environment);
     }
 
     private static IEnumerable<(string Name, string Value)> Pairs(XElement e, string sets) => e.Elements(sets)

@@ -72,8 +72,14 @@ internal sealed class AlertSender(ControllerContext context)
     public void Fencing(FenceDoneMessage d)
     {
         bool nobody = !d.Ok && d.Reason.Contains("no device can fence", StringComparison.Ordinal);
-        string result = d.Ok ? "OK" : nobody ? "No fence device" : "Error occurred";
-        int rc = d.Ok ? 0 : nobody ? NoDevice : NoData;
+        string result = "OK";
+        int rc = 0;
+        if (!d.Ok)
+        {
+            result = nobody ? "No fence device" : "Error occurred";
+            rc = nobody ? NoDevice : NoData;
+        }
+
         Notify(AlertKind.Fencing, null, ("node", d.Target), ("task", FenceNotification),
             ("rc", rc.ToString(CultureInfo.InvariantCulture)),
             ("desc", $"Operation {d.Action} of {d.Target} by {d.Delegate ?? "the cluster"} for "

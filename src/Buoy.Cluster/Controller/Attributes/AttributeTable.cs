@@ -59,7 +59,8 @@ internal sealed class AttributeTable
     {
         if (!_held.TryGetValue(name, out var values))
         {
-            _held[name] = values = new SortedDictionary<string, string?>(StringComparer.Ordinal);
+            values = new SortedDictionary<string, string?>(StringComparer.Ordinal);
+            _held[name] = values;
         }
 
         values[node] = value;

@@ -90,8 +90,8 @@ internal sealed class FencingManager(
                 context.Send(new FenceForgetMessage(context.Options.NodeId, id, node));
                 return;
             case FencingCommand.Devices:
-                var devices = node is null ? FenceDevices.Read(context.Cib.Root, context.Now.Wall, PosixRegex.Match)
-                    .Select(d => d.Id)
+                var devices = node is null
+                    ? FenceDevices.Read(context.Cib.Root, context.Now.Wall, PosixRegex.Match).Select(d => d.Id)
                     : PlanFor(node).Levels.SelectMany(l => l.Devices).Select(d => d.Id);
                 context.Effects.Add(
                     new RespondToControl(id, new ControlResponse(ControlStatus.Ok, string.Join('\n', devices))));
@@ -286,8 +286,10 @@ internal sealed class FencingManager(
             // A later run of the daemon is probed like any node that joins.
             bool isMeant = pending.Run == context.Options.TransitionUuid;
             Watchdogs.IsTarget |= isMeant;
-            context.Send(
-                new FenceStepMessage(o.Id, o.Step, isMeant ? 0 : 1, isMeant ? "" : "the node has joined again"));
+            var step = isMeant
+                ? new FenceStepMessage(o.Id, o.Step, 0, "")
+                : new FenceStepMessage(o.Id, o.Step, 1, "the node has joined again");
+            context.Send(step);
         }
 
         if (_fencingRuns.TryGetValue(o.Id, out var run) && run.Current?.Step == o.Step)
@@ -321,7 +323,12 @@ internal sealed class FencingManager(
             return false;
         }
 
-        int rc = e.Result.Status == OperationStatus.Done ? e.Result.Rc : e.Result.Rc == 0 ? 1 : e.Result.Rc;
+        int rc = e.Result.Rc;
+        if (rc == 0 && e.Result.Status != OperationStatus.Done)
+        {
+            rc = 1;
+        }
+
         context.Send(new FenceStepMessage(call.Id, call.Step, rc, StatusWriter.XmlText(e.Result.ExitReason)));
         return true;
     }
@@ -384,8 +391,10 @@ internal sealed class FencingManager(
             Respond(d.Origin, d.RequestId, true, "");
         }
 
-        Remember(new FencingReport(d.Id, d.Target, d.Action, context.NameOf(d.Origin), d.Client, d.Delegate,
-            d.Ok ? "success" : "failed", d.At, d.Device, d.Ok ? null : StatusWriter.XmlText(d.Reason)));
+        string outcome = d.Ok ? "success" : "failed";
+        string? reason = d.Ok ? null : StatusWriter.XmlText(d.Reason);
+        Remember(new FencingReport(
+            d.Id, d.Target, d.Action, context.NameOf(d.Origin), d.Client, d.Delegate, outcome, d.At, d.Device, reason));
         string how = d.Ok ? $"by {d.Delegate} with {d.Device}" : $"failed: {d.Reason}";
         context.Log(d.Ok ? LogTopic.Fencing : LogTopic.Problem, $"{d.Action} of {d.Target} for {d.Client} {how}");
         cluster.Step(d.Ok ? $"{d.Target} fenced" : $"fencing of {d.Target} failed");
@@ -406,9 +415,7 @@ internal sealed class FencingManager(
         }
         else
         {
-            string? limit = context.Cib.Option("fencing-max-attempts");
-            int max = limit is "INFINITY" or "+INFINITY" ? int.MaxValue
-                : int.TryParse(limit, out int n) && n > 0 ? n : DefaultMaxAttempts;
+            int max = MaxAttempts();
             string attempts = AttemptsOf(d.Target, d.Action);
             int count = _fenceFailures.GetValueOrDefault(attempts).Count + 1;
             _fenceFailures[attempts] = (count, count >= max);
@@ -426,6 +433,17 @@ internal sealed class FencingManager(
         }
 
         cluster.Changed();
+    }
+
+    private int MaxAttempts()
+    {
+        string? limit = context.Cib.Option("fencing-max-attempts");
+        if (limit is "INFINITY" or "+INFINITY")
+        {
+            return int.MaxValue;
+        }
+
+        return int.TryParse(limit, out int n) && n > 0 ? n : DefaultMaxAttempts;
     }
 
     /// <summary>Returns whether attempts are suspended until the next membership or configuration change.</summary>

@@ -96,8 +96,7 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
             foreach (var level in levels)
             {
                 // The topology names the device for this node, so it is queried only if pcmk_host_check requires that.
-                var here = level.Devices.Select(id => watchdogs.Contains(id) && watchdogMs is not null ? WatchdogDevice
-                    : devices.TryGetValue(id, out var d) ? Plan(d, target, members) : null).ToList();
+                var here = level.Devices.Select(PlanById).ToList();
                 if (here.All(d => d is { Nodes.Count: > 0 } && d.Options.CanFence(target) != false))
                 {
                     planned.Add(new PlannedLevel(level.Index, [.. here.OfType<PlannedDevice>()
@@ -122,6 +121,16 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
         {
             Unfit = WhyUnfit(all, target),
         };
+
+        PlannedDevice? PlanById(string id)
+        {
+            if (watchdogs.Contains(id) && watchdogMs is not null)
+            {
+                return WatchdogDevice;
+            }
+
+            return devices.TryGetValue(id, out var device) ? Plan(device, target, members) : null;
+        }
     }
 
     public static PlannedDevice WatchdogDevice { get; } =

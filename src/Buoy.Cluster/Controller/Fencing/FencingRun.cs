@@ -207,8 +207,10 @@ internal sealed class FencingRun
     private void NextLevel(long nowMs)
     {
         _level++;
-        _device = _node = 0;
-        _asked = _turningOn = false;
+        _device = 0;
+        _node = 0;
+        _asked = false;
+        _turningOn = false;
         if (_level < _plan.Levels.Count)
         {
             Order(nowMs);
@@ -277,9 +279,20 @@ internal sealed class FencingRun
     /// reboot action is off, such as a storage switch, is not turned on again, and a node that was just fenced does not
     /// turn itself on.
     /// </summary>
-    private bool MayCall(string node, PlannedDevice device) => !_lost.Contains(node) && (_turningOn
-        ? node != _target && device.Options.ActionFor("reboot") != "off"
-        : node != _target || _action == "on" || device.Nodes.Count == 1);
+    private bool MayCall(string node, PlannedDevice device)
+    {
+        if (_lost.Contains(node))
+        {
+            return false;
+        }
+
+        if (_turningOn)
+        {
+            return node != _target && device.Options.ActionFor("reboot") != "off";
+        }
+
+        return node != _target || _action == "on" || device.Nodes.Count == 1;
+    }
 
     private string NodeOf(FencingOrder order) => order.Node == FencingPlan.NoNode ? _target : order.Node;
 

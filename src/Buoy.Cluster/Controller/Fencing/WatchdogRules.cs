@@ -77,9 +77,18 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
         return null;
     }
 
-    /// <summary>After each event.</summary>
-    public void NoteQuorum() => _isCutOff = view.Quorate ? _isCutOff && view.Syncing
-        : view.HadQuorum || context.Options.WatchdogWasLeftArmed;
+    /// <summary>Updates whether this node is cut off. Called after each event.</summary>
+    public void NoteQuorum()
+    {
+        if (view.Quorate)
+        {
+            _isCutOff = _isCutOff && view.Syncing;
+        }
+        else
+        {
+            _isCutOff = view.HadQuorum || context.Options.WatchdogWasLeftArmed;
+        }
+    }
 
     /// <summary>A node that left before stonith-watchdog-timeout was set has not armed its watchdog.</summary>
     public void NoteAbsentNodes()
@@ -115,7 +124,12 @@ internal sealed class WatchdogRules(ControllerContext context, ViewState view)
     private string? TooShort(CibReplica cib, IEnumerable<string> nodes)
     {
         long ms = Timeout(cib);
-        foreach (string node in ms > 0 ? nodes : [])
+        if (ms <= 0)
+        {
+            return null;
+        }
+
+        foreach (string node in nodes)
         {
             long watchdog = States.GetValueOrDefault(node)?.WatchdogMs ?? 0;
             if (watchdog >= ms)

@@ -106,7 +106,12 @@ internal sealed class FailbackReadiness(
 
         bool isUnprepared = isInStandby || node.Nodes.Count < 2 || isApplyPending(balancer);
         bool listens = node.Balancers?.Obstacle(balancer) is null;
-        long? since = isUnprepared ? null : _waiting.GetValueOrDefault(balancer) ?? (listens ? node.Clock.Now : null);
+        long? since = null;
+        if (!isUnprepared)
+        {
+            since = _waiting.GetValueOrDefault(balancer) ?? (listens ? node.Clock.Now : null);
+        }
+
         _waiting[balancer] = since;
         var active = ActiveNodes(addresses);
         _hasSeenActive |= active.Count > 0;

@@ -44,9 +44,16 @@ internal sealed class ImpairmentPublisher
     public required Action<string> Inform { get; init; }
 
     /// <summary>Sets an attribute of this node; null removes it.</summary>
-    public static ControlRequested Update(string name, string? value) => new(ClusterController.Nobody,
-        new ControlRequest(AttributeCommand.Update, value is null ? new Dictionary<string, string> { ["name"] = name }
-            : new Dictionary<string, string> { ["name"] = name, ["value"] = value }));
+    public static ControlRequested Update(string name, string? value)
+    {
+        var arguments = new Dictionary<string, string> { ["name"] = name };
+        if (value is not null)
+        {
+            arguments["value"] = value;
+        }
+
+        return new(ClusterController.Nobody, new ControlRequest(AttributeCommand.Update, arguments));
+    }
 
     /// <summary>
     /// Called with the reason why this node could not start a resource at present, or with null when it could again.
@@ -86,9 +93,16 @@ internal sealed class ImpairmentPublisher
         if (!_node.Health.Returning.SetEquals(Returns.Waiting))
         {
             _node.Health.Returning = Returns.Waiting.ToHashSet();
-            Inform(_node.Health.Returning.Count == 0 ? "this node no longer waits before it takes clients"
-                : $"this node takes {string.Join(", ", Returns.Waiting)} from a healthy one only after a pending "
+            if (_node.Health.Returning.Count == 0)
+            {
+                Inform("this node no longer waits before it takes clients");
+            }
+            else
+            {
+                Inform($"this node takes {string.Join(", ", Returns.Waiting)} from a healthy one only after a pending "
                     + "apply, its checks, its script for BACKUP and its preempt-delay");
+            }
+
             Publish();
         }
         else if (!failing.SequenceEqual(Returns.OnlyFailing.Select(static f => f.Key)))

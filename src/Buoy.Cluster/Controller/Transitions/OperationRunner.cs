@@ -174,8 +174,13 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
         bool isCorrected = isRepeated && _running.HasStopFailed(call.Action);
         if (RunningParameters.IsRunning(e.Result) || !(e.Result.Rc == 7 || IsRejected(e.Result) || isCorrected))
         {
-            Report(!isRepeated ? call.Order
-                : call.Order with { Action = call.Action, Digest = RecordedDigest.Of(call.Action.Attributes, 0) }, e);
+            var order = call.Order;
+            if (isRepeated)
+            {
+                order = order with { Action = call.Action, Digest = RecordedDigest.Of(call.Action.Attributes, 0) };
+            }
+
+            Report(order, e);
             return;
         }
 
@@ -200,8 +205,9 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
         var r = e.Result;
         var definition = r.Definition ?? AgentDefinition.Unknown;
         string task = a.Task == "reload-agent" ? TaskOfReload(a.Resource!.Id, r) : a.Task;
-        var restart = a.IntervalMs == 0 && task is "start" or "monitor" or "migrate_from" or "promote"
-            ? definition.NotReloadable : null;
+        bool recordsRestartDigest = a.IntervalMs == 0 && task is "start" or "monitor" or "migrate_from" or "promote";
+        var restart = recordsRestartDigest ? definition.NotReloadable : null;
+        bool isOutdatedDemote = task == "demote" && r.Rc == 0 && _running.IsOutdated(a, definition.NotReloadable);
         var result = new ResultMessage
         {
             Node = context.NodeName,
@@ -219,13 +225,13 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
             At = context.WallSeconds,
             ExecMs = r.ExecMs,
             QueueMs = r.QueueMs,
-            Digest = task == "demote" && r.Rc == 0 && _running.IsOutdated(a, definition.NotReloadable)
-                ? OperationDigest.Outdated : order.Digest,
+            Digest = isOutdatedDemote ? OperationDigest.Outdated : order.Digest,
             ForceRestart = restart is null ? null : Listed(restart),
             RestartDigest = restart is null ? null : RecordedDigest.Of(a.Attributes, 0, restart.Contains),
             SecureParams = definition.Secret.Count == 0 ? null : Listed(definition.Secret),
-            SecureDigest = definition.Secret.Count == 0 ? null : RecordedDigest.Of(
-                a.Attributes, a.IntervalMs, n => !definition.Secret.Contains(n)),
+            SecureDigest = definition.Secret.Count == 0
+                ? null
+                : RecordedDigest.Of(a.Attributes, a.IntervalMs, n => !definition.Secret.Contains(n)),
             MigrateSource = a.Attributes.GetValueOrDefault("CRM_meta_migrate_source"),
             MigrateTarget = a.Attributes.GetValueOrDefault("CRM_meta_migrate_target"),
         };

@@ -69,7 +69,11 @@ internal sealed class RunningParameters(ControllerContext context)
     public void OnResult(GraphAction a, AgentResult r)
     {
         var sets = SetsOf(a);
-        bool isOk = r is { Status: OperationStatus.Done, Rc: 0 }, isProbe = a is { Task: "monitor", IntervalMs: 0 };
+        bool isOk = r is { Status: OperationStatus.Done, Rc: 0 };
+        bool isProbe = a is { Task: "monitor", IntervalMs: 0 };
+        bool isStopped = a.Task == "stop" && isOk;
+        bool isFoundStopped = isProbe && r.Rc == 7;
+        bool isNeverStarted = a.Task == "start" && r.LeftNothing;
         if (a.Task == "monitor" && IsRunning(r))
         {
             // After a failed stop the operator corrects the parameters and cleans up. The probe that follows must then
@@ -77,7 +81,7 @@ internal sealed class RunningParameters(ControllerContext context)
             var kept = sets.FindAll(s => !(isProbe && s.StopFailed));
             Store(a, kept.Exists(s => Matches(s, a)) ? kept : [ParameterSet.Of(a), .. kept]);
         }
-        else if ((a.Task == "stop" && isOk) || (isProbe && r.Rc == 7) || (a.Task == "start" && r.LeftNothing))
+        else if (isStopped || isFoundStopped || isNeverStarted)
         {
             Forget(a);
         }

@@ -70,8 +70,17 @@ internal sealed class TransitionDispatcher(
         }
     }
 
-    /// <summary>What runs is known from the states; what was not yet delivered is void. Notifications go on.</summary>
-    public void OnView() => _run = _run is { Notifies: true } ? _run : null;
+    /// <summary>
+    /// Drops the transition on a new view, unless it has notifications that must still be sent. The members' states
+    /// show what is running, and orders that were not yet delivered are void.
+    /// </summary>
+    public void OnView()
+    {
+        if (_run is not { Notifies: true })
+        {
+            _run = null;
+        }
+    }
 
     /// <summary>
     /// Called after a view's agreement. The DC, which may be a new one, sets deadlines for the operations that are
@@ -132,9 +141,14 @@ internal sealed class TransitionDispatcher(
     /// <summary>The id of the action with this key, if this node's transition waits for it.</summary>
     private int? Awaited(string key)
     {
-        if (state.WasChosenDc && _run is { } run && key.Split(':', 4) is [var action, var number, _, var uuid]
-            && uuid == context.Options.TransitionUuid && number == run.Number.ToString(CultureInfo.InvariantCulture)
-            && int.TryParse(action, out int id) && run.Waiting.ContainsKey(id))
+        if (!state.WasChosenDc || _run is not { } run || key.Split(':', 4) is not [var action, var number, _, var uuid])
+        {
+            return null;
+        }
+
+        bool isOfThisRun = uuid == context.Options.TransitionUuid
+            && number == run.Number.ToString(CultureInfo.InvariantCulture);
+        if (isOfThisRun && int.TryParse(action, out int id) && run.Waiting.ContainsKey(id))
         {
             return id;
         }

@@ -146,8 +146,12 @@ internal sealed class TransitionPlanner(
         }
 
         long recheck = context.Duration("cluster-recheck-interval", RecheckIntervalMs);
-        long due = t.RecheckBy is { } by ? (long)Math.Max(1, Math.Ceiling((by - context.Now.Wall).TotalMilliseconds))
-            : long.MaxValue;
+        long due = long.MaxValue;
+        if (t.RecheckBy is { } by)
+        {
+            due = (long)Math.Max(1, Math.Ceiling((by - context.Now.Wall).TotalMilliseconds));
+        }
+
         context.SetDeadline(Deadline, context.Now.Ms + Math.Min(due, recheck > 0 ? recheck : RecheckIntervalMs));
 
         // Pseudo actions change nothing, so the next plan would be the same. A blocked group has such a plan.

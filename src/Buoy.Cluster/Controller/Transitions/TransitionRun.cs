@@ -176,8 +176,16 @@ internal sealed class TransitionRun
         }
     }
 
-    private bool MayFire(int position) => Aborted is null
-        || _transition.Synapses[position].Action is var a && (a.Kind == ActionKind.Pseudo || IsPostNotification(a));
+    private bool MayFire(int position)
+    {
+        if (Aborted is null)
+        {
+            return true;
+        }
+
+        var action = _transition.Synapses[position].Action;
+        return action.Kind == ActionKind.Pseudo || IsPostNotification(action);
+    }
 
     private static bool IsPostNotification(GraphAction a) => a is { Kind: ActionKind.Resource, Task: "notify" }
         && a.Attributes.GetValueOrDefault("CRM_meta_notify_type") == "post";
@@ -316,7 +324,12 @@ internal sealed class TransitionRun
             return true;
         }
 
-        int max = limits.TryGetValue(a.Node, out int known) ? known : limits[a.Node] = _limits.OnNode(a.Node);
+        if (!limits.TryGetValue(a.Node, out int max))
+        {
+            max = _limits.OnNode(a.Node);
+            limits[a.Node] = max;
+        }
+
         int min = a.Resource?.Type == "IPaddr2" ? _limits.ForAddresses : 0;
         return (max <= 0 || _onNode.GetValueOrDefault(a.Node) < Math.Max(max, min))
             && (_limits.Migrations < 0 || !Migrates(a) || _onNode.GetValueOrDefault(Migration(a)) < _limits.Migrations);

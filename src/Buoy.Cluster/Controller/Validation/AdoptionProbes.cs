@@ -31,9 +31,17 @@ internal static class AdoptionProbes
         return new() { Synapses = [.. probes.Select(static (a, i) => new Synapse(i, 0, a with { Id = i + 1 }, []))] };
     }
 
-    /// <summary>Only the scheduler can choose among values, or number the instances of a clone.</summary>
-    private static bool IsPlain(CibPrimitive p) =>
-        p.Parameters.All(static values => values.All(v => !v.HasRule && v.Value == values.First().Value))
-        && p.Element.Ancestors().All(a => a.Name.LocalName is not ("master" or "bundle")
-            && (a.Name != "clone" || (p.IsBalancer && !EarlyTakeoverRules.IsSpecial(a))));
+    /// <summary>
+    /// Returns whether a resource can be probed without the scheduler. Only the scheduler can choose among several
+    /// values of a parameter, or number the instances of a clone.
+    /// </summary>
+    private static bool IsPlain(CibPrimitive p)
+    {
+        bool hasFixedValues = p.Parameters.All(
+            static values => values.All(v => !v.HasRule && v.Value == values.First().Value));
+        return hasFixedValues && p.Element.Ancestors().All(IsPlainParent);
+
+        bool IsPlainParent(XElement parent) => parent.Name.LocalName is not ("master" or "bundle")
+            && (parent.Name != "clone" || (p.IsBalancer && !EarlyTakeoverRules.IsSpecial(parent)));
+    }
 }

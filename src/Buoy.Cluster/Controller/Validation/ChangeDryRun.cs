@@ -20,7 +20,8 @@ internal sealed class ChangeDryRun(ControllerContext context, ViewState state)
     /// </summary>
     public static string? Excess(ApplyMessage change)
     {
-        if (ClusterJson.Encode(change).Length is > MessageParts.MaxBytes and var size)
+        int size = ClusterJson.Encode(change).Length;
+        if (size > MessageParts.MaxBytes)
         {
             return $"the change has {size} bytes, expected at most {MessageParts.MaxBytes}: make it in several steps";
         }

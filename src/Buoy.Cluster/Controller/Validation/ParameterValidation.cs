@@ -36,7 +36,8 @@ internal static class ParameterValidation
             former.RemoveAll(p => AgentOf(p) != agent);
 
             // A script may create a resource first, and give it its mandatory parameters afterwards.
-            var stored = former.Count == 0 ? BuiltInParameters.Problems(agent, new Dictionary<string, string>())
+            var stored = former.Count == 0
+                ? BuiltInParameters.Problems(agent, new Dictionary<string, string>())
                 : [.. former.SelectMany(p => Problems(p, agent, hasOlderMember))];
             foreach (var problem in problems.Except(stored))
             {
