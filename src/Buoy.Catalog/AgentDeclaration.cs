@@ -4,28 +4,29 @@ using System.Xml.Linq;
 
 namespace Buoy.Catalog;
 
-/// <summary>An operation of an agent, with the time-out and the interval that it advises, seconds.</summary>
+/// <summary>An operation of an agent, with the recommended timeout and interval in seconds.</summary>
 public sealed record AgentOperation(string Name, int Timeout, int? Interval = null);
 
 /// <summary>
-/// A built-in agent as users see it: the agent reads its parameters by this, the shell checks and completes by it.
+/// The metadata of a built-in agent. The agent uses it to read its parameters, and the shell for validation and
+/// completion.
 /// </summary>
 /// <param name="Type">Its name among the agents of its provider.</param>
-/// <param name="Short">A few words.</param>
-/// <param name="Long">What it does.</param>
-/// <param name="Parameters">All that it reads.</param>
-/// <param name="Operations">All that it answers to.</param>
+/// <param name="Short">The short description.</param>
+/// <param name="Long">The long description.</param>
+/// <param name="Parameters">All parameters that the agent reads.</param>
+/// <param name="Operations">All operations that the agent supports.</param>
 public sealed record AgentDeclaration(
     string Type, string Short, string Long, IReadOnlyList<AgentParameter> Parameters,
         IReadOnlyList<AgentOperation> Operations)
 {
-    /// <summary>heartbeat for an agent that replaces one of that provider.</summary>
+    /// <summary>The OCF provider. It is heartbeat for an agent that replaces one of that provider.</summary>
     public string Provider { get; init; } = "heartbeat";
 
-    /// <summary>CLASS:PROVIDER:TYPE.</summary>
+    /// <summary>The full name, as CLASS:PROVIDER:TYPE.</summary>
     public string Name => $"ocf:{Provider}:{Type}";
 
-    /// <summary>A parameter by its name; one that is not declared is a fault of the program.</summary>
+    /// <summary>The parameter of that name. Asking for one that is not declared is a programming error.</summary>
     public AgentParameter this[string parameter] => Parameters.FirstOrDefault(p => p.Name == parameter)
         ?? throw new ArgumentException($"{Name} declares no parameter {parameter}", nameof(parameter));
 
@@ -46,9 +47,11 @@ public sealed record AgentDeclaration(
         {
             var content = new XElement("content", new XAttribute("type", TypeName(p.Type)),
                 p.Default is null ? null : new XAttribute("default", p.Default));
+            int unique = p.IsUnique ? 1 : 0;
+            int required = p.IsRequired ? 1 : 0;
             string reload = p.IsReloadable ? " reloadable=\"1\"" : "";
             b.Append(CultureInfo.InvariantCulture, $"""
-                <parameter name="{p.Name}" unique="{(p.IsUnique ? 1 : 0)}" required="{(p.IsRequired ? 1 : 0)}"{reload}>
+                <parameter name="{p.Name}" unique="{unique}" required="{required}"{reload}>
                 {Text("longdesc", p.Explanation)}
                 {Text("shortdesc", p.Short)}
                 {content}
@@ -60,10 +63,10 @@ public sealed record AgentDeclaration(
         b.Append("</parameters>\n<actions>\n");
         foreach (var o in Operations)
         {
-            bool looks = o.Name is "monitor" or "status";
-            b.Append(new XElement("action", new XAttribute("name", o.Name), looks ? new XAttribute("depth", 0) : null,
-                new XAttribute("timeout", $"{o.Timeout}s"), o.Interval is { } s ? new XAttribute("interval", $"{s}s")
-                    : null)).Append('\n');
+            var depth = o.Name is "monitor" or "status" ? new XAttribute("depth", 0) : null;
+            var timeout = new XAttribute("timeout", $"{o.Timeout}s");
+            var interval = o.Interval is { } s ? new XAttribute("interval", $"{s}s") : null;
+            b.Append(new XElement("action", new XAttribute("name", o.Name), depth, timeout, interval)).Append('\n');
         }
 
         return b.Append("</actions>\n</resource-agent>\n").ToString();

@@ -8,11 +8,13 @@ public static class CibTime
     /// <summary>About 30,000 years. Sums of many such durations still fit a long.</summary>
     private const long MaxMs = 1_000_000_000_000_000;
 
-    /// <summary>As <see cref="Signed"/>, but a negative time is none. Nor is a fraction, since 0.5h would be 0.
+    /// <summary>
+    /// Works like <see cref="Signed"/>, but returns null for a negative time, and for a fraction, since 0.5h would
+    /// become 0.
     /// </summary>
     public static long? Milliseconds(string? text)
     {
-        if (text?.Contains('.') == false && Signed(text) is >= 0 and var ms)
+        if (text?.Contains('.') == false && Signed(text) is long ms and >= 0)
         {
             return ms;
         }
@@ -20,7 +22,9 @@ public static class CibTime
         return null;
     }
 
-    /// <summary>Milliseconds: a number with unit (bare = seconds) or an ISO 8601 duration.</summary>
+    /// <summary>
+    /// Parses a number with a unit (seconds if it has none) or an ISO 8601 duration, and returns milliseconds.
+    /// </summary>
     public static long? Signed(string? text)
     {
         if (string.IsNullOrWhiteSpace(text))
@@ -69,7 +73,7 @@ public static class CibTime
         };
     }
 
-    /// <summary>ISO 8601 without the P; a missing T is forgiven, as Pacemaker does.</summary>
+    /// <summary>Parses an ISO 8601 duration after its P. A missing T is accepted, as in Pacemaker.</summary>
     private static long? IsoDuration(ReadOnlySpan<char> s)
     {
         long total = 0;
@@ -118,13 +122,17 @@ public static class CibTime
         return total;
     }
 
-    /// <summary>Milliseconds of so many units, and <paramref name="plus"/> more.</summary>
+    /// <summary>
+    /// Returns <paramref name="count"/> units in milliseconds, plus <paramref name="plus"/>. The result saturates.
+    /// </summary>
     public static long Scale(long count, long unitMs, long plus = 0) =>
         (long)Int128.Clamp(((Int128)count * unitMs) + plus, -MaxMs, MaxMs);
 
     public static DateTimeOffset FromUnix(double seconds) => Add(DateTimeOffset.UnixEpoch, seconds);
 
-    /// <summary>It stops at the calendar's ends.</summary>
+    /// <summary>
+    /// Adds to a date. The result saturates at the minimum and maximum of <see cref="DateTimeOffset"/>.
+    /// </summary>
     public static DateTimeOffset Add(DateTimeOffset from, double seconds, double years = 0, double months = 0)
     {
         const double MonthSeconds = 30 * 86_400;

@@ -8,18 +8,17 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Stats;
 
-/// <summary>One row: the columns that hold for its object, null where a column does not.</summary>
+/// <summary>One row of the statistics. A column that does not apply to the row's object is null.</summary>
 public sealed class StatRow(StatObject type, ProxyConfig proxy, int id, string?[]? cells = null)
 {
     private readonly string?[] _values = cells ?? new string?[StatFields.All.Count];
 
-    /// <summary>What it is about.</summary>
+    /// <summary>Whether the row describes a frontend, backend, server or listener.</summary>
     public StatObject Type => type;
 
-    /// <summary>Its proxy.</summary>
     public ProxyConfig Proxy => proxy;
 
-    /// <summary>The server's id, 0 for the others.</summary>
+    /// <summary>The ID of the server or listener, or 0 in other rows.</summary>
     public int Id => id;
 
     /// <summary>A column by position.</summary>
@@ -45,14 +44,14 @@ public sealed class StatRow(StatObject type, ProxyConfig proxy, int id, string?[
 /// <summary>Makes the rows of the statistics out of the counters and the servers' state.</summary>
 public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntime> proxies)
 {
-    /// <summary>By proxy; null until it is asked for.</summary>
+    /// <summary>The default <c>fullconn</c> of each proxy. It is computed on first use.</summary>
     private int[]? _fullConn;
 
     /// <summary>All rows, in HAProxy's order: frontend, servers, backend of each proxy.</summary>
-    /// <param name="now">ms.</param>
-    /// <param name="details">Addresses, cookies and algorithms too: for operators and <c>show-legends</c>.</param>
-    /// <param name="only">Null: all proxies.</param>
-    /// <param name="areKept">False: a row is valid only until the next one, which saves its memory.</param>
+    /// <param name="now">The current time in ms.</param>
+    /// <param name="details">Includes addresses, cookies and algorithms, for operators and <c>show-legends</c>.</param>
+    /// <param name="only">The one proxy to report, or null for all.</param>
+    /// <param name="areKept">If false, a row is valid only until the next one is read, which saves memory.</param>
     public IEnumerable<StatRow> Rows(
         long now, bool details, ProxyRuntime? only = null, bool areKept = true, bool withServers = true)
     {
@@ -64,14 +63,20 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
                 yield return Frontend(p, now);
             }
 
-            foreach (var bind in p.Config.SocketStats ? p.Config.Binds : [])
+            if (p.Config.SocketStats)
             {
-                yield return Listener(p, bind, details);
+                foreach (var bind in p.Config.Binds)
+                {
+                    yield return Listener(p, bind, details);
+                }
             }
 
-            foreach (var s in withServers ? p.Servers : [])
+            if (withServers)
             {
-                yield return Server(s, now, details, cells);
+                foreach (var s in p.Servers)
+                {
+                    yield return Server(s, now, details, cells);
+                }
             }
 
             if (p.Config.HasBackend)
@@ -92,7 +97,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         _ => p.Config.SocketStats ? Listener(p, p.Config.Binds.First(b => b.Id == id), details: true) : null,
     };
 
-    /// <summary>Remembers the largest numbers of sessions and moves the rates on: once a second.</summary>
+    /// <summary>Records the peak numbers of sessions and updates the rates. Called once a second.</summary>
     public void Tick(long now)
     {
         var c = state.Counters;
@@ -126,7 +131,12 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("stot", c.Sum(e, Counter.SessionsTotal));
         Traffic(r, e);
         r.Set("ereq", c.Sum(e, Counter.RequestErrors));
-        r["status"] = p.Stopped ? "STOP" : p.Paused ? "PAUSED" : "OPEN";
+        r["status"] = p switch
+        {
+            { Stopped: true } => "STOP",
+            { Paused: true } => "PAUSED",
+            _ => "OPEN",
+        };
         r.Set("rate", p.FrontendRate.Read(c.Sum(e, Counter.SessionsTotal), now));
         r.Set("rate_lim", p.Config.SessionRate);
         r.Set("rate_max", p.FrontendRate.Max);
@@ -185,9 +195,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
         r.Set("eint", c.Sum(e, Counter.InternalErrors));
         r.Set("conn_tot", c.Sum(e, Counter.SessionsTotal));
-        r["proto"] = bind.EndPoint is { } end ? end.AddressFamily == AddressFamily.InterNetwork ? "tcpv4" : "tcpv6"
-            : bind.Quic is { } quic ? quic.EndPoint.AddressFamily == AddressFamily.InterNetwork ? "quic4" : "quic6"
-            : bind.UnixPath is null ? null : "unix_stream";
+        r["proto"] = ProtocolName(bind);
         Tls(r, e);
         r["status"] = p.Stopped || p.Paused || state.Quic.Unbound.Exists(f => f.Bind == bind) ? "WAITING" : "OPEN";
         if (details)
@@ -196,6 +204,21 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         }
 
         return r;
+    }
+
+    private static string? ProtocolName(BindConfig bind)
+    {
+        if (bind.EndPoint is { } endPoint)
+        {
+            return endPoint.AddressFamily == AddressFamily.InterNetwork ? "tcpv4" : "tcpv6";
+        }
+
+        if (bind.Quic is { } quic)
+        {
+            return quic.EndPoint.AddressFamily == AddressFamily.InterNetwork ? "quic4" : "quic6";
+        }
+
+        return bind.UnixPath is null ? null : "unix_stream";
     }
 
     private static void Versions(StatRow r, string what, bool http, long all, long http2, long http3)
@@ -207,7 +230,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set($"h3{what}", http3);
     }
 
-    /// <summary>The modules' columns that stand for HTTP/2.</summary>
+    /// <summary>Sets the columns of the HTTP/2 statistics module.</summary>
     private void Http2(StatRow r, int frontend)
     {
         var c = state.Counters;
@@ -217,7 +240,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("h2_rst_stream_rcvd", c.Sum(frontend, Counter.Http2Resets));
         r.Set("h2_goaway_rcvd", c.Sum(frontend, Counter.Http2GoAways));
 
-        // Each error is answered: that of a connection by GOAWAY, that of a stream by a reset.
+        // Each connection error is answered with GOAWAY and each stream error with a reset, so the counts are equal.
         r.Set("h2_detected_conn_protocol_errors", c.Sum(frontend, Counter.Http2ConnectionErrors));
         r.Set("h2_goaway_resp", c.Sum(frontend, Counter.Http2ConnectionErrors));
         r.Set("h2_detected_strm_protocol_errors", c.Sum(frontend, Counter.Http2StreamErrors));
@@ -228,7 +251,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("h2_backend_total_streams", c.Sum(frontend, Counter.Http2Streams));
     }
 
-    /// <summary>The modules' columns that stand for HTTP/1.</summary>
+    /// <summary>Sets the columns of the HTTP/1 statistics module.</summary>
     private void Http1(StatRow r, Counter open, int e, Counter connections, long streams, Counter read, Counter written)
     {
         var c = state.Counters;
@@ -364,7 +387,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         return r;
     }
 
-    /// <summary>The value that a cookie has by the server's address; null where there is none.</summary>
+    /// <summary>Returns the cookie value that is derived from the server's address, or null if there is none.</summary>
     private string? DynamicCookie(ServerRuntime s)
     {
         if (state.DynamicCookies[s.Backend.Config.Index]?.Now is { Enabled: true, Key: { } key }
@@ -463,7 +486,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         Times(r, e);
         if (details)
         {
-            // "unknown" as the original.
+            // HAProxy also prints "unknown" for the random algorithm.
             r["algo"] = p.Config.Balance.Algorithm is "random" ? "unknown" : p.Config.Balance.Algorithm;
             r["cookie"] = p.Config.Cookie?.Name;
         }
@@ -485,10 +508,13 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         return r;
     }
 
-    /// <summary>fullconn: a tenth of the sum of the maxconn of the frontends that lead here, at least 1.</summary>
+    /// <summary>
+    /// Returns <c>fullconn</c>. Its default is a tenth of the summed <c>maxconn</c> of the frontends that use this
+    /// backend, and at least 1.
+    /// </summary>
     private long FullConn(ProxyRuntime p)
     {
-        if (p.Config.FullConn is > 0 and var given)
+        if (p.Config.FullConn is int given and > 0)
         {
             return given;
         }
@@ -497,7 +523,9 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         return _fullConn[p.Config.Index];
     }
 
-    /// <summary>The column <c>status</c> of a server. One that tracks another shows that one's counters.</summary>
+    /// <summary>
+    /// Returns a server's <c>status</c> column. A server that tracks another shows the check counters of that one.
+    /// </summary>
     public static string Status(ServerRuntime s)
     {
         var h = s.Health;
@@ -534,8 +562,16 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             return FormattableString.Invariant($"DOWN {counters.Health}/{counters.Rise}");
         }
 
-        string name = h.Draining ? agent && !root.CheckEnabled ? "DRAIN (agent)" : "DRAIN"
-            : h.State == OperationalState.Stopping ? "NOLB" : "UP";
+        string name;
+        if (h.Draining)
+        {
+            name = agent && !root.CheckEnabled ? "DRAIN (agent)" : "DRAIN";
+        }
+        else
+        {
+            name = h.State == OperationalState.Stopping ? "NOLB" : "UP";
+        }
+
         if (!root.CheckEnabled)
         {
             return name == "UP" ? "no check" : name;
@@ -568,7 +604,13 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("iid", p.Id);
         r.Set("sid", sid);
         r.Set("type", (int)type);
-        r["mode"] = p.Udp is not null ? "udp" : p.IsForLogs ? "syslog" : p.Mode == ProxyMode.Http ? "http" : "tcp";
+        r["mode"] = p switch
+        {
+            { Udp: not null } => "udp",
+            { IsForLogs: true } => "syslog",
+            { Mode: ProxyMode.Http } => "http",
+            _ => "tcp",
+        };
         return r;
     }
 
@@ -631,8 +673,9 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     }
 
     /// <summary>
-    /// The largest number at once lies between the largest of one shard and the sum over the shards; sums are sampled,
-    /// so a peak spread over shards and shorter than the time between two samples is seen too low, never too high.
+    /// Returns the peak of concurrent sessions. The true peak lies between the largest peak of one shard and the sum
+    /// over the shards. The sum is only sampled, so a short peak that is spread over shards may be reported too low,
+    /// but never too high.
     /// </summary>
     private long Largest(long known, int e) => Math.Max(known, Math.Max(
         state.Counters.Max(e, Counter.SessionsMax), state.Counters.Sum(e, Counter.SessionsCurrent)));

@@ -3,8 +3,8 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Stats;
 
 /// <summary>
-/// <c>stats-file</c> and <c>dump stats-file</c>: the totals of all that has a GUID, in HAProxy's format. Rates, ages
-/// and the counts of health checks start afresh.
+/// Implements <c>stats-file</c> and <c>dump stats-file</c>: the totals of every object that has a GUID, in HAProxy's
+/// format. Rates, ages and the counts of health checks are not saved.
 /// </summary>
 internal static class StatsFile
 {
@@ -29,7 +29,8 @@ internal static class StatsFile
             $"{one.Guid},{string.Join(',', Columns.Values.Select(c => state.Counters.Sum(one.Entity, c)))},\n"))));
 
     /// <summary>
-    /// Before the shards run. A file that is missing or damaged causes warnings, and the start continues.
+    /// Loads the counters before the shards run, and returns warnings. A missing or damaged file does not stop the
+    /// start.
     /// </summary>
     public static List<string> Load(BalancerState state, string path)
     {
@@ -80,14 +81,21 @@ internal static class StatsFile
     {
         var proxies = state.Config.Proxies;
         var counters = state.Counters;
-        var all = side == "#be"
-            ? proxies.Where(static p => p.HasBackend).SelectMany(
+        IEnumerable<(string?, int)> all;
+        if (side == "#be")
+        {
+            all = proxies.Where(static p => p.HasBackend).SelectMany(
                 p => p.Servers.Select(s => (s.Guid, counters.Server(s.Index)))
-                    .Append((p.Guid, counters.Backend(p.Index))))
-            : proxies.Where(static p => p.HasFrontend).Select(p => (p.Guid, counters.Frontend(p.Index))).Concat(
-                state.Config.Binds.GroupBy(static b => b.GuidPrefix).SelectMany(
-                    line => line.Select((b, i) =>
-                        (line.Key is null ? null : $"{line.Key}-{i}", counters.Bind(b.Index)))));
+                    .Append((p.Guid, counters.Backend(p.Index))));
+        }
+        else
+        {
+            var frontends = proxies.Where(static p => p.HasFrontend).Select(p => (p.Guid, counters.Frontend(p.Index)));
+            var listeners = state.Config.Binds.GroupBy(static b => b.GuidPrefix).SelectMany(
+                line => line.Select((b, i) => (line.Key is null ? null : $"{line.Key}-{i}", counters.Bind(b.Index))));
+            all = frontends.Concat(listeners);
+        }
+
         return all.Where(static one => one.Item1 is not null).Select(static one => (one.Item1!, one.Item2));
     }
 }

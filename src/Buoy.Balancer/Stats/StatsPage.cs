@@ -6,8 +6,10 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Stats;
 
-/// <summary>The statistics page: the columns that HAProxy users know, in a layout of our own. Its scripts
-/// keep the reader's place over a refresh, show tooltips on a phone, and fetch the cluster's state.</summary>
+/// <summary>
+/// The statistics page: the columns that HAProxy users know, in Buoy's own layout. Its scripts keep the scroll position
+/// over a refresh, show tooltips on a phone, and fetch the cluster's state.
+/// </summary>
 internal static class StatsPage
 {
     private const string Style = """
@@ -43,7 +45,9 @@ internal static class StatsPage
         #buoy-tip{position:fixed;inset:auto 0 0;padding:.6rem 1rem;background:var(--card);white-space:pre-line}
         """;
 
-    /// <summary>A refresh would put tables that are wider than the window back to their beginning.</summary>
+    /// <summary>
+    /// Restores the scroll positions, since a refresh would scroll wide tables back to their beginning.
+    /// </summary>
     private const string KeepPlace = """
         <script>{const k="place"+location.pathname,t=()=>[...document.querySelectorAll(".wrap")];
         const p=JSON.parse(sessionStorage.getItem(k)||"[]");
@@ -52,14 +56,15 @@ internal static class StatsPage
         ()=>sessionStorage.setItem(k,JSON.stringify([scrollY,...t().map(w=>w.scrollLeft)])))}</script>
         """;
 
-    /// <summary>A finger cannot rest on a cell as a pointer does.</summary>
+    /// <summary>Shows a cell's tooltip on a tap, since a touch screen has no pointer that could hover.</summary>
     private const string TipOnTap = """
         <div id="buoy-tip" hidden></div><script>document.body.onclick=e=>{const t=document.getElementById("buoy-tip");
         t.hidden=!(t.textContent=e.target.matches("td")?e.target.title:"")}</script>
         """;
 
     /// <summary>
-    /// The last panel holds the place of the next, so the tables do not jump; it turns grey if the next one is late.
+    /// Fetches the cluster panel. The previous panel is shown meanwhile, so that the tables do not jump, and it turns
+    /// grey if the new one is late.
     /// </summary>
     private const string Cluster = """
         <div id="buoy-cluster"></div><script>{const c=document.getElementById("buoy-cluster"),l=location;
@@ -117,15 +122,20 @@ internal static class StatsPage
         s.Append($"<nav><a href=\"{uri}\">Refresh now</a>");
         if (stats.Refresh is > 0)
         {
-            s.Append(
-                wanted.NoRefresh ? $"<a href=\"{uri}\">Enable refresh</a>"
-                    : $"<a href=\"{uri};norefresh\">Disable refresh</a>");
+            if (wanted.NoRefresh)
+            {
+                s.Append($"<a href=\"{uri}\">Enable refresh</a>");
+            }
+            else
+            {
+                s.Append($"<a href=\"{uri};norefresh\">Disable refresh</a>");
+            }
         }
 
         s.Append(
             $"<a href=\"{uri};up\">Hide what is down</a>").Append(
             $"<a href=\"{uri};csv\">CSV</a><a href=\"{uri};json\">JSON</a></nav>\n");
-        if (StatsAdmin.Message(wanted.Result) is var (kind, html))
+        if (StatsAdmin.Message(wanted.Result) is (string kind, string html))
         {
             s.Append($"<p class=\"result {kind}\"><a href=\"{uri}\" title=\"Remove this message\">[X]</a> ")
                 .Append($"<span class=\"s\">{html}</span></p>\n");
@@ -231,7 +241,8 @@ internal static class StatsPage
             return "";
         }
 
-        return $"<input class='{Text(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" value=\"{Text(r["svname"]!)}\">";
+        return $"<input class='{Text(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" "
+            + $"value=\"{Text(r["svname"]!)}\">";
     }
 
     private static string Name(StatRow r) => r.Type switch
@@ -244,10 +255,14 @@ internal static class StatsPage
     private static string Class(StatRow r)
     {
         string status = r["status"] ?? "";
-        string kind =
-            status.StartsWith("MAINT", StringComparison.Ordinal) || status is "no check" or "STOP" or "PAUSED" ? "off"
-            : status.StartsWith("DOWN", StringComparison.Ordinal) ? "down"
-            : status is "UP" or "OPEN" ? "up" : "half";
+        string kind = status switch
+        {
+            "no check" or "STOP" or "PAUSED" => "off",
+            "UP" or "OPEN" => "up",
+            _ when status.StartsWith("MAINT", StringComparison.Ordinal) => "off",
+            _ when status.StartsWith("DOWN", StringComparison.Ordinal) => "down",
+            _ => "half",
+        };
         return r.Type == StatObject.Server ? kind : kind + " total";
     }
 
@@ -265,11 +280,15 @@ internal static class StatsPage
     {
         "status" when r.Type != StatObject.Frontend && r["lastchg"] is { } c => $"{Ago(c)} {r["status"]}",
         "status" => r["status"] ?? "",
-        "check" when r["check_status"] is { } check => check + (r["check_code"] is { } code ? "/" + code : "")
-            + (r["check_duration"] is { } ms ? $" in {ms}ms" : ""),
+        "check" when r["check_status"] is { } check => LastCheck(r, check),
         "weight" when r["uweight"] is { } wanted => $"{r["weight"]}/{wanted}",
         "check" => "",
-        "lastsess" => r["lastsess"] is { } l ? l == "-1" ? "?" : Ago(l) : "",
+        "lastsess" => r["lastsess"] switch
+        {
+            null => "",
+            "-1" => "?",
+            string seconds => Ago(seconds),
+        },
         "downtime" => r["downtime"] is { } d ? Ago(d) : "",
         "act" when r.Type == StatObject.Server => r["act"] == "1" ? "Y" : "-",
         "bck" when r.Type == StatObject.Server => r["bck"] == "1" ? "Y" : "-",
@@ -278,7 +297,14 @@ internal static class StatsPage
         _ => r[StatFields.Position[field]] ?? "",
     };
 
-    /// <summary>Seconds in the two largest units.</summary>
+    private static string LastCheck(StatRow r, string status)
+    {
+        string codeText = r["check_code"] is { } code ? "/" + code : "";
+        string durationText = r["check_duration"] is { } ms ? $" in {ms}ms" : "";
+        return status + codeText + durationText;
+    }
+
+    /// <summary>Formats a number of seconds in its two largest units.</summary>
     private static string Ago(string seconds)
     {
         var t = TimeSpan.FromSeconds(long.Parse(seconds, CultureInfo.InvariantCulture));
@@ -291,9 +317,7 @@ internal static class StatsPage
         };
     }
 
-    /// <summary>
-    /// Text with what HTML would take for its own as references; bytes beyond ASCII stay as they are.
-    /// </summary>
+    /// <summary>Escapes the characters that are special in HTML. Bytes beyond ASCII stay as they are.</summary>
     private static string Text(string s)
     {
         if (s.AsSpan().IndexOfAny("&<>\"'") < 0)

@@ -2,13 +2,14 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.StickTables;
 
-/// <summary><c>stick-table …</c> (configuration manual 4.2).</summary>
+/// <summary>Parses <c>stick-table …</c> (configuration manual 4.2).</summary>
 internal static class StickParser
 {
     private const int DefaultLength = 32;
 
     /// <summary>
-    /// The words from <paramref name="first"/> on; <paramref name="line"/> is what messages call the line.
+    /// Parses the arguments from index <paramref name="first"/> on. <paramref name="line"/> is the name of the line in
+    /// error messages.
     /// </summary>
     public static StickTableConfig? Parse(ParseContext context, int first, string line)
     {
@@ -40,10 +41,6 @@ internal static class StickParser
                         if (length <= 0)
                         {
                             value = context[i + 3];
-                        }
-
-                        if (length <= 0)
-                        {
                             type = null;
                         }
 
@@ -160,17 +157,29 @@ internal static class StickParser
     {
         foreach (var table in tables.Where(static t => t.CopyName is not null))
         {
-            string? error = find(table.CopyName!) is not { } target ? "does not exist"
-                : target.CopyName is not null && !ReferenceEquals(target, table) ? "has a 'write-to' itself"
-                : (target.Type, target.Length) != (table.Type, table.Length) ? "has another type or length" : null;
-            if (error is not null)
+            if (CopyError(table, find(table.CopyName!)) is { } error)
             {
                 context.AlertAt(table.Place, $"'write-to' : the table '{table.CopyName}' {error}.");
             }
         }
     }
 
-    /// <summary>A number with k, m or g for powers of 1024; it ends where 32 bits do.</summary>
+    private static string? CopyError(StickTableConfig table, StickTableConfig? target)
+    {
+        if (target is null)
+        {
+            return "does not exist";
+        }
+
+        if (target.CopyName is not null && !ReferenceEquals(target, table))
+        {
+            return "has a 'write-to' itself";
+        }
+
+        return (target.Type, target.Length) != (table.Type, table.Length) ? "has another type or length" : null;
+    }
+
+    /// <summary>Parses a number with an optional k, m or g for powers of 1024. It must fit into 32 bits.</summary>
     private static bool Size(string text, out int size, out char wrong)
     {
         long number = Units.Size(text, out string rest);

@@ -6,9 +6,9 @@ using Buoy.Service.Placing;
 namespace Buoy.Cluster.Controller.Validation;
 
 /// <summary>
-/// The plan while the scheduler fails. A restarted daemon adopts its floating IPs and balancers when it probes them,
-/// and until then nobody renews their leases. A probe starts and moves nothing, and the adoption checks for another
-/// owner as it does after any restart. Other resources run on without a daemon.
+/// The fallback transition while the scheduler fails. A restarted daemon adopts its floating IPs and balancers when it
+/// probes them, and until then nobody renews their leases. A probe starts and moves nothing, and the adoption checks
+/// for another owner as it does after any restart. Other resources keep running without a daemon.
 /// </summary>
 internal static class AdoptionProbes
 {
@@ -31,9 +31,17 @@ internal static class AdoptionProbes
         return new() { Synapses = [.. probes.Select(static (a, i) => new Synapse(i, 0, a with { Id = i + 1 }, []))] };
     }
 
-    /// <summary>Only the scheduler can choose among values, or number the instances of a clone.</summary>
-    private static bool IsPlain(CibPrimitive p) =>
-        p.Parameters.All(static values => values.All(v => !v.HasRule && v.Value == values.First().Value))
-        && p.Element.Ancestors().All(a => a.Name.LocalName is not ("master" or "bundle")
-            && (a.Name != "clone" || (p.IsBalancer && !EarlyTakeoverRules.IsSpecial(a))));
+    /// <summary>
+    /// Returns whether a resource can be probed without the scheduler. Only the scheduler can choose among several
+    /// values of a parameter, or number the instances of a clone.
+    /// </summary>
+    private static bool IsPlain(CibPrimitive p)
+    {
+        bool hasFixedValues = p.Parameters.All(
+            static values => values.All(v => !v.HasRule && v.Value == values.First().Value));
+        return hasFixedValues && p.Element.Ancestors().All(IsPlainParent);
+
+        bool IsPlainParent(XElement parent) => parent.Name.LocalName is not ("master" or "bundle")
+            && (parent.Name != "clone" || (p.IsBalancer && !EarlyTakeoverRules.IsSpecial(parent)));
+    }
 }
