@@ -2,21 +2,22 @@ using System.Text.Json.Serialization;
 
 namespace Buoy.Control;
 
-/// <summary>Commands of the attribute manager (attrd_updater(8)); each says its arguments and its output.</summary>
+/// <summary>
+/// The commands of the attribute manager (attrd_updater(8)), each documented with its arguments and its output.
+/// </summary>
 public static class AttributeCommand
 {
     /// <summary>
-    /// Arguments <c>name</c>; <c>value</c> (absent: unset it; <c>value++</c> and <c>value+=N</c> count); <c>node</c>
-    /// (default: this one); <c>delay</c> in ms: new dampening of the attribute; <c>keep</c>: only the dampening
-    /// changes; <c>private</c>: never in the CIB, if the attribute is new; <c>set</c>: id of the attribute set.
-    /// With <c>pattern</c> in place of the name: each attribute that matches.
-    /// Answered when every member knows it.
+    /// Sets the attribute <c>name</c>, or each one that matches <c>pattern</c>, to <c>value</c>. Without a value it is
+    /// unset; <c>value++</c> and <c>value+=N</c> increment it. <c>node</c> defaults to this node. <c>delay</c> sets the
+    /// dampening in ms, and with <c>keep</c> only the dampening changes. <c>private</c> keeps a new attribute out of
+    /// the CIB. <c>set</c> is the id of the attribute set. The response comes when every member knows the change.
     /// </summary>
     public const string Update = "attribute-update";
 
     /// <summary>
-    /// Argument <c>name</c>. Output: JSON list of <see cref="AttributeValue"/>, a line per node that has a value;
-    /// status <see cref="ControlStatus.NoSuchObject"/> where nobody ever set one.
+    /// Reads the attribute <c>name</c>. The output is a JSON list of <see cref="AttributeValue"/>, with an entry for
+    /// each node that has a value. The status is <see cref="ControlStatus.NoSuchObject"/> if it was never set.
     /// </summary>
     public const string Query = "attribute-query";
 

@@ -17,8 +17,9 @@ public sealed class ControlClient : IDisposable
     private ControlClient(Socket socket) => _socket = socket;
 
     /// <summary>Connects to the daemon of this node, or returns null where none answers.</summary>
-    /// <param name="patience">Longest wait for an answer; zero: for ever, since some are given when the work is
-    /// done.</param>
+    /// <param name="patience">
+    /// The longest wait for a response. Zero waits forever, since some responses come only when the work is done.
+    /// </param>
     public static ControlClient? TryConnect(string? path = null, TimeSpan patience = default)
     {
         var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -36,16 +37,19 @@ public sealed class ControlClient : IDisposable
         }
     }
 
-    /// <summary>The names by which these commands change the CIB. The history tells their moves by them.</summary>
+    /// <summary>
+    /// The client names under which <c>buoy move</c> and <c>buoy drill</c> change the CIB. The failover history
+    /// recognizes their moves by these names.
+    /// </summary>
     public const string Move = "buoy-move", Drill = "buoy-drill";
 
-    /// <summary>Whether this user lacks the right to connect to the daemon.</summary>
+    /// <summary>Whether this user has no permission to connect to the daemon.</summary>
     public static bool IsDenied() => Absence()?.StartsWith(Denied, StringComparison.Ordinal) == true;
 
     /// <summary>Why a connection has failed, in the words of strerror(3).</summary>
     public static string ConnectError() => IsDenied() ? Denied : "Connection refused";
 
-    /// <summary>Why no daemon answers and what to do, in one line; null where one does.</summary>
+    /// <summary>Returns one line that says why no daemon answers and what to do, or null if one does answer.</summary>
     public static string? Absence(string? path = null)
     {
         path ??= ControlPaths.Socket;
@@ -72,8 +76,8 @@ public sealed class ControlClient : IDisposable
     }
 
     /// <summary>
-    /// Sends a request and waits for its answer. A daemon that goes away gives
-    /// <see cref="ControlStatus.NotConnected"/>.
+    /// Sends a request and waits for its response. The status is <see cref="ControlStatus.NotConnected"/> if the
+    /// connection to the daemon is lost.
     /// </summary>
     public ControlResponse Call(ControlRequest request)
     {

@@ -14,11 +14,13 @@ public sealed record ControlRequest(string Command, IReadOnlyDictionary<string, 
 
 /// <summary>The daemon's answer.</summary>
 /// <param name="Status">0, or an exit status of Pacemaker's tools (<see cref="ControlStatus"/>).</param>
-/// <param name="Output">What was asked for: XML, JSON or text, by the command.</param>
-/// <param name="Error">For a person, in one or several lines. With status 0 it is a warning.</param>
+/// <param name="Output">The output, which is XML, JSON or text depending on the command.</param>
+/// <param name="Error">A message for the user, of one or more lines. With status 0 it is a warning.</param>
 public sealed record ControlResponse(int Status, string Output = "", string? Error = null)
 {
-    /// <summary>The tool prints the first one's label.</summary>
+    /// <summary>
+    /// Appends warnings. The first line gets no "WARNING:" label here, because the tool prints that one.
+    /// </summary>
     public ControlResponse WithWarnings(IReadOnlyList<string> more)
     {
         if (more.Count == 0)
@@ -30,52 +32,58 @@ public sealed record ControlResponse(int Status, string Output = "", string? Err
     }
 }
 
-/// <summary>Names of the daemon's commands. Each says its arguments, its body and its output.</summary>
+/// <summary>The names of the daemon's commands, each documented with its arguments, its body and its output.</summary>
 public static class ControlCommand
 {
     /// <summary>No arguments. Output: the whole live <c>cib</c> element, status section included.</summary>
     public const string CibQuery = "cib-query";
 
     /// <summary>
-    /// Body: a list of <c>CibOperation</c> (JSON, Buoy.Cib). Argument <c>expect</c> (optional): admin_epoch.epoch that
-    /// the CIB must still have, else status <see cref="ControlStatus.OldData"/>. Answered when this node applied it;
-    /// a daemon that has just started waits for the other nodes first, two seconds at most.
-    /// Argument <c>client</c>: the tool's name, for <c>update-client</c>. Refused with
-    /// <see cref="ControlStatus.NotSupported"/> and one line per reason when the scheduler cannot honour the result.
+    /// Changes the CIB. The body is a JSON list of <c>CibOperation</c> (Buoy.Cib). The optional argument <c>expect</c>
+    /// is the admin_epoch.epoch that the CIB must still have, or else the status is
+    /// <see cref="ControlStatus.OldData"/>. The argument <c>client</c> is the tool's name, for <c>update-client</c>.
+    /// The response comes when this node has applied the change; a daemon that has just started first waits up to two
+    /// seconds for the other nodes. If the scheduler cannot honour the result, the change is refused with
+    /// <see cref="ControlStatus.NotSupported"/> and one line per reason.
     /// </summary>
     public const string CibApply = "cib-apply";
 
-    /// <summary>Argument <c>id</c>, or all. Output: the losing version as XML; nothing for a deletion.</summary>
+    /// <summary>
+    /// Outputs the losing version of the merge conflict <c>id</c>, or of all conflicts, as XML. A deletion has no
+    /// output.
+    /// </summary>
     public const string ShowConflict = "show-conflict";
 
-    /// <summary>Argument <c>id</c>, or all. Every node forgets the conflict and its losing version.</summary>
+    /// <summary>
+    /// Makes every node forget the merge conflict <c>id</c>, or all conflicts, along with the losing version.
+    /// </summary>
     public const string DismissConflict = "dismiss-conflict";
 
     /// <summary>No arguments. Output: JSON <see cref="MembershipReport"/>.</summary>
     public const string Membership = "membership";
 
     /// <summary>
-    /// Arguments <c>resource</c> (optional), <c>node</c> (optional). Forgets failures and operation history, and probes
-    /// anew.
+    /// Forgets failures and operation history, and probes again. The arguments <c>resource</c> and <c>node</c> are
+    /// optional.
     /// </summary>
     public const string Cleanup = "cleanup";
 
     /// <summary>
-    /// Argument <c>timeout</c> seconds. Answered when the cluster is idle (no transition running), status Timeout (124)
-    /// else.
+    /// Responds when the cluster is idle (no transition is running), or with status Timeout (124) after <c>timeout</c>
+    /// seconds.
     /// </summary>
     public const string WaitIdle = "wait-idle";
 
     /// <summary>Output: JSON list of failover records, newest last.</summary>
     public const string History = "history";
 
-    /// <summary>Argument <c>resource</c>. Output: why it is where it is, text.</summary>
+    /// <summary>Outputs a text that explains why <c>resource</c> is placed where it is.</summary>
     public const string Explain = "explain";
 
     /// <summary>
-    /// Arguments <c>resource</c> (absent: all), <c>local</c> (only on this node). The programs load their changed
-    /// configuration without losing a connection. Output: a line for each node; status Error where one keeps its former
-    /// configuration.
+    /// Makes the programs of <c>resource</c>, or of all resources, load their changed configuration without losing a
+    /// connection. With <c>local</c> it acts only on this node. The output has a line for each node. The status is
+    /// Error if a node keeps its previous configuration.
     /// </summary>
     public const string ReloadResource = "reload-resource";
 
@@ -90,31 +98,40 @@ public static class ControlCommand
     /// </summary>
     public const string MapList = "cmap-list";
 
-    /// <summary>Arguments <c>key</c>, <c>type</c>, <c>value</c>. Error: Corosync's name of it.</summary>
+    /// <summary>
+    /// Sets the cmap key <c>key</c> to <c>value</c> of <c>type</c>. An error is given by its Corosync name (CS_ERR_…).
+    /// </summary>
     public const string MapSet = "cmap-set";
 
-    /// <summary>Argument <c>key</c>. Error: Corosync's name of it.</summary>
+    /// <summary>Deletes the cmap key <c>key</c>. An error is given by its Corosync name (CS_ERR_…).</summary>
     public const string MapDelete = "cmap-delete";
 
-    /// <summary>Output: JSON list of <see cref="GroupEntry"/>: processes in groups, all nodes'.</summary>
+    /// <summary>
+    /// Outputs the members of the process groups on all nodes, as a JSON list of <see cref="GroupEntry"/>.
+    /// </summary>
     public const string GroupList = "cpg-list";
 
-    /// <summary>Argument <c>node</c>: the daemon of that member ends at once (corosync-cfgtool -k).</summary>
+    /// <summary>Makes the daemon of the member <c>node</c> exit at once (corosync-cfgtool -k).</summary>
     public const string KillNode = "kill-node";
 
-    /// <summary>The log files are opened anew (corosync-cfgtool -L).</summary>
+    /// <summary>Reopens the log files (corosync-cfgtool -L).</summary>
     public const string ReopenLogs = "reopen-logs";
 
     /// <summary>
-    /// Addresses that were moved and still have connections where they were. Output: JSON list of
-    /// <see cref="DrainReport"/>. Argument <c>limit</c>: this node's, of <c>resource</c> or all, end after so many ms.
+    /// Outputs the floating IPs that have moved and still drain connections on their previous node, as a JSON list of
+    /// <see cref="DrainReport"/>. With <c>limit</c>, this node closes its draining connections, of <c>resource</c> or
+    /// of all, after that many ms.
     /// </summary>
     public const string Drain = "drain";
 
-    /// <summary>Argument <c>node</c>, by id: that node serves the body, such as a drill's probes.</summary>
+    /// <summary>
+    /// Forwards the body, such as a drill's probes, to the node whose id is the argument <c>node</c>.
+    /// </summary>
     public const string Probe = "probe";
 
-    /// <summary>Argument <c>clients</c>: a network whose connections all members close. Output: a line each.</summary>
+    /// <summary>
+    /// Makes all members close the connections from the network <c>clients</c>. The output has a line for each member.
+    /// </summary>
     public const string Disconnect = "disconnect";
 
     /// <summary>Keeps servers in the argument <c>state</c>. The body has one BACKEND/SERVER per line.</summary>
@@ -140,10 +157,10 @@ public static class ControlStatus
     public const int Timeout = 124;
 }
 
-/// <summary>Where the daemon and its tools meet. BUOY_RUN in the environment replaces /run/buoy.</summary>
+/// <summary>The paths that the daemon and its tools share. BUOY_RUN in the environment replaces /run/buoy.</summary>
 public static class ControlPaths
 {
-    /// <summary>Folder of sockets and pid files.</summary>
+    /// <summary>The directory of sockets and pid files.</summary>
     public static string RunDirectory
     {
         get
@@ -160,12 +177,14 @@ public static class ControlPaths
     /// <summary>The daemon's control socket.</summary>
     public static string Socket => Path.Combine(RunDirectory, "cluster.sock");
 
-    /// <summary>The same for the group <see cref="ReaderGroup"/>. It refuses every change.</summary>
+    /// <summary>
+    /// The read-only control socket, for the group <see cref="ReaderGroup"/>. It refuses every change.
+    /// </summary>
     public static string ReadSocket => Path.Combine(RunDirectory, "read.sock");
 
     public const string ReaderGroup = "buoy-read";
 
-    /// <summary>This is Buoy's image, which has no systemd and no shell.</summary>
+    /// <summary>Whether this process runs in Buoy's container image, which has no systemd and no shell.</summary>
     public static bool IsPod => Environment.GetEnvironmentVariable("BUOY_POD") == "1";
 }
 
@@ -194,89 +213,112 @@ public sealed record MembershipReport
     public required IReadOnlyList<LinkReport> Links { get; init; }
     public required IReadOnlyDictionary<string, long> Counters { get; init; }
 
-    /// <summary>Null: connections do not outlive a node here, or the daemon is older.</summary>
+    /// <summary>
+    /// The protected connections of each floating IP. Null if protection is not in use, or the daemon is an older
+    /// release.
+    /// </summary>
     public IReadOnlyList<ProtectionReport>? Protection { get; init; }
 
-    /// <summary>Null: the daemon is older.</summary>
+    /// <summary>Why connections are not protected. Null if the daemon is an older release.</summary>
     public ProtectionDetails? ProtectionDetails { get; init; }
 
-    /// <summary>One for each floating IP that has a standby. Null: the daemon is older.</summary>
+    /// <summary>
+    /// One entry for each floating IP that has a passive node. Null if the daemon is an older release.
+    /// </summary>
     public IReadOnlyList<TakeoverReport>? Takeovers { get; init; }
 
-    /// <summary>Null: no built-in balancer is configured, or the daemon is older.</summary>
+    /// <summary>
+    /// How the nodes' balancers differ. Null if no built-in balancer is configured, or the daemon is an older release.
+    /// </summary>
     public SharingReport? Sharing { get; init; }
 
-    /// <summary>By floating IP's resource, the node that answers for it. The CIB learns of a takeover later.</summary>
+    /// <summary>
+    /// The node that currently owns each floating IP, by resource id. The CIB learns of a takeover only later.
+    /// </summary>
     public IReadOnlyDictionary<string, string>? Serving { get; init; }
 
-    /// <summary>One for each floating IP and node that has it. Nodes with 0.3.0 or earlier give none.</summary>
+    /// <summary>
+    /// One entry for each floating IP and node that has it. Nodes with release 0.3.0 or earlier send none.
+    /// </summary>
     public IReadOnlyList<TrafficReport>? Traffic { get; init; }
 
-    /// <summary>What corosync-qdevice-tool prints; null: there is no quorum device.</summary>
+    /// <summary>What corosync-qdevice-tool prints, or null if there is no quorum device.</summary>
     public DeviceReport? Device { get; init; }
 
-    /// <summary>Null: no witness is configured, or the daemon is older.</summary>
+    /// <summary>Null if no witness is configured, or the daemon is an older release.</summary>
     public WitnessReport? Witness { get; init; }
 
-    /// <summary>Null: the daemon is older.</summary>
+    /// <summary>The configuration changes that lost in a merge. Null if the daemon is an older release.</summary>
     public IReadOnlyList<ConflictReport>? Conflicts { get; init; }
 
-    /// <summary>Of all members. Null: the daemon is older.</summary>
+    /// <summary>The faults of all members. Null if the daemon is an older release.</summary>
     public IReadOnlyList<FaultReport>? Faults { get; init; }
 
-    /// <summary>One for each member. Null: fencing is off, or this daemon is 0.8.0 or earlier.</summary>
+    /// <summary>
+    /// How each member would be fenced. Null if fencing is off, or the daemon is release 0.8.0 or earlier.
+    /// </summary>
     public IReadOnlyList<FencingPreview>? Fencing { get; init; }
 
-    /// <summary>Of all members but those with 0.6.0 or earlier.</summary>
+    /// <summary>The diagnostics of all members, except those with release 0.6.0 or earlier.</summary>
     public IReadOnlyList<NodeDiagnostics>? Evidence { get; init; }
 
-    /// <summary>Of all members but those with 0.7.0 or earlier.</summary>
+    /// <summary>The probe results of all members, except those with release 0.7.0 or earlier.</summary>
     public IReadOnlyList<NodeProbes>? Probes { get; init; }
 
-    /// <summary>Of the last few seconds. Null: the daemon is older.</summary>
+    /// <summary>
+    /// The hosts whose ring datagrams were dropped in the last few seconds. Null if the daemon is an older release.
+    /// </summary>
     public IReadOnlyList<RefusedSender>? Refused { get; init; }
 
-    /// <summary>The members without any one of which the others keep quorum. Null: Corosync or 0.7.0 counts.</summary>
+    /// <summary>
+    /// The members of which any one can be lost without losing quorum. Null if the votes are counted by Corosync, or by
+    /// release 0.7.0.
+    /// </summary>
     public IReadOnlyList<uint>? Dispensable { get; init; }
 
     public MemberReport? Member(string? name) => Members.FirstOrDefault(m => m.Name == name);
 
-    /// <summary>By the ring's votes. A witness decides otherwise.</summary>
+    /// <summary>
+    /// Whether the other nodes keep quorum without this one, by the ring's votes alone. A witness is not considered.
+    /// </summary>
     public bool IsQuorateWithout(string node) =>
         Dispensable?.Contains(Member(node)?.NodeId ?? 0) ?? TotalVotes - Member(node)?.Votes >= Quorum;
 }
 
 /// <summary>A host whose ring datagrams arrive and are dropped.</summary>
-/// <param name="IsKey">Its key differs. False: its cluster name or its crypto settings do.</param>
+/// <param name="IsKey">True if its key differs, and false if its cluster name or its crypto settings do.</param>
 public sealed record RefusedSender(string Address, bool IsKey);
 
 /// <summary>A change of the configuration that lost in a merge. It has no values, so anybody may read it.</summary>
 public sealed record ConflictReport(string Id, string Subject, bool IsDeletion, string Node, string User, long At);
 
-/// <summary>How the node stands with its quorum device, in short and in full.</summary>
+/// <summary>The status of the node's quorum device, as a short and as a long text.</summary>
 public sealed record DeviceReport(string Short, string Long);
 
-/// <summary>How the node stands with the cluster's witness.</summary>
+/// <summary>The node's state with respect to the cluster's witness.</summary>
 /// <param name="State">
-/// together: the ring is whole; absent: and nobody reaches the witness; granted, long, refused, unreached: this node is
-/// without the other, and has the right to go on, has it without the witness too, has it not, does not reach the
-/// witness; unused: there are not two nodes.
+/// "together": the ring has both nodes. "absent": it has both, but neither reaches the witness. "unused": the cluster
+/// does not have two nodes. A node that has lost the other is "granted" if it has permission to go on, "long" if it has
+/// that even without the witness, "refused" if it has no permission, and "unreached" if it does not reach the witness.
 /// </param>
-/// <param name="Members">Who reaches it, as the members said.</param>
+/// <param name="Members">Which members reach the witness, by their own reports.</param>
 public sealed record WitnessReport(string Host, string State, IReadOnlyList<WitnessMemberReport> Members);
 
 /// <summary>Whether a member reaches the witness.</summary>
 public sealed record WitnessMemberReport(string Node, bool Reaches);
 
 /// <summary>How soon a standby would take a floating IP over if the active node died now.</summary>
-/// <param name="Obstacle">Why not sooner; null: nothing delays it.</param>
-/// <param name="IsConfigured">The obstacle is part of the configuration, and no fault.</param>
+/// <param name="Obstacle">What delays the takeover, or null if nothing does.</param>
+/// <param name="IsConfigured">Whether the obstacle follows from the configuration, and so is not a fault.</param>
 public sealed record TakeoverReport(string Resource, string Node, int Ms, string? Obstacle, bool IsConfigured)
 {
-    /// <summary>Begins the obstacle of a node on which the cluster would not start the floating IP.</summary>
+    /// <summary>The prefix of the obstacle of a node on which the cluster would not start the floating IP.</summary>
     public const string NoTarget = "it is not the failover target";
 
-    /// <summary>The obstacle comes from the standby as text, also from earlier releases. Only this reads it.</summary>
+    /// <summary>
+    /// Classifies the obstacle. The passive node sends it as text, as earlier releases do too, and only this property
+    /// parses it.
+    /// </summary>
     [JsonIgnore]
     public TakeoverObstacle Kind => Obstacle?.Split(' ') switch
     {
@@ -297,18 +339,24 @@ public enum TakeoverObstacle
 
 /// <summary>Open connections of a floating address.</summary>
 /// <param name="Node">The node that serves them.</param>
-/// <param name="Protected">Of these, those that go on if that node is lost.</param>
+/// <param name="Protected">How many of the open connections would survive the loss of that node.</param>
 public sealed record ProtectionReport(string Address, string Node, int Protected, int Open);
 
-/// <summary>Why connections would end with their node.</summary>
-/// <param name="Default">On this node, for a floating IP without the parameter: auto, on or off.</param>
+/// <summary>Why connections would be lost with their node.</summary>
+/// <param name="Default">
+/// This node's protection mode for a floating IP that does not set the parameter: auto, on or off.
+/// </param>
 /// <param name="Lacks">The members that could not continue connections, where protection is wanted.</param>
 /// <param name="Reasons">The open connections that are not protected.</param>
-/// <param name="IsQuiet">No member is able, and no parameter asks for protection: the lacks are no fault.</param>
+/// <param name="IsQuiet">
+/// True if no member could continue connections and no parameter asks for protection. That is then not a fault.
+/// </param>
 public sealed record ProtectionDetails(
     string Default, IReadOnlyList<ProtectionGapReport> Lacks, IReadOnlyList<UnprotectedReport> Reasons, bool IsQuiet)
 {
-    /// <summary>What the running balancers have found; null: none has reported, as up to release 0.5.0.</summary>
+    /// <summary>
+    /// What the running balancers have found. Null if none has reported, as is the case up to release 0.5.0.
+    /// </summary>
     public IReadOnlyList<BackendReport>? Backends { get; init; }
 
     /// <summary>The members that continue connections and send no such report, so they run 0.5.0 or older.</summary>
@@ -316,7 +364,7 @@ public sealed record ProtectionDetails(
 }
 
 /// <summary>A section of haproxy.cfg through which a node's balancer protects no connection, for one reason.</summary>
-/// <param name="Address">The floating IP; empty: all.</param>
+/// <param name="Address">The floating IP, or an empty string for all of them.</param>
 /// <param name="Reason">A label as in <see cref="UnprotectedReport"/>, or <see cref="Keywords"/>.</param>
 /// <param name="Subject">The keywords, or else the address of a server.</param>
 public sealed record BackendReport(
@@ -328,7 +376,7 @@ public sealed record BackendReport(
 /// <summary>A member that could not continue another node's connections, and why.</summary>
 public sealed record ProtectionGapReport(string Node, string Lack);
 
-/// <summary>Open connections of a floating IP that would end with their node, for one reason.</summary>
+/// <summary>The open connections of a floating IP that are unprotected for one reason.</summary>
 /// <param name="Reason">A label for metrics.</param>
 /// <param name="Text">The reason for operators.</param>
 public sealed record UnprotectedReport(string Address, string Node, string Reason, int Connections, string Text);
@@ -337,7 +385,7 @@ public sealed record UnprotectedReport(string Address, string Node, string Reaso
 public sealed record MemberReport(uint NodeId, string Name, int Votes, bool Present, bool Local,
     IReadOnlyList<string> Addresses)
 {
-    /// <summary>corosync.conf need not name its nodes.</summary>
+    /// <summary>The node's name, or its first address if corosync.conf gives it no name.</summary>
     [JsonIgnore]
     public string NameOrAddress
     {
@@ -357,38 +405,42 @@ public sealed record MemberReport(uint NodeId, string Name, int Votes, bool Pres
 public sealed record LinkReport(int LinkId, string Transport, string Address, IReadOnlyList<LinkPeerReport> Peers);
 
 /// <summary>
-/// State of a peer on a link: localhost, connected, disconnected; and the path's MTU, 0 where it is not known.
+/// A peer's state on a link (localhost, connected or disconnected), and the path's MTU, which is 0 if unknown.
 /// </summary>
 public sealed record LinkPeerReport(uint NodeId, string State, int Mtu = 0);
 
-/// <summary>A key of cmap: i8 … u64, flt, dbl, str, bin (hexadecimal digits).</summary>
+/// <summary>
+/// A cmap key and its value. The type is one of i8 … u64, flt, dbl, str and bin (hexadecimal digits).
+/// </summary>
 public sealed record MapEntry(string Key, string Type, string Value);
 
 /// <summary>A process in a group; each character of the group's name is one byte.</summary>
 public sealed record GroupEntry(string Group, uint ProcessId, uint NodeId);
 
-/// <summary>An address that was moved, and the node that still serves its old connections.</summary>
-/// <param name="Node">Its name.</param>
-/// <param name="LeftMs">When they are ended, at the latest.</param>
-/// <param name="Answers">No successor is ready: the node still answers for the address.</param>
-/// <param name="Clients">Addresses of the clients, a few where there are many; null: an older daemon's.</param>
+/// <summary>A floating IP that was moved, and the node that still serves its draining connections.</summary>
+/// <param name="Node">The name of that node.</param>
+/// <param name="LeftMs">The longest time until the connections are closed.</param>
+/// <param name="Answers">Whether the node still answers ARP for the address, because no successor is ready.</param>
+/// <param name="Clients">
+/// The clients' addresses, or a few of them if there are many. Null if the daemon is an older release.
+/// </param>
 public sealed record DrainReport(
     string Resource, string Node, int Connections, long LeftMs, bool Answers, IReadOnlyList<string>? Clients = null);
 
-/// <summary>One failover, step by step, in ms after the first sign.</summary>
+/// <summary>One failover with its steps, which are timed in ms from the first sign of the failure.</summary>
 public sealed record FailoverRecord
 {
     public required DateTimeOffset At { get; init; }
     public required string Cause { get; init; }
     public required IReadOnlyList<FailoverStep> Steps { get; init; }
 
-    /// <summary>The longest time in which no node answered for a floating IP; null: there was none.</summary>
+    /// <summary>The longest time in which no node served a floating IP, or null if there was no outage.</summary>
     [JsonIgnore]
     public long? OutageMs => Steps.Max(static s => s.OutageMs);
 }
 
-/// <summary>A step of a failover: what was done and how long after the first sign.</summary>
-/// <param name="OutageMs">No node had answered for a floating IP for so long, until this step.</param>
+/// <summary>A step of a failover: what was done, and how long after the first sign of the failure.</summary>
+/// <param name="OutageMs">How long no node had served a floating IP, up to this step.</param>
 public sealed record FailoverStep(string What, double Milliseconds, long? OutageMs = null);
 
 /// <summary>Source-generated JSON of the control protocol.</summary>

@@ -2,39 +2,45 @@ using System.Text.Json.Serialization;
 
 namespace Buoy.Control;
 
-/// <summary>Commands about fencing; each says its arguments and its output.</summary>
+/// <summary>The fencing commands, each documented with its arguments and its output.</summary>
 public static class FencingCommand
 {
     /// <summary>
-    /// Arguments <c>node</c>, <c>action</c> (reboot, off, on), <c>timeout</c> and <c>delay</c> in ms (optional),
-    /// <c>tolerance</c> in ms (optional: such a fencing within that time before is enough), <c>client</c>. Answered
-    /// when it is done; an error says what was tried.
+    /// Fences <c>node</c> with <c>action</c> (reboot, off or on) on behalf of <c>client</c>. <c>timeout</c>,
+    /// <c>delay</c> and <c>tolerance</c> are optional, in ms. If the node was fenced that way within the tolerance,
+    /// that is enough. The response comes when fencing is done; an error says what was tried.
     /// </summary>
     public const string Fence = "fence";
 
-    /// <summary>Arguments <c>node</c>, <c>client</c>: a person says that the node is down for certain.</summary>
+    /// <summary>
+    /// Records an operator's confirmation that <c>node</c> is certainly down. It also takes the argument <c>client</c>.
+    /// </summary>
     public const string Confirm = "fence-confirm";
 
     /// <summary>Output: JSON list of <see cref="FencingReport"/>, newest first.</summary>
     public const string History = "fence-history";
 
-    /// <summary>Argument <c>node</c> (optional): forgets the finished ones, of it or all.</summary>
+    /// <summary>
+    /// Removes the finished operations from the fencing history: those of <c>node</c> if it is given, otherwise all.
+    /// </summary>
     public const string Forget = "fence-forget";
 
-    /// <summary>Argument <c>node</c> (optional: only those that may fence it). Output: ids of fence devices, one a
-    /// line.</summary>
+    /// <summary>
+    /// Outputs the ids of the fence devices, one per line. With <c>node</c>, it lists only those that may fence that
+    /// node.
+    /// </summary>
     public const string Devices = "fence-devices";
 }
 
-/// <summary>One fencing.</summary>
-/// <param name="Id">Names it in the whole cluster.</param>
+/// <summary>One fencing operation.</summary>
+/// <param name="Id">Identifies the operation in the whole cluster.</param>
 /// <param name="Target">The fenced node.</param>
 /// <param name="Action">reboot, off or on.</param>
 /// <param name="Origin">The node that asked for it.</param>
 /// <param name="Client">The program that asked, with its process number where it has one.</param>
-/// <param name="Delegate">Who did it; null: nobody yet.</param>
+/// <param name="Delegate">The node that carried it out, or null if none has yet.</param>
 /// <param name="State">pending, success or failed.</param>
-/// <param name="At">Begin while it is pending, else its end; wall clock, seconds.</param>
+/// <param name="At">The wall-clock time in seconds at which it ended, or at which it began if it is pending.</param>
 /// <param name="Device">The device that did it, or <c>watchdog</c>, or <c>manual_ack</c>.</param>
 /// <param name="Reason">Why it failed.</param>
 public sealed record FencingReport(
@@ -42,14 +48,14 @@ public sealed record FencingReport(
     string? Device = null, string? Reason = null);
 
 /// <summary>What the daemon would try in order to fence a node that it has lost.</summary>
-/// <param name="Levels">Each has devices that must all succeed. One level is enough.</param>
-/// <param name="HasWatchdog">The node's watchdog ends it even if no device does.</param>
+/// <param name="Levels">The fencing levels. All devices of a level must succeed, and one level is enough.</param>
+/// <param name="HasWatchdog">Whether the node's watchdog resets it even if no device does.</param>
 /// <param name="Unusable">Why other devices or levels would not be tried.</param>
 public sealed record FencingPreview(
     string Node, IReadOnlyList<IReadOnlyList<FencingDevice>> Levels, bool HasWatchdog, IReadOnlyList<string> Unusable);
 
 /// <summary>A device of a <see cref="FencingPreview"/>.</summary>
-/// <param name="HasDynamicList">Only its agent knows whether it can fence that node.</param>
+/// <param name="HasDynamicList">Whether only the device's agent knows if it can fence that node.</param>
 /// <param name="Nodes">The other members that may use it.</param>
 public sealed record FencingDevice(string Id, bool HasDynamicList, IReadOnlyList<string> Nodes);
 

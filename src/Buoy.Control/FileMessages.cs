@@ -14,124 +14,161 @@ public static class FileCommand
     /// <summary>This node names the version before the last one that was applied.</summary>
     public const string Previous = "files-previous";
 
-    /// <summary>Each node says how its files differ from a version.</summary>
+    /// <summary>Each node reports how its files differ from a version.</summary>
     public const string Compare = "files-compare";
 
     /// <summary>Each node also checks that it could install and load the version. Nothing changes.</summary>
     public const string Stage = "files-stage";
 
-    /// <summary>The version becomes the cluster's. Each node installs and loads it, an absent one later.</summary>
+    /// <summary>
+    /// Makes the version the cluster's current one. Each node installs and loads it; an absent node does so later.
+    /// </summary>
     public const string Commit = "files-commit";
 
     /// <summary>Each node installs the version, and loads nothing.</summary>
     public const string Copy = "files-copy";
 
-    /// <summary>Begins the error of a node on which the resource has not been probed yet.</summary>
+    /// <summary>The prefix of the error from a node on which the resource has not been probed yet.</summary>
     public const string NoBalancer = "it has no built-in balancer";
 }
 
-/// <param name="Resource">A balancer resource; null: the only one, or none for a single file.</param>
+/// <param name="Resource">A balancer resource. Null means the only one, or none if a single file is packed.</param>
 /// <param name="Version">Identifies a set of files.</param>
 public sealed record FileRequest(string? Resource = null, string? Version = null)
 {
     /// <summary>The one file that is to be packed.</summary>
     public string? File { get; init; }
 
-    /// <summary>The version that an undo returns to. Empty: none. Null: that of the last apply.</summary>
+    /// <summary>
+    /// The version that an undo returns to. An empty string means none, and null means the version of the last apply.
+    /// </summary>
     public string? Previous { get; init; }
 
-    /// <summary>Null: all.</summary>
+    /// <summary>The nodes to ask, or null for all.</summary>
     public IReadOnlyList<string>? Nodes { get; init; }
 
-    /// <summary>Private keys are packed too, if the ring is encrypted.</summary>
+    /// <summary>Whether private keys are packed too, provided that the ring is encrypted.</summary>
     public bool WithKeys { get; init; }
 
-    /// <summary>Null: the version may replace newer files, as an undo does.</summary>
+    /// <summary>
+    /// How old the version's files are. If this is null, the version may replace newer files, as an undo does.
+    /// </summary>
     public FileTimes? Times { get; init; }
 
-    /// <summary>The addresses that a bind line may have although a node lacks them. Null: all.</summary>
+    /// <summary>
+    /// The addresses that a bind line may use although a node does not have them. Null allows any address.
+    /// </summary>
     public IReadOnlyList<string>? ExpectedAddresses { get; init; }
 
-    /// <summary>No commit follows, so a stage touches no directory of the balancer.</summary>
+    /// <summary>Whether no commit will follow. Staging then touches none of the balancer's directories.</summary>
     public bool IsDryRun { get; init; }
 }
 
 /// <summary>Whether the files on a node's disk have served clients.</summary>
 /// <param name="Disk">A digest of those files, which is the same on any node.</param>
-/// <param name="Serving">Likewise of what its balancer serves. Null: the resource is not started there.</param>
-/// <param name="Served">Of what it has served lately, since its daemon started.</param>
+/// <param name="Serving">
+/// The same digest of the files that the node's balancer serves with, or null if the resource is not started there.
+/// </param>
+/// <param name="Served">The digests of the files that it has served with lately, since its daemon started.</param>
 /// <param name="Edited">A file that the version would replace, and that has changed since the last apply.</param>
 public sealed record FileUse(string Disk, string? Serving, IReadOnlyList<string> Served, string? Edited);
 
 /// <summary>How old the files of a version are. Times are nanoseconds since 1970.</summary>
-/// <param name="Node">Where it was packed.</param>
-/// <param name="Changed">By path: the last change on that node.</param>
+/// <param name="Node">The node on which the version was packed.</param>
+/// <param name="Changed">The time of each file's last change on that node, by path.</param>
 public sealed record FileTimes(uint Node, long Packed, IReadOnlyDictionary<string, long> Changed);
 
-/// <param name="Error">Null: it went well.</param>
+/// <param name="Error">The error message, or null on success.</param>
 public sealed record FileResponse(string Node, string? Error = null)
 {
     public string? Resource { get; init; }
 
-    /// <summary>What was packed; after a stage, the node's present files if they differ.</summary>
+    /// <summary>
+    /// The version that was packed. After staging, it is the version of the node's present files if they differ.
+    /// </summary>
     public string? Version { get; init; }
 
-    /// <summary>For people; empty: the files are the same.</summary>
+    /// <summary>Describes for the user how the files differ. It is empty if they are the same.</summary>
     public string Difference { get; init; } = "";
 
-    /// <summary>For people; null: the node's balancer has loaded the node's files, or there is none.</summary>
+    /// <summary>
+    /// Tells the user that the node's balancer has not loaded the node's files. Null if it has, or if there is no
+    /// balancer.
+    /// </summary>
     public string? Unloaded { get; init; }
 
-    /// <summary>After a stage: the node serves, and would load another haproxy.cfg, not only its other files.</summary>
+    /// <summary>
+    /// After staging: whether the node is serving and would load a different haproxy.cfg, not just different auxiliary
+    /// files.
+    /// </summary>
     public bool ChangesConfiguration { get; init; }
 
-    /// <summary>After a stage: the waiting balancer's failure is older than its haproxy.cfg.</summary>
+    /// <summary>
+    /// After staging: whether the passive node's balancer failed before its haproxy.cfg was last changed.
+    /// </summary>
     public bool HasFailedBeforeEdit { get; init; }
 
-    /// <summary>Of what was packed.</summary>
+    /// <summary>How old the files are that were packed.</summary>
     public FileTimes? Times { get; init; }
 
-    /// <summary>What was packed has the content of the last apply.</summary>
+    /// <summary>Whether the packed version has the same content as the last apply.</summary>
     public bool IsApplied { get; init; }
 
-    /// <summary>A commit would neither write nor load anything on the node. Release 0.2.0 never says so.</summary>
+    /// <summary>
+    /// Whether a commit would neither write nor load anything on the node. Release 0.2.0 never sets this.
+    /// </summary>
     public bool IsCurrent { get; init; }
 
-    /// <summary>After a stage. Null from a node with 0.6.0 or earlier.</summary>
+    /// <summary>
+    /// After staging: whether the node's files have served clients. Null from a node with release 0.6.0 or earlier.
+    /// </summary>
     public FileUse? Use { get; init; }
 
-    /// <summary>After a stage: a version of what the node serves. It is kept only while there are probes.</summary>
+    /// <summary>
+    /// After staging: a version of the files that the node serves with. It is kept only while probes are configured.
+    /// </summary>
     public string? Snapshot { get; init; }
 
-    /// <summary>After a stage: the node's clock.</summary>
+    /// <summary>After staging: the time on the node's clock.</summary>
     public DateTimeOffset? Time { get; init; }
 
-    /// <summary>Beside the previous version: that of the last apply, if no reload has replaced it.</summary>
+    /// <summary>
+    /// In the response to <see cref="FileCommand.Previous"/>: the version of the last apply, if no reload has replaced
+    /// it.
+    /// </summary>
     public string? InEffect { get; init; }
 
-    /// <summary>Why the waiting balancer does not start: after a stage with its own files, or with the committed.
+    /// <summary>
+    /// Why the balancer on a passive node does not start. After staging this refers to the node's own files, and after
+    /// a commit to the committed ones.
     /// </summary>
     public string? StandbyError { get; init; }
 
     public IReadOnlyList<string>? Warnings { get; init; }
 }
 
-/// <summary>Whether the nodes would serve the same.</summary>
-/// <param name="Nodes">Those whose files were compared.</param>
+/// <summary>Whether the balancers of all nodes would serve the same configuration and files.</summary>
+/// <param name="Nodes">The nodes whose files were compared.</param>
 /// <param name="Files">How many files this node's configurations name.</param>
 public sealed record SharingReport(
     IReadOnlyList<string> Nodes, int Files, IReadOnlyList<FileDifference> Differences,
     IReadOnlyList<SharingProblem> Problems)
 {
-    /// <summary>The states of the servers that <c>buoy server</c> keeps out. Null: a daemon up to 0.7.0.</summary>
+    /// <summary>
+    /// The states of the servers that <c>buoy server</c> keeps out of service. Null from a daemon up to release 0.7.0.
+    /// </summary>
     public IReadOnlyDictionary<string, string>? HeldServers { get; init; }
 }
 
 /// <summary>A file that is not the same on all nodes.</summary>
-/// <param name="Digests">By node; empty where the node has no such file, or its configuration does not name it.</param>
+/// <param name="Digests">
+/// The file's digest by node. It is empty if the node has no such file, or its configuration does not name it.
+/// </param>
 public sealed record FileDifference(string Resource, string File, IReadOnlyDictionary<string, string> Digests)
 {
-    /// <summary>It is outside the directories in which <c>buoy apply</c> may write on this node.</summary>
+    /// <summary>
+    /// Whether the file is outside the directories in which <c>buoy apply</c> may write on this node.
+    /// </summary>
     public bool IsOutside { get; init; }
 }
 

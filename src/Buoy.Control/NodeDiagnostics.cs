@@ -1,30 +1,39 @@
 namespace Buoy.Control;
 
-/// <summary>What only a node itself can see. It is evidence for the status, and never moves a floating IP.</summary>
-/// <param name="Machine">Null: it was not inspected, as in a pod.</param>
+/// <summary>
+/// Findings that only the node itself can make. They are shown in the status, and never move a floating IP.
+/// </summary>
+/// <param name="Machine">Null if the machine was not inspected, as in a pod.</param>
 public sealed record NodeDiagnostics(
     string Node, IReadOnlyList<BalancerDiagnostics> Balancers, MachineDiagnostics? Machine)
 {
-    /// <summary>The daemon reads the scripts as root, so every user gets the same verdict.</summary>
+    /// <summary>
+    /// The kinds of failing checks, as guessed from their scripts. The daemon reads the scripts as root, so every user
+    /// gets the same verdict.
+    /// </summary>
     public IReadOnlyList<GuessedCheck>? Guesses { get; init; }
 
-    /// <summary>The checks of the kind role that this daemon has seen pass on several nodes for some time.</summary>
+    /// <summary>
+    /// The checks of the kind "role" that this daemon has seen pass on several nodes at once for some time.
+    /// </summary>
     public IReadOnlyList<string>? SharedRoles { get; init; }
 
-    /// <summary>The release of the node's running daemon. Null: 0.7.0, which does not report it.</summary>
+    /// <summary>The release of the node's running daemon. Null for 0.7.0, which does not report it.</summary>
     public string? Version { get; init; }
 }
 
 /// <summary>A failing check without a declared kind.</summary>
-/// <param name="Kind">Null: its script shows none.</param>
+/// <param name="Kind">The kind that its script suggests, or null if it suggests none.</param>
 public sealed record GuessedCheck(string Id, string? Kind);
 
 /// <summary>One resource of the built-in balancer on one node.</summary>
-/// <param name="Listens">It has a process, whether the resource is started there or not.</param>
-/// <param name="StandbyError">Why its last start as a waiting balancer has failed.</param>
+/// <param name="Listens">Whether it has a process, regardless of whether the resource is started on that node.</param>
+/// <param name="StandbyError">Why its last start on a passive node failed.</param>
 public sealed record BalancerDiagnostics(string Resource, bool Listens, string? StandbyError = null)
 {
-    /// <summary>Null, like the other lists: no process has reported them.</summary>
+    /// <summary>
+    /// The addresses that it has bound. Like the other lists, this is null if no process has reported it.
+    /// </summary>
     public IReadOnlyList<BindDiagnostics>? Binds { get; init; }
 
     public IReadOnlyList<CertificateDiagnostics>? Certificates { get; init; }
@@ -37,11 +46,15 @@ public sealed record BalancerDiagnostics(string Resource, bool Listens, string? 
 }
 
 /// <summary>An address that the balancer has bound.</summary>
-/// <param name="IsMissing">The kernel would refuse it now. That is normal for a floating IP on a passive node.</param>
+/// <param name="IsMissing">
+/// Whether the kernel would refuse to bind it now. That is normal for a floating IP on a passive node.
+/// </param>
 public sealed record BindDiagnostics(string Address, string Place, bool IsMissing);
 
 /// <summary>A certificate of the balancer's listeners. Its times are seconds since 1970.</summary>
-/// <param name="IsUsed">Clients have got it. That is only reported while it <see cref="NeedsAttention"/>.</param>
+/// <param name="IsUsed">
+/// Whether it has been presented to clients. That is only reported while it <see cref="NeedsAttention"/>.
+/// </param>
 public sealed record CertificateDiagnostics(
     string File, long NotBefore, long NotAfter, bool IsUsed, string? RenewalError = null)
 {
@@ -49,7 +62,9 @@ public sealed record CertificateDiagnostics(
 
     private const long TwoWeeks = 14 * 86_400;
 
-    /// <summary>What in the file expires: one of the constants above. Null: the certificate itself.</summary>
+    /// <summary>
+    /// Which part of the file expires: one of the constants above, or null for the certificate itself.
+    /// </summary>
     public string? Part { get; init; }
 
     public bool IsValid(long now) => NotBefore <= now && now <= NotAfter;
@@ -68,25 +83,25 @@ public sealed record MachineDiagnostics
     /// <summary>A short digest of the key, cluster_name and crypto settings on its disk.</summary>
     public string? RingDigest { get; init; }
 
-    /// <summary>That digest was another when its daemon started.</summary>
+    /// <summary>Whether <see cref="RingDigest"/> has changed since the node's daemon started.</summary>
     public bool HasRingChanged { get; init; }
 
-    /// <summary>systemd has started its daemon, but would not do so at a boot.</summary>
+    /// <summary>Whether systemd has started the node's daemon, but would not do so at boot.</summary>
     public bool IsUnitDisabled { get; init; }
 
     /// <summary>The units of the user's own service that systemd would not start.</summary>
     public IReadOnlyList<string>? DisabledServices { get; init; }
 
-    /// <summary>Those units that are inactive or have failed.</summary>
+    /// <summary>The units of the user's own service that are inactive or have failed.</summary>
     public IReadOnlyList<string>? StoppedServices { get; init; }
 
-    /// <summary>Those units, and the daemon's own, that are masked.</summary>
+    /// <summary>The masked units, among those of the user's own service and the daemon's.</summary>
     public IReadOnlyList<string>? MaskedUnits { get; init; }
 
-    /// <summary>Null: keepalived neither runs nor is enabled.</summary>
+    /// <summary>Null if keepalived is neither running nor enabled.</summary>
     public KeepalivedDiagnostics? Keepalived { get; init; }
 }
 
-/// <param name="Runs">False: it starts at the next boot.</param>
-/// <param name="Addresses">The virtual addresses of its file.</param>
+/// <param name="Runs">Whether keepalived is running. If not, it is enabled and starts at the next boot.</param>
+/// <param name="Addresses">The virtual addresses in its configuration file.</param>
 public sealed record KeepalivedDiagnostics(bool Runs, IReadOnlyList<string> Addresses);

@@ -10,13 +10,13 @@ public sealed record Probe(string Url, string Address, int Timeout = Probe.Defau
 {
     public const int DefaultTimeout = 5;
 
-    /// <summary>Null: any below 400.</summary>
+    /// <summary>The expected HTTP status, or null to accept any below 400.</summary>
     public int? Status { get; init; }
 
-    /// <summary>The body must contain it.</summary>
+    /// <summary>Text that the response body must contain.</summary>
     public string? Text { get; init; }
 
-    /// <summary>The PEM file of the authorities to trust. Null: the system's.</summary>
+    /// <summary>The PEM file of the CAs to trust, or null to use the system's.</summary>
     public string? Ca { get; init; }
 
     /// <summary>The PEM file of a client certificate and its key.</summary>
@@ -24,7 +24,7 @@ public sealed record Probe(string Url, string Address, int Timeout = Probe.Defau
 
     public bool IsInsecure { get; init; }
 
-    /// <summary>Only the nodes that have the floating IP run it.</summary>
+    /// <summary>Whether only the nodes that have the floating IP run the probe.</summary>
     public bool IsLocal { get; init; }
 
     [JsonIgnore]
@@ -45,37 +45,41 @@ public sealed record Probe(string Url, string Address, int Timeout = Probe.Defau
     }
 }
 
-/// <param name="Got">What came, to follow the word "got".</param>
+/// <param name="Got">Describes the outcome, phrased to follow the word "got" in a message.</param>
 public sealed record ProbeResult(bool Passed, string Got)
 {
     public int? Status { get; init; }
 
     public bool IsCertificateFault { get; init; }
 
-    /// <summary>The node could not send the request, so this says nothing about the service.</summary>
+    /// <summary>
+    /// Whether the probing node itself is at fault, so that the result says nothing about the service.
+    /// </summary>
     public bool IsOwnFault { get; init; }
 }
 
-/// <param name="FailsSince">Seconds since 1970.</param>
+/// <param name="FailsSince">When the probe began to fail, in seconds since 1970.</param>
 public sealed record ProbeReport(Probe Probe, ProbeResult Result, long? FailsSince);
 
-/// <summary>A probe that has neither passed nor failed on the node yet has no report.</summary>
+/// <summary>
+/// The probe results of one node. A probe that has neither passed nor failed there yet has no report.
+/// </summary>
 /// <param name="Sources">The addresses from which the node's probes have connected.</param>
 public sealed record NodeProbes(string Node, IReadOnlyList<ProbeReport> Reports, IReadOnlyList<string> Sources);
 
 /// <summary>Asks a node to run probes now. It responds with a list of one <see cref="ProbeResult"/> for each.</summary>
 /// <param name="Requests">
-/// So many are sent at once for each probe, and one of them must pass. 0 only announces the trial of new probes, so
-/// that it does not count as a client.
+/// The number of requests sent at once for each probe, of which one must pass. With 0, nothing is sent: it only
+/// announces a trial run of new probes, so that their connections are not counted as clients.
 /// </param>
 public sealed record ProbeRequest(IReadOnlyList<Probe> Probes, int Requests)
 {
-    /// <summary>Stands before the JSON in the body of <see cref="ControlCommand.Probe"/>.</summary>
+    /// <summary>Precedes the JSON in the body of <see cref="ControlCommand.Probe"/>.</summary>
     public const string Prefix = "probes ";
 
-    /// <summary>So many requests in a row must fail before their probe does.</summary>
+    /// <summary>A probe counts as failing after this many failed requests in a row.</summary>
     public const int Tries = 3;
 
-    /// <summary>For these the node waits only briefly if they fail there already.</summary>
+    /// <summary>The probes for which the node waits only briefly if they are already failing there.</summary>
     public IReadOnlyList<Probe>? Optional { get; init; }
 }

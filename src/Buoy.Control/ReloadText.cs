@@ -1,6 +1,6 @@
 namespace Buoy.Control;
 
-/// <summary>What an apply and a reload say of the clients' connections.</summary>
+/// <summary>The messages that an apply and a reload print about the clients' connections.</summary>
 public static class ReloadText
 {
     /// <summary>Scripts look for these words.</summary>

@@ -4,28 +4,32 @@ using System.Text;
 
 namespace Buoy.Control;
 
-/// <summary>A process in a change of a group; the reason as in cpg: 1 join, 2 leave, 3 node down, 4 node up, 5 process
-/// down.</summary>
+/// <summary>
+/// A process in a change of a group's membership. The reason is numbered as in cpg: 1 join, 2 leave, 3 node down, 4
+/// node up, 5 process down.
+/// </summary>
 public readonly record struct GroupMember(uint NodeId, uint ProcessId, uint Reason);
 
-/// <summary>Something that the daemon told; which members are set follows from <see cref="Kind"/> (<see
-/// cref="ServiceProtocol"/>).</summary>
+/// <summary>
+/// A frame received from the daemon. <see cref="Kind"/> determines which properties are valid; see
+/// <see cref="ServiceProtocol"/>.
+/// </summary>
 public readonly ref struct ServiceEvent
 {
-    /// <summary>One of the kinds to the client.</summary>
+    /// <summary>One of the kinds of frames in <see cref="ServiceProtocol"/> that are sent to the client.</summary>
     public byte Kind { get; init; }
 
     /// <summary>Body of the frame; valid until the next read.</summary>
     public ReadOnlySpan<byte> Body { get; init; }
 
-    /// <summary>Of a message: its sender.</summary>
+    /// <summary>The sender of a group message.</summary>
     public (uint NodeId, uint ProcessId) Sender =>
         (BinaryPrimitives.ReadUInt32LittleEndian(Body), BinaryPrimitives.ReadUInt32LittleEndian(Body[4..]));
 
-    /// <summary>Of a message: what was said.</summary>
+    /// <summary>The content of a group message.</summary>
     public ReadOnlySpan<byte> Payload => Body[8..];
 
-    /// <summary>Of a group's change: members now, who left, who joined.</summary>
+    /// <summary>For a change of a group: the current members, the processes that left, and those that joined.</summary>
     public (GroupMember[] Members, GroupMember[] Left, GroupMember[] Joined) Change
     {
         get
@@ -38,7 +42,10 @@ public readonly ref struct ServiceEvent
         }
     }
 
-    /// <summary>Of a change of cmap: 0 create, 1 modify, 2 delete; key, type, value (before, where deleted).</summary>
+    /// <summary>
+    /// For a change of cmap: the event (0 create, 1 modify, 2 delete), key, type and value. A deleted key has its last
+    /// value.
+    /// </summary>
     public (int Event, string Key, string Type, string Value) Map
     {
         get
@@ -48,7 +55,7 @@ public readonly ref struct ServiceEvent
         }
     }
 
-    /// <summary>Of the quorum: the verdict, its ring, the members.</summary>
+    /// <summary>For a quorum notification: whether the node is quorate, the ring id, and the members.</summary>
     public (bool Quorate, ulong RingSeq, uint RingRep, uint[] Members) Quorum
     {
         get
@@ -64,7 +71,7 @@ public readonly ref struct ServiceEvent
         }
     }
 
-    /// <summary>Of a refusal: why.</summary>
+    /// <summary>The reason of a refusal.</summary>
     public string Text => Encoding.UTF8.GetString(Body);
 
     private static GroupMember[] Read(ReadOnlySpan<byte> from, int count)
@@ -83,8 +90,8 @@ public readonly ref struct ServiceEvent
 }
 
 /// <summary>
-/// Client library of the daemon's services. Calls block: a send while the cluster's queue is full waits until there is
-/// room (flow control), a read until something is told. One thread may send while another reads.
+/// The client library of the daemon's services. Calls block: a send waits while the cluster's queue is full (flow
+/// control), and a read waits until an event arrives. One thread may send while another reads.
 /// </summary>
 public sealed class ServiceClient : IDisposable
 {
@@ -96,7 +103,7 @@ public sealed class ServiceClient : IDisposable
 
     private ServiceClient(Socket socket) => _socket = socket;
 
-    /// <summary>Connects to the daemon of this node; null where none answers.</summary>
+    /// <summary>Connects to the daemon of this node. Returns null if none answers.</summary>
     public static ServiceClient? TryConnect(string? path = null)
     {
         var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -115,29 +122,32 @@ public sealed class ServiceClient : IDisposable
     /// <summary>The socket, to wait on it.</summary>
     public Socket Socket => _socket;
 
-    /// <summary>True while something is read already and <see cref="Read"/> would not wait.</summary>
+    /// <summary>Whether a whole event is buffered, so that <see cref="Read"/> would not block.</summary>
     public bool HasBuffered => _end - _begin >= 4
         && _end - _begin >= 4 + BinaryPrimitives.ReadInt32LittleEndian(_in.AsSpan(_begin));
 
-    /// <summary>Joins a group; the change that names this process follows, or a refusal.</summary>
+    /// <summary>
+    /// Joins a group. The daemon responds with a group change that includes this process, or with a refusal.
+    /// </summary>
     public void Join(string group) => Send(ServiceProtocol.Join, Encoding.UTF8.GetBytes(group));
 
-    /// <summary>Leaves the group in order; the last change told has this process in its list of those that
-    /// left.</summary>
+    /// <summary>
+    /// Leaves the group. The last group change that this process receives lists it among those that left.
+    /// </summary>
     public void Leave() => Send(ServiceProtocol.Leave, default);
 
-    /// <summary>Says something to the group, this process included.</summary>
+    /// <summary>Sends a message to all members of the group, including this process.</summary>
     public void Multicast(ReadOnlySpan<byte> payload)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(payload.Length, ServiceProtocol.MaxPayload);
         Send(ServiceProtocol.Multicast, payload);
     }
 
-    /// <summary>Asks to be told the changes of a key of cmap, or of all with a prefix.</summary>
+    /// <summary>Subscribes to the changes of a cmap key, or of all keys with a prefix.</summary>
     public void TrackMap(string key, bool prefix) =>
         Send(ServiceProtocol.TrackMap, [(byte)(prefix ? 1 : 0), .. Encoding.UTF8.GetBytes(key)]);
 
-    /// <summary>Asks for the quorum, now and when it changes.</summary>
+    /// <summary>Subscribes to the quorum state, which is sent now and whenever it changes.</summary>
     public void TrackQuorum() => Send(ServiceProtocol.TrackQuorum, default);
 
     /// <summary>
@@ -148,17 +158,22 @@ public sealed class ServiceClient : IDisposable
         ServiceProtocol.Register,
         Encoding.UTF8.GetBytes(string.Join('\0', [name, policy, $"{intervalMs}", $"{warnSignal}", .. command])));
 
-    /// <summary>Begins; <see cref="ServiceProtocol.MayRun"/> follows, where the policy needs quorum when there is
-    /// one.</summary>
+    /// <summary>
+    /// Starts the health monitoring. <see cref="ServiceProtocol.MayRun"/> follows, but if the policy needs quorum, only
+    /// once the node is quorate.
+    /// </summary>
     public void Begin() => Send(ServiceProtocol.Begin, default);
 
-    /// <summary>Says that this process is alive; once per interval at least.</summary>
+    /// <summary>Reports that this process is alive. It must be called at least once per interval.</summary>
     public void Alive() => Send(ServiceProtocol.Alive, default);
 
-    /// <summary>Of a registration: 1 where the process was started by itself, more after restarts.</summary>
+    /// <summary>
+    /// Reads the instance number from a <see cref="ServiceProtocol.Registered"/> event: 1 for the first start, more
+    /// after restarts.
+    /// </summary>
     public static int InstanceOf(ServiceEvent e) => BinaryPrimitives.ReadInt32LittleEndian(e.Body);
 
-    /// <summary>Waits for the next event. False: the daemon has gone.</summary>
+    /// <summary>Waits for the next event. Returns false if the connection to the daemon is lost.</summary>
     public bool Read(out ServiceEvent e)
     {
         e = default;
@@ -190,7 +205,9 @@ public sealed class ServiceClient : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _socket.Dispose();
 
-    /// <summary>Room for the rest of the frame that has begun, and for a good read.</summary>
+    /// <summary>
+    /// Moves the partial frame to the start of the buffer, and grows the buffer if the whole frame would not fit.
+    /// </summary>
     private void Compact()
     {
         int have = _end - _begin;
@@ -219,7 +236,7 @@ public sealed class ServiceClient : IDisposable
     {
         BinaryPrimitives.WriteInt32LittleEndian(_head, body.Length + 1);
         _head[4] = kind;
-        // One segment for small messages; a large one is not copied.
+        // A small message is sent with its header in one call. A large one is sent separately, to avoid copying it.
         if (body.Length <= 4096)
         {
             Span<byte> both = stackalloc byte[ServiceProtocol.HeadSize + body.Length];

@@ -2,11 +2,16 @@ using System.Text.Json.Serialization;
 
 namespace Buoy.Control;
 
-/// <summary>What real clients get at one port. Released names never change.</summary>
+/// <summary>
+/// How real clients fare at one port. The names are sent between nodes, so released ones must never change.
+/// </summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PortState>))]
 public enum PortState
 {
-    /// <summary>Only in the verdict, and never sent: see <see cref="PortReport.Shown"/>.</summary>
+    /// <summary>
+    /// Clients reach a server, but no response was seen. It is only shown, never sent; see
+    /// <see cref="PortReport.Shown"/>.
+    /// </summary>
     NotChecked = -1,
 
     /// <summary>Nobody was served in the last ten seconds, and nothing shows that clients fail.</summary>
@@ -21,13 +26,17 @@ public enum PortState
 }
 
 /// <summary>The TCP clients of one port. The numbers are totals since the floating IP came to its node.</summary>
-/// <param name="Arrived">At least so many. Of those that are not accepted, about a hundred a second are seen.</param>
+/// <param name="Arrived">
+/// A lower bound of the clients that arrived. Of those that are not accepted, only about a hundred a second are seen.
+/// </param>
 public sealed record PortReport(int Port, PortState State, long Arrived, long Accepted, long Answered)
 {
     [JsonIgnore]
     public bool IsFailing => State > PortState.Served;
 
-    /// <summary>Clients that reach a server show that the node works. Only a response shows that they are served.
+    /// <summary>
+    /// The state to show to the user. Clients that reach a server prove that the node works, but only a response proves
+    /// that they are served.
     /// </summary>
     [JsonIgnore]
     public PortState Shown
@@ -43,23 +52,32 @@ public sealed record PortReport(int Port, PortState State, long Arrived, long Ac
         }
     }
 
-    /// <summary>Only between daemons: it has not responded here, but is known not to be one-way.</summary>
+    /// <summary>
+    /// Sent only between daemons. True if the port has sent no response on this node, but its protocol is known to have
+    /// responses.
+    /// </summary>
     public bool? Responds { get; init; }
 
-    /// <summary>Only between daemons: recent clients, so that the next active node tells them from scanners.</summary>
+    /// <summary>
+    /// Sent only between daemons. The recent clients, so that the next active node can tell them from scanners.
+    /// </summary>
     public IReadOnlyList<uint>? Regulars { get; init; }
 
-    /// <summary>Only between daemons: what the next active node compares its clients with.</summary>
+    /// <summary>Sent only between daemons. The usual rates, with which the next active node compares its own.</summary>
     public ClientRates? Usual { get; init; }
 
-    /// <summary>Null: about as many clients get a response as before.</summary>
+    /// <summary>
+    /// The drop in the share of clients that get a response, or null if that share is about as usual.
+    /// </summary>
     public SuccessRateDrop? Drop { get; init; }
 
-    /// <summary>The maxconn that keeps its clients from being accepted, in words. Null: none is the cause.</summary>
+    /// <summary>
+    /// Describes the maxconn that keeps the port's clients from being accepted. Null if no maxconn is the cause.
+    /// </summary>
     public string? Limit { get; init; }
 }
 
-/// <summary>Clients a second, as the mean of so many seconds.</summary>
+/// <summary>Rates in clients per second, averaged over <c>Seconds</c> seconds.</summary>
 /// <param name="Waiting">TCP clients that reached a server, and got no byte in that second.</param>
 public readonly record struct ClientRates(int Seconds, float Answered, float Failed, float Waiting);
 
@@ -79,27 +97,36 @@ public enum RefusalKind
     Rejected,
 }
 
-/// <summary>No <see cref="PortState"/> says this, because those can take a move back, and this must not.</summary>
+/// <summary>
+/// A port at which clients are refused. This is separate from <see cref="PortState"/>, because those states can roll
+/// back a move, and a refusal must not.
+/// </summary>
 public sealed record PortRefusal(int Port, RefusalKind Kind);
 
 /// <summary>What the node that has a floating IP measures there.</summary>
-/// <param name="Ports">Those that have had clients. Null: no built-in balancer counts them.</param>
-/// <param name="Down">Backends without a server, and whether clients miss each.</param>
+/// <param name="Ports">The ports that have had clients, or null if no built-in balancer counts them.</param>
+/// <param name="Down">The backends that have no server available, each with whether clients are asking for it.</param>
 /// <param name="Stranger">The MAC address of another host that uses the address.</param>
 public sealed record TrafficReport(
     string Resource, string Address, string Node, IReadOnlyList<PortReport>? Ports,
     IReadOnlyDictionary<string, bool> Down, string? Stranger = null)
 {
-    /// <summary>New TCP clients a second, over the last minute. Null: not counted, as up to release 0.5.0.</summary>
+    /// <summary>
+    /// New TCP clients per second over the last minute. Null if they are not counted, as up to release 0.5.0.
+    /// </summary>
     public double? ClientRate { get; init; }
 
-    /// <summary>Null: not looked for, as up to release 0.6.0.</summary>
+    /// <summary>
+    /// The ports at which clients are refused. Null if the node does not check for that, as up to release 0.6.0.
+    /// </summary>
     public IReadOnlyList<PortRefusal>? Refusals { get; init; }
 
-    /// <summary>The backends for which the node has no free local port. Null: there is none.</summary>
+    /// <summary>The backends for which the node has no free local port, or null if there are none.</summary>
     public IReadOnlyList<string>? WithoutPorts { get; init; }
 
-    /// <summary>While clients fail: the backends whose servers are at their maxconn. Null: there is none.</summary>
+    /// <summary>
+    /// The backends whose servers are at their maxconn while clients fail, or null if there are none.
+    /// </summary>
     public IReadOnlyList<string>? Queueing { get; init; }
 
     [JsonIgnore]

@@ -7,14 +7,16 @@ public enum BodyKind : byte
     Length,
     Chunked,
 
-    /// <summary>Until the connection ends: responses only.</summary>
+    /// <summary>The body lasts until the connection closes. Only responses can have this kind.</summary>
     Close,
 
-    /// <summary>Plain bytes until its HTTP/2 stream ends (<see cref="BodyTracker.End"/>).</summary>
+    /// <summary>
+    /// The body is plain bytes, and lasts until its HTTP/2 stream ends (<see cref="BodyTracker.End"/>).
+    /// </summary>
     Frames,
 }
 
-/// <summary>Finds the end of a body in bytes that are passed on as they are.</summary>
+/// <summary>Finds the end of a body in bytes that are forwarded unchanged.</summary>
 [System.Runtime.InteropServices.StructLayout(System.Runtime.InteropServices.LayoutKind.Auto)]
 public struct BodyTracker
 {
@@ -43,24 +45,32 @@ public struct BodyTracker
     /// <summary>Servers that count in floating point would round a larger size.</summary>
     private const long MaxChunk = (1L << 52) - 1;
 
-    /// <summary>What <see cref="Advance"/> says of chunks that <see cref="Rewrite"/> must write anew.</summary>
+    /// <summary>
+    /// Returned by <see cref="Advance"/> for chunks that must be normalized by <see cref="Rewrite"/>.
+    /// </summary>
     public const int Unusual = -2;
 
-    /// <summary>Bytes that <see cref="Rewrite"/> makes of so many at most, with what it held back before.</summary>
+    /// <summary>
+    /// The most bytes that <see cref="Rewrite"/> can write for an input of this length, including bytes it held back
+    /// earlier.
+    /// </summary>
     public static int SpaceFor(int length) => (2 * length) + 32;
 
     private static ReadOnlySpan<byte> LengthName => "content-length"u8;
 
     private Chunk _chunk;
 
-    /// <summary>A trailer line was begun, and its end is not written yet: the next may continue it.</summary>
+    /// <summary>
+    /// Whether a trailer line's CR LF is still to be written, because the next line may continue it by folding.
+    /// </summary>
     private bool _lineOpen;
 
-    /// <summary>The trailer line is left out.</summary>
+    /// <summary>Whether the current trailer line is being dropped.</summary>
     private bool _dropped;
 
     /// <summary>
-    /// Bytes of a trailer's name that are held back, as it may become Content-Length; -1 = it is another.
+    /// How many bytes of a trailer's name are held back because it may turn out to be Content-Length, or -1 if it
+    /// cannot.
     /// </summary>
     private sbyte _matched;
     private int _overhead;
@@ -68,7 +78,9 @@ public struct BodyTracker
 
     public BodyKind Kind { get; private set; }
 
-    /// <summary>Length: bytes to come. Chunked: bytes of the current chunk to come.</summary>
+    /// <summary>
+    /// The bytes still to come: of the body if it has a length, or of the current chunk if it is chunked.
+    /// </summary>
     public long Left { get; private set; }
 
     /// <summary>The body is complete.</summary>
@@ -99,10 +111,12 @@ public struct BodyTracker
         return new() { Kind = BodyKind.Frames, _chunk = framing == Framing.Ended ? Chunk.Done : Chunk.Data };
     }
 
-    /// <summary>The stream that carries it has ended.</summary>
+    /// <summary>Called when the HTTP/2 stream that carries the body has ended.</summary>
     public void End() => _chunk = Chunk.Done;
 
-    /// <summary>Takes note of bytes that were passed without being seen (splice); only for Length and Close.</summary>
+    /// <summary>
+    /// Accounts for bytes that were forwarded unseen by splice(2). Only for the kinds Length and Close.
+    /// </summary>
     public void Skip(long bytes)
     {
         if (Kind == BodyKind.Length)
@@ -112,7 +126,8 @@ public struct BodyTracker
     }
 
     /// <summary>
-    /// How many bytes so far were neither data nor text of trailers, but for one that stands for the end.
+    /// Returns and resets the count of framing bytes, which are neither data nor the text of trailers. One byte that
+    /// stands for the end of the body is not counted.
     /// </summary>
     public int TakeFraming()
     {
@@ -122,8 +137,9 @@ public struct BodyTracker
     }
 
     /// <summary>
-    /// How many of these bytes belong to the body; -1 = broken chunk framing; <see cref="Unusual"/> = nothing was
-    /// taken, they are chunks that are not written as others would write them.
+    /// Returns how many of these bytes belong to the body, or -1 for broken chunk framing. Returns
+    /// <see cref="Unusual"/>, and consumes nothing, if the chunks are not in the plain form that can be forwarded
+    /// unchanged.
     /// </summary>
     public unsafe int Advance(byte* data, int length)
     {
@@ -178,7 +194,8 @@ public struct BodyTracker
     }
 
     /// <summary>
-    /// Sizes without extensions or leading zeros, no trailers, CR LF behind each line. False for all else.
+    /// Consumes one byte of plain chunk framing: sizes without extensions or leading zeros, no trailers, and CR LF
+    /// after each line. Returns false for anything else.
     /// </summary>
     private bool PlainStep(byte b)
     {
@@ -203,7 +220,7 @@ public struct BodyTracker
                 return b == '\n';
             case Chunk.TrailerStart when !_lineOpen:
                 _chunk = Chunk.EndLineFeed;
-                _framing--; // the end counts as one
+                _framing--; // one byte stands for the end of the body, and is not framing
                 return b == '\r';
             case Chunk.EndLineFeed when !_lineOpen:
                 _chunk = Chunk.Done;
@@ -214,9 +231,10 @@ public struct BodyTracker
     }
 
     /// <summary>
-    /// Reads on in chunks and writes them as everybody reads them, so that nobody behind us can see another end of the
-    /// body: without extensions and leading zeros, each line ended by CR LF, each trailer one line with a name and a
-    /// value, and none that says how long the body was. The number of bytes read, -1 = broken framing.
+    /// Reads chunks and writes them in a normal form, so that no later recipient can see a different end of the body.
+    /// The output has no extensions or leading zeros, and each line ends with CR LF. Each trailer is one line with a
+    /// name and a value, and a Content-Length trailer is dropped. Returns the number of bytes read, or -1 for broken
+    /// framing.
     /// </summary>
     public unsafe int Rewrite(byte* data, int length, byte* into, out int written, int bufferSize = 0)
     {
@@ -304,7 +322,7 @@ public struct BodyTracker
         switch (_chunk)
         {
             case Chunk.TrailerStart when b is (byte)' ' or (byte)'\t':
-                // A folded line is one (RFC 9112, 5.2).
+                // A folded line is joined to the previous one (RFC 9112, 5.2).
                 if (!_dropped)
                 {
                     Write("  "u8, ref to);
@@ -363,7 +381,7 @@ public struct BodyTracker
         }
     }
 
-    /// <summary>A byte of a trailer's name, or the colon behind it.</summary>
+    /// <summary>Consumes a byte of a trailer's name, or the colon after it.</summary>
     private unsafe bool NameStep(byte b, ref byte* to)
     {
         if (b == ':' && _matched == LengthName.Length)
@@ -375,7 +393,7 @@ public struct BodyTracker
 
         if (b != ':' && !HttpHead.IsToken([b]))
         {
-            // Neither a line without a colon nor a blank before it.
+            // This rejects a line without a colon, and a blank before the colon.
             return false;
         }
 

@@ -1,15 +1,17 @@
 namespace Buoy.Http;
 
-/// <summary>One <c>name=value</c> of a Cookie field: offsets into it.</summary>
+/// <summary>One <c>name=value</c> pair of a Cookie field, as offsets into the field.</summary>
 public readonly record struct CookiePair(int Start, int Value, int End)
 {
     public int Length => End - Value;
 }
 
-/// <summary>Cookie and Set-Cookie fields (RFC 6265): finding, not judging.</summary>
+/// <summary>Finds cookies in Cookie and Set-Cookie fields (RFC 6265), without validating them.</summary>
 public static class CookiePairs
 {
-    /// <summary>The next pair of that name at or after <paramref name="from"/>; false = none.</summary>
+    /// <summary>
+    /// Finds the next pair with this name at or after <paramref name="from"/>. Returns false if there is none.
+    /// </summary>
     public static bool Find(ReadOnlySpan<byte> field, ReadOnlySpan<byte> name, int from, out CookiePair pair)
     {
         for (int at = from; at < field.Length;)
@@ -42,7 +44,7 @@ public static class CookiePairs
         return false;
     }
 
-    /// <summary>A Set-Cookie's own pair, where it has that name.</summary>
+    /// <summary>Finds the cookie that a Set-Cookie field sets. Returns false if it has another name.</summary>
     public static bool OfSetCookie(ReadOnlySpan<byte> field, ReadOnlySpan<byte> name, out CookiePair pair)
     {
         int end = field.IndexOf((byte)';');
@@ -79,14 +81,14 @@ public static class CookiePairs
 }
 
 /// <summary>
-/// Dates in persistence cookies: units of four seconds in five characters of base64, as the original has them.
+/// The dates in persistence cookies, in HAProxy's format: units of four seconds, written as five base64 characters.
 /// </summary>
 public static class CookieDate
 {
     public const int Length = 5;
     private const string Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-    /// <summary>Seconds since 1970 to text.</summary>
+    /// <summary>Encodes a time that is given in seconds since 1970.</summary>
     public static void Write(long seconds, Span<byte> into)
     {
         long units = seconds >> 2;
@@ -97,7 +99,7 @@ public static class CookieDate
         }
     }
 
-    /// <summary>Seconds since 1970; 0 = this is no date.</summary>
+    /// <summary>Returns the date in seconds since 1970, or 0 if the text is not a date.</summary>
     public static long Read(ReadOnlySpan<byte> text)
     {
         if (text.Length < Length)

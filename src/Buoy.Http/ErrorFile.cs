@@ -1,14 +1,15 @@
 namespace Buoy.Http;
 
 /// <summary>
-/// What an <c>errorfile</c> may hold: nothing, or one complete response whose length is told as it is.
+/// Validates an <c>errorfile</c>. It must be empty, or hold one complete response whose Content-Length, if any, is
+/// correct.
 /// </summary>
 public static unsafe class ErrorFile
 {
-    /// <summary>The original's offset of an error in a head that does not end.</summary>
+    /// <summary>The error offset that HAProxy reports if the headers are incomplete.</summary>
     private const int Unfinished = -2;
 
-    /// <summary>What is wrong with the file, in the original's words; null = nothing.</summary>
+    /// <summary>Returns what is wrong with the file, in HAProxy's words, or null if it is valid.</summary>
     public static string? Problem(byte[] content, int longest)
     {
         if (content.Length == 0)

@@ -4,8 +4,8 @@ using System.Text;
 namespace Buoy.Http;
 
 /// <summary>
-/// Letters of field names as bogus peers want them (configuration manual 3.2 "h1-case-adjust"). A name keeps its
-/// length, so that a head that was written is changed where it stands.
+/// Changes the case of header names for bogus peers (configuration manual 3.2 "h1-case-adjust"). A name keeps its
+/// length, so headers that have been written are changed in place.
 /// </summary>
 public sealed class HeaderCase
 {
@@ -19,7 +19,9 @@ public sealed class HeaderCase
             .GetAlternateLookup<ReadOnlySpan<char>>();
     }
 
-    /// <summary>Changes the names in a head of our own making: one line end as another, no folded lines.</summary>
+    /// <summary>
+    /// Changes the names in headers that Buoy has written itself, which have uniform line endings and no folded lines.
+    /// </summary>
     public unsafe void Apply(byte* head, int length)
     {
         var rest = new Span<byte>(head, length);

@@ -1,8 +1,8 @@
 namespace Buoy.Http;
 
-/// <summary>Writes a header section: a start, fields with lower-case names, an end.</summary>
-/// <param name="into">Where it begins.</param>
-/// <param name="packed">As a <see cref="PackedHeaders"/>; else as HTTP/1 lines.</param>
+/// <summary>Writes a header section: the start line, the fields with lower-case names, and the terminator.</summary>
+/// <param name="into">The address at which writing begins.</param>
+/// <param name="packed">True to write the <see cref="PackedHeaders"/> form, false to write HTTP/1 lines.</param>
 public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
 {
     private byte* _at = into;
@@ -28,7 +28,7 @@ public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
         _at += bytes.Length;
     }
 
-    /// <param name="version">Lines have it; the packed form has none.</param>
+    /// <param name="version">The HTTP version. It is written only in HTTP/1 lines; the packed form has none.</param>
     public void RequestLine(
         scoped ReadOnlySpan<byte> method, scoped ReadOnlySpan<byte> target, scoped ReadOnlySpan<byte> version) =>
         StartLine(method, target, version, response: false);
@@ -69,7 +69,7 @@ public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
         EndField();
     }
 
-    /// <summary>What is written until <see cref="EndField"/> is its value.</summary>
+    /// <summary>Writes a field's name. Whatever is written until <see cref="EndField"/> is its value.</summary>
     public void BeginField(scoped ReadOnlySpan<byte> name)
     {
         _field = _at;
@@ -102,8 +102,8 @@ public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
         }
     }
 
-    /// <summary>Stored fields, such as trailers.</summary>
-    /// <param name="without">The name of those that are left out.</param>
+    /// <summary>Writes stored fields, such as trailers.</summary>
+    /// <param name="without">Fields with this name are left out.</param>
     public void Fields(scoped FieldReader fields, scoped ReadOnlySpan<byte> without = default)
     {
         while (fields.Next(out var name, out var value))
@@ -115,7 +115,7 @@ public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
         }
     }
 
-    /// <summary>A packed request as HTTP/1.1 lines.</summary>
+    /// <summary>Writes a packed request as HTTP/1.1 lines.</summary>
     public void Request(scoped StoredHeaders request)
     {
         RequestLine(request.First, request.Second, "HTTP/1.1"u8);
@@ -124,7 +124,8 @@ public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
     }
 
     /// <summary>
-    /// All fields but those that the proxy decides on; of Connection the tokens other than close and keep-alive remain.
+    /// Writes all fields except the dropped ones. The tokens close and keep-alive are removed from Connection, because
+    /// the proxy sets them itself.
     /// </summary>
     public void Fields(HttpHead head, byte* data, List<(int Field, int From, int Length, byte[] With)>? edits = null)
     {
@@ -188,7 +189,10 @@ public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
         _at += 2;
     }
 
-    /// <summary>Part of a body as a chunk (RFC 9112, 7.1). None if it is empty: that would end the body.</summary>
+    /// <summary>
+    /// Writes part of a body as a chunk (RFC 9112, 7.1). Empty data is skipped, because an empty chunk would end the
+    /// body.
+    /// </summary>
     public void Chunk(ReadOnlySpan<byte> data)
     {
         if (!data.IsEmpty)
@@ -208,7 +212,9 @@ public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
         LineEnd();
     }
 
-    /// <summary>A Connection field without the tokens that this side decides on.</summary>
+    /// <summary>
+    /// Writes a Connection field without the tokens close and keep-alive, or nothing if no other token remains.
+    /// </summary>
     public void Connection(ReadOnlySpan<byte> value)
     {
         BeginField("connection"u8);

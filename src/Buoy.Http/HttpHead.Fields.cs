@@ -48,7 +48,7 @@ public sealed unsafe partial class HttpHead
             bool empty = lf == 0 || (lf == 1 && data[at] == '\r');
             while (!empty && (next == length || IsBlank(data[next])))
             {
-                // A folded line: its line end is white space (RFC 9112, 5.2).
+                // The next line is folded, so this line's ending is replaced by spaces (RFC 9112, 5.2).
                 lf = next == length ? -1 : new ReadOnlySpan<byte>(data + next, length - next).IndexOf((byte)'\n');
                 if (lf < 0)
                 {
@@ -107,7 +107,7 @@ public sealed unsafe partial class HttpHead
             int stop = end;
             if (Trusted && i < end)
             {
-                // What a rule wrote stays as it is.
+                // A value that a rule wrote is not trimmed; only the space after the colon is skipped.
                 i++;
             }
             else
@@ -220,8 +220,8 @@ public sealed unsafe partial class HttpHead
     }
 
     /// <summary>
-    /// Transfer-Encoding. Other codings are not known: where chunked comes last a request could be understood, and the
-    /// client is told so (422); else nobody knows where it ends.
+    /// Interprets Transfer-Encoding. Only chunked is supported. If it is the last of several codings, the request is
+    /// well formed and gets status 422; otherwise the end of the body cannot be found.
     /// </summary>
     private bool Coding(ReadOnlySpan<byte> value, ref HeaderField f)
     {
@@ -253,7 +253,7 @@ public sealed unsafe partial class HttpHead
         }
     }
 
-    /// <summary>Is the token in the list, in upper or lower case?</summary>
+    /// <summary>Whether a comma-separated list contains the token, ignoring case.</summary>
     public static bool Contains(ReadOnlySpan<byte> list, ReadOnlySpan<byte> token)
     {
         foreach (var range in list.Split((byte)','))
@@ -272,7 +272,7 @@ public sealed unsafe partial class HttpHead
     private bool _badHost;
 
     /// <summary>
-    /// Of the codings a client takes only trailers are passed on: no other is spoken here (RFC 9110, 10.1.4).
+    /// Reduces a TE field to "trailers", or drops it, because no other coding is supported (RFC 9110, 10.1.4).
     /// </summary>
     private static void KeepTrailers(byte* data, ref HeaderField f)
     {
@@ -291,7 +291,9 @@ public sealed unsafe partial class HttpHead
         f.Known = KnownField.Dropped;
     }
 
-    /// <summary>Content-Length, also as a list of equal numbers: one is passed on.</summary>
+    /// <summary>
+    /// Interprets Content-Length. It may be repeated or be a list of equal numbers, of which only one is forwarded.
+    /// </summary>
     private bool Length10(ReadOnlySpan<byte> value, ref HeaderField f)
     {
         long length = ReadContentLength(value, ContentLength, out var digits);
@@ -317,7 +319,10 @@ public sealed unsafe partial class HttpHead
         return true;
     }
 
-    /// <summary>A number, or a list of equal ones; -1 = neither, or it differs from an earlier header's.</summary>
+    /// <summary>
+    /// Reads a number, or a list of equal numbers. Returns -1 if the value is neither, or differs from an earlier
+    /// header's.
+    /// </summary>
     /// <param name="digits">The part to forward. It has no leading zeros, which some parsers take for octal.</param>
     internal static long ReadContentLength(ReadOnlySpan<byte> value, long earlier, out Range digits)
     {
@@ -361,7 +366,9 @@ public sealed unsafe partial class HttpHead
         }
     }
 
-    /// <summary>What must not be said where there is no body (RFC 9112, 6.2 and 6.3): answers 1xx and 204.</summary>
+    /// <summary>
+    /// Drops Content-Length and Transfer-Encoding, which responses 1xx and 204 must not have (RFC 9112, 6.2 and 6.3).
+    /// </summary>
     public void DropFraming()
     {
         for (int i = 0; i < Count; i++)
@@ -374,7 +381,7 @@ public sealed unsafe partial class HttpHead
     }
 
     /// <summary>
-    /// A response that the client takes for one with a body, while none comes: it gets a length of 0.
+    /// Gives a response a Content-Length of 0. Called when the client would expect a body, but none will come.
     /// </summary>
     public void HasNoBody()
     {
@@ -395,11 +402,11 @@ public sealed unsafe partial class HttpHead
         }
     }
 
-    // Host, and targets that name one: absolute ones, and those of CONNECT.
+    // The Host field, and targets that name a host: absolute ones, and those of CONNECT.
 
     /// <summary>
-    /// The target names a host: it must be that of Host (RFC 9112, 3.2.2), and the scheme's own port, which says
-    /// nothing, is taken out of both. CONNECT has an authority with a port, which stays.
+    /// Checks that a host named in the target matches the Host field (RFC 9112, 3.2.2), and removes the scheme's
+    /// default port from both. The target of CONNECT must have a port, and keeps it.
     /// </summary>
     private ParseResult CheckAuthority(byte* data)
     {
@@ -474,7 +481,8 @@ public sealed unsafe partial class HttpHead
     }
 
     /// <summary>
-    /// Takes bytes out of the target. In lines, what is before them moves up, behind line ends, which are skipped.
+    /// Removes bytes from the target. In HTTP/1 lines, the text before them is shifted right, and the gap at the start
+    /// is filled with line feeds, which the parser skips.
     /// </summary>
     private void TakeFromTarget(byte* data, int at, int count)
     {

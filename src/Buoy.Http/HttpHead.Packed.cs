@@ -3,7 +3,7 @@ namespace Buoy.Http;
 /// <content>Headers from an HTTP/2 stream: their lengths are given, so they are indexed and not parsed.</content>
 public sealed unsafe partial class HttpHead
 {
-    /// <summary>The section is a <see cref="PackedHeaders"/>, not lines.</summary>
+    /// <summary>Whether the headers are in the <see cref="PackedHeaders"/> form, and not HTTP/1 lines.</summary>
     public bool IsPacked => Framing != Framing.Fields;
 
     /// <summary>Reads a request in the form that its framing implies.</summary>
@@ -37,7 +37,7 @@ public sealed unsafe partial class HttpHead
         return good ? CheckResponse(data) : Bad("malformed status");
     }
 
-    /// <summary>Reads a request that the balancer wrote for a server, in either form.</summary>
+    /// <summary>Reads a request that the balancer wrote for a server, packed or as HTTP/1 lines.</summary>
     public ParseResult ReadStoredRequest(byte* data, int length) =>
         ReadRequest(data, length, StoredHeaders.BeginsPacked(new(data, length)) ? Framing.Empty : Framing.Fields);
 
@@ -98,7 +98,10 @@ public sealed unsafe partial class HttpHead
         return EndFields();
     }
 
-    /// <summary>An HTTP/1 peer must not read more or other parts in it. A rule may write blanks, as in lines.</summary>
+    /// <summary>
+    /// Checks that an HTTP/1 peer could not split the start line into more or other parts. A rule may write blanks into
+    /// the target, as it may in HTTP/1 lines.
+    /// </summary>
     private bool IsGoodStart(byte* data, bool request)
     {
         var target = new ReadOnlySpan<byte>(data + Target, TargetLength);
@@ -127,8 +130,10 @@ public sealed unsafe partial class HttpHead
         return true;
     }
 
-    /// <summary>Takes a field out of the bytes, in either form. Read them again afterwards.</summary>
-    /// <returns>Their new length.</returns>
+    /// <summary>
+    /// Removes a field from the buffer, packed or as HTTP/1 lines. The headers must be read again afterwards.
+    /// </summary>
+    /// <returns>The new length of the data in the buffer.</returns>
     public int Remove(byte* data, int length, int field)
     {
         ref readonly var f = ref Fields[field];

@@ -1,6 +1,5 @@
 namespace Buoy.Http;
 
-/// <summary>What a parse came to.</summary>
 public enum ParseResult
 {
     Complete,
@@ -18,11 +17,11 @@ public enum KnownField : byte
     Host,
     Upgrade,
 
-    /// <summary>A field that is not passed on: a repeated equal Content-Length or Host.</summary>
+    /// <summary>A field that is not forwarded, such as a repeated equal Content-Length or Host.</summary>
     Dropped,
 }
 
-/// <summary>One field line: offsets into the head.</summary>
+/// <summary>One header field, as offsets into the message's buffer.</summary>
 public struct HeaderField
 {
     public int Name;
@@ -33,29 +32,32 @@ public struct HeaderField
 }
 
 /// <summary>
-/// An HTTP/1.x message head, parsed strictly (RFC 9112) in place: field names are lower-cased where they stand. What
-/// could be read in two ways (smuggling) is refused or made one: spaces before colons, differing or malformed lengths,
-/// codings other than chunked, several hosts, NUL and bare CR are refused; folded lines are joined, equal lengths and
-/// hosts become one, a length beside a transfer coding is taken out. A bare LF ends a line, as in HAProxy. Headers from
-/// HTTP/2 get the same index and checks without being parsed. One object per shard, used again for every message.
+/// The start line and headers of an HTTP/1.x message, parsed strictly (RFC 9112) and in place: field names are
+/// lower-cased in the buffer. Anything that could be read in two ways (request smuggling) is refused or normalized.
+/// Refused are spaces before colons, differing or malformed lengths, codings other than chunked, several hosts, NUL and
+/// bare CR. Folded lines are joined, equal lengths and hosts are merged, and a Content-Length beside a transfer coding
+/// is removed. A bare LF ends a line, as in HAProxy. Headers from HTTP/2 get the same index and checks without being
+/// parsed. Each shard has one object, and reuses it for every message.
 /// </summary>
 public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 {
     /// <summary>
-    /// Fields of a head at most, as HAProxy has it: its tune.http.maxhdr (101) counts the first line, too.
+    /// The maximum number of fields, as in HAProxy, whose tune.http.maxhdr (101) also counts the start line.
     /// </summary>
     public const int MaxFields = 100;
 
     private static ReadOnlySpan<byte> Version => " HTTP/1.1"u8;
 
-    /// <summary>Bytes of a field's name at most, as the original has it.</summary>
+    /// <summary>The maximum length of a field's name, as in HAProxy.</summary>
     private const int MaxName = PackedHeaders.MaxName;
 
     private static readonly byte[] TokenTable = BuildTokenTable();
 
     public HeaderField[] Fields { get; } = new HeaderField[2 * fields];
 
-    /// <summary>Rules have added to the headers. <c>tune.http.maxhdr</c> counts only what was received.</summary>
+    /// <summary>
+    /// Whether rules have added fields. <c>tune.http.maxhdr</c> counts only those that were received.
+    /// </summary>
     public bool HasAddedFields { get; set; }
 
     private bool IsFull => Count >= Fields.Length / 2 && (Count == Fields.Length || !IsFromRules);
@@ -64,10 +66,14 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
     public int Count { get; private set; }
 
-    /// <summary>Bytes of the head with its empty line, and with empty lines before it.</summary>
+    /// <summary>
+    /// The length of the headers in bytes, including the empty line that ends them and any empty lines before them.
+    /// </summary>
     public int Length { get; private set; }
 
-    /// <summary>Request: method and target. Response: the reason stands in Target.</summary>
+    /// <summary>
+    /// The offset of a request's method. <see cref="Target"/> is the offset of its target, or of a response's reason.
+    /// </summary>
     public int Method { get; private set; }
 
     public int MethodLength { get; private set; }
@@ -81,17 +87,17 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
     public int Status { get; private set; }
 
-    /// <summary>-1 = none.</summary>
+    /// <summary>The value of Content-Length, or -1 if there is none.</summary>
     public long ContentLength { get; private set; }
 
     public bool Chunked { get; private set; }
 
     public Framing Framing { get; private set; }
 
-    /// <summary>A body follows in HTTP/2 frames, and no field tells its length.</summary>
+    /// <summary>Whether a body follows in HTTP/2 frames and no field gives its length.</summary>
     public bool IsUnsized => Framing >= Framing.Open && ContentLength < 0 && !Chunked;
 
-    /// <summary>Where a request's body ends.</summary>
+    /// <summary>A tracker that finds the end of a request's body.</summary>
     public BodyTracker RequestBody
     {
         get
@@ -115,7 +121,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         }
     }
 
-    /// <summary>Where the body of a response ends that may have one.</summary>
+    /// <summary>A tracker that finds the end of a response's body. Only for responses that may have one.</summary>
     public BodyTracker ResponseBody
     {
         get
@@ -139,7 +145,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         }
     }
 
-    /// <summary>Tokens of Connection.</summary>
+    /// <summary>Whether Connection has the token "close".</summary>
     public bool Close { get; private set; }
 
     public bool KeepAlive { get; private set; }
@@ -151,49 +157,58 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     /// <summary>A Connection field has tokens other than close and keep-alive.</summary>
     public bool OtherTokens { get; private set; }
 
-    /// <summary>It offers or uses NTLM or Negotiate, which authenticate a connection and not a request.</summary>
+    /// <summary>
+    /// Whether the message offers or uses NTLM or Negotiate, which authenticate a connection and not a request.
+    /// </summary>
     public bool AuthenticatesConnection { get; private set; }
 
-    /// <summary>A length of 0 is to be written with it.</summary>
+    /// <summary>Whether the message is to be written with a Content-Length of 0.</summary>
     public bool IsEmpty { get; private set; }
 
-    /// <summary>Why it is <see cref="ParseResult.Bad"/>.</summary>
+    /// <summary>The reason why the last result was <see cref="ParseResult.Bad"/>.</summary>
     public string Error { get; private set; } = "";
 
-    /// <summary>Where it is bad.</summary>
+    /// <summary>The offset at which the error was found.</summary>
     public int ErrorAt { get; private set; }
 
     /// <summary>What a bad request is answered with: 400, 413 or 422.</summary>
     public int ErrorStatus { get; private set; }
 
-    /// <summary>Bodies of GET, HEAD and DELETE in HTTP/1.0 are taken (h1-accept-payload-with-any-method).</summary>
+    /// <summary>Whether GET, HEAD and DELETE may have a body in HTTP/1.0 (h1-accept-payload-with-any-method).</summary>
     public bool AnyPayload { get; init; }
 
-    /// <summary>It asks for a WebSocket (RFC 6455, 4.1), or answers that it becomes one.</summary>
+    /// <summary>Whether the request asks for a WebSocket (RFC 6455, 4.1), or the response switches to one.</summary>
     public bool IsWebSocket { get; private set; }
 
     /// <summary>
-    /// Names of fields may have any signs, targets any visible ones (option accept-invalid-http-request and -response).
+    /// Whether field names may have any characters, and targets any visible ones (option accept-invalid-http-request
+    /// and -response).
     /// </summary>
     public bool Relaxed { get; set; }
 
-    /// <summary>The head is what rules made of one that was checked: they may say what a client may not.</summary>
+    /// <summary>
+    /// Whether the headers are the result of applying rules to checked ones. Rules may write what a client may not
+    /// send.
+    /// </summary>
     public bool Trusted { get; set; }
 
-    /// <summary>Rules see TE as it came. It is reduced when their result is read as <see cref="Trusted"/>.</summary>
+    /// <summary>
+    /// Whether rules will see these headers, with TE as it was received. TE is then reduced to "trailers" only when the
+    /// rules' result is read as <see cref="Trusted"/>.
+    /// </summary>
     public bool IsForRules { get; set; }
 
-    /// <summary>What the original keeps for a start line beside its texts, bytes.</summary>
+    /// <summary>The bytes that HAProxy stores for a start line in addition to its text.</summary>
     public const int StartLineSize = 20;
 
     /// <summary>
-    /// Bytes the original needs to keep the head: what counts of it, and a block for each part. It takes
-    /// no head that leaves less than tune.maxrewrite of a buffer free.
+    /// The bytes that HAProxy needs to store these headers: <see cref="CountedSize"/> and a block for each part. It
+    /// refuses headers that leave less than tune.maxrewrite of a buffer free.
     /// </summary>
     public int StoredSize => 48 + ((Count + 2) * 8) + CountedSize;
 
     /// <summary>
-    /// Bytes that count for the head in logs, statistics and stick tables: its texts, and what stands beside them.
+    /// The size of the headers as logs, statistics and stick tables count it: their text plus HAProxy's overhead.
     /// </summary>
     public int CountedSize
     {
@@ -204,7 +219,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
                 + (MethodLength > 0 ? MethodLength + Version.Length - 1 : ProtocolAndStatus);
             for (int i = 0; i < Count; i++)
             {
-                // What it says of its connection is taken out before the original counts.
+                // HAProxy removes a response's close and keep-alive tokens before it counts.
                 bool counts = MethodLength > 0 || Fields[i].Known != KnownField.Connection || OtherTokens;
                 if (counts)
                 {
@@ -216,7 +231,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         }
     }
 
-    /// <summary>Parses a request head at <paramref name="data"/>.</summary>
+    /// <summary>Parses a request's start line and headers at <paramref name="data"/>.</summary>
     public ParseResult ParseRequest(byte* data, int length)
     {
         Framing = Framing.Fields;
@@ -257,7 +272,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
         if (IsFromRules && end - i > Version.Length)
         {
-            // A rule may write spaces into it.
+            // A rule may write spaces into the target.
             i = end - Version.Length;
         }
 
@@ -278,7 +293,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         return result == ParseResult.Complete ? CheckRequest(data) : result;
     }
 
-    /// <summary>What the fields of a request say together, in either version.</summary>
+    /// <summary>Checks that a request's fields are consistent with each other, in HTTP/1 and HTTP/2 alike.</summary>
     private ParseResult CheckRequest(byte* data)
     {
         if (Chunked && Minor == 0)
@@ -288,13 +303,15 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
                 return Bad("transfer coding in HTTP/1.0", status: 413);
             }
 
-            // Who knows no chunks may see another end of it: nothing follows (RFC 9112, 6.1).
+            // A recipient that does not know chunks may see another end of the body, so no request may follow on this
+            // connection (RFC 9112, 6.1).
             KeepAlive = false;
         }
 
         if (Chunked)
         {
-            // The coding wins over a length beside it (RFC 9112, 6.1); the connection ends with this exchange.
+            // Transfer-Encoding overrides Content-Length (RFC 9112, 6.1), and the connection then closes after this
+            // exchange.
             DropLength();
         }
 
@@ -339,12 +356,16 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     private static bool HasNoPayload(ReadOnlySpan<byte> method) =>
         method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("DELETE"u8);
 
-    /// <summary>The first line of HTTP/2, which is not spoken here.</summary>
+    /// <summary>
+    /// Whether the request line is the start of the HTTP/2 preface, which this parser does not accept.
+    /// </summary>
     private bool IsPreface(byte* data, int version) =>
         data[version + 5] == '2' && TargetLength == 1 && data[Target] == '*'
         && new ReadOnlySpan<byte>(data + Method, MethodLength).SequenceEqual("PRI"u8);
 
-    /// <summary>False where it is about a WebSocket, but lacks the field that then must be there.</summary>
+    /// <summary>
+    /// Sets <see cref="IsWebSocket"/>. Returns false if the message is about a WebSocket but lacks the required field.
+    /// </summary>
     private bool CheckWebSocket(byte* data, ReadOnlySpan<byte> name, int length)
     {
         bool has = false;
@@ -367,7 +388,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         return has || !IsWebSocket || Relaxed;
     }
 
-    /// <summary>Parses a response head at <paramref name="data"/>.</summary>
+    /// <summary>Parses a response's status line and headers at <paramref name="data"/>.</summary>
     public ParseResult ParseResponse(byte* data, int length)
     {
         Framing = Framing.Fields;
@@ -407,7 +428,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         return true;
     }
 
-    /// <summary>What the fields of a response say together, in either version.</summary>
+    /// <summary>Checks that a response's fields are consistent with each other, in HTTP/1 and HTTP/2 alike.</summary>
     private ParseResult CheckResponse(byte* data)
     {
         if (Chunked)
@@ -434,8 +455,8 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     private static bool IsBlank(byte b) => b is (byte)' ' or (byte)'\t';
 
     /// <summary>
-    /// The request line with one space between its parts, moved to its end: what comes free before it is filled with
-    /// line ends, which are skipped when the head is read once more.
+    /// Rewrites the request line with a single space between its parts, keeping its end in place. The gap at the start
+    /// is filled with line feeds, which are skipped when the headers are parsed again.
     /// </summary>
     private void Compact(byte* data, int start, int version)
     {
@@ -455,7 +476,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         Target = target;
     }
 
-    /// <summary>HTTP/d.d; what is newer than 1.1 is treated as 1.1, what is older as 1.0.</summary>
+    /// <summary>Reads HTTP/d.d. A version above 1.1 is treated as 1.1, and one below it as 1.0.</summary>
     private bool ReadVersion(byte* p)
     {
         bool http = new ReadOnlySpan<byte>(p, 5).SequenceEqual("HTTP/"u8);
@@ -468,7 +489,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
         if (!http)
         {
-            // RTSP and the like: where such a message ends only its connection says.
+            // RTSP and the like are treated as HTTP/1.0, so that only the closing of the connection ends the message.
             Minor = 0;
             return true;
         }
@@ -482,7 +503,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         return true;
     }
 
-    /// <summary>The version that an HTTP/1 peer is given.</summary>
+    /// <summary>Returns the version to send to an HTTP/1 peer.</summary>
     public ReadOnlySpan<byte> VersionIn(byte* data)
     {
         if (IsPacked)
@@ -524,7 +545,8 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     }
 
     /// <summary>
-    /// A request line without its end yet: a wrong byte is told at once, nobody waits for the rest of it.
+    /// Whether an incomplete request line can still become valid. A wrong byte is reported at once, without waiting for
+    /// the rest.
     /// </summary>
     private bool MayBecomeRequest(byte* data, int at, int length)
     {
@@ -557,7 +579,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         return i == length || IsBlank(data[i]) || data[i] == '\r';
     }
 
-    /// <summary>A status line without its end yet.</summary>
+    /// <summary>Whether an incomplete status line can still become valid.</summary>
     private bool MayBecomeResponse(byte* data, int length)
     {
         var shape = "HTTP/0.0 000"u8;
@@ -573,7 +595,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         return true;
     }
 
-    /// <summary>Bytes of empty lines at the beginning, which are skipped.</summary>
+    /// <summary>Returns the number of bytes taken up by empty lines at the start of the data.</summary>
     public static int SkipEmptyLines(byte* data, int length)
     {
         int at = 0;

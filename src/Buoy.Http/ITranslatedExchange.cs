@@ -5,9 +5,12 @@ public interface ITranslatedExchange
 {
     bool IsOver { get; }
 
-    /// <summary>The bytes to send for that request.</summary>
+    /// <summary>Translates an HTTP/1.1 request into the bytes to send to the server.</summary>
     byte[] Send(ReadOnlySpan<byte> request);
 
-    /// <summary>Takes bytes of the server. Gives what they hold of the response, and what to send back.</summary>
+    /// <summary>
+    /// Takes bytes from the server, and returns the part of the response that they contain. <paramref name="reply"/>
+    /// gets the bytes to send back to the server.
+    /// </summary>
     byte[] Receive(ReadOnlySpan<byte> frames, out byte[] reply);
 }

@@ -12,7 +12,10 @@ internal static class RequestTarget
 
     private static readonly SearchValues<byte> SchemeBytes = Set("+-.");
 
-    /// <summary>No delimiter of a URI, and no comma: <c>hdr(host)</c> would see two hosts.</summary>
+    /// <summary>
+    /// The bytes allowed in a host. They exclude URI delimiters, and the comma, at which <c>hdr(host)</c> would see two
+    /// hosts.
+    /// </summary>
     private static readonly SearchValues<byte> HostBytes = Set("!\"$%&'()*+-.:;<=>^_`{|}~");
 
     private static SearchValues<byte> Set(string more) =>
@@ -23,7 +26,7 @@ internal static class RequestTarget
         || (text[0] == '[' && text.IndexOf((byte)']') is > 0 and var end && !text[1..end].ContainsAnyExcept(HostBytes)
             && text[(end + 1)..] is [] or [(byte)':', ..] && !text[(end + 1)..].ContainsAnyExcept(HostBytes));
 
-    /// <summary>Has the target a form that its method allows?</summary>
+    /// <summary>Whether the target has a form that its method allows.</summary>
     public static bool FitsMethod(ReadOnlySpan<byte> target, ReadOnlySpan<byte> method)
     {
         var parts = new TargetParts(target);
@@ -43,7 +46,9 @@ internal static class RequestTarget
         || method.SequenceEqual("PUT"u8) || method.SequenceEqual("DELETE"u8) || method.SequenceEqual("TRACE"u8)
         || method.SequenceEqual("PRI"u8);
 
-    /// <summary>Where the port begins with its colon; the end where there is none.</summary>
+    /// <summary>
+    /// Returns the index of the colon before the port, or the authority's length if there is no port.
+    /// </summary>
     public static int PortAt(ReadOnlySpan<byte> authority)
     {
         int colon = authority.LastIndexOf((byte)':');

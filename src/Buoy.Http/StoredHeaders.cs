@@ -10,7 +10,7 @@ public readonly ref struct StoredHeaders
 {
     private readonly ReadOnlySpan<byte> _fields;
 
-    /// <param name="data">The section, and perhaps a body behind it.</param>
+    /// <param name="data">The header section, which may be followed by a body.</param>
     public StoredHeaders(ReadOnlySpan<byte> data)
     {
         IsPacked = BeginsPacked(data);
@@ -56,10 +56,10 @@ public readonly ref struct StoredHeaders
 
     public bool IsPacked { get; }
 
-    /// <summary>0 = the bytes begin with no whole section.</summary>
+    /// <summary>The length of the section, or 0 if the data does not begin with a complete one.</summary>
     public int Length { get; }
 
-    /// <summary>All that stands before the fields.</summary>
+    /// <summary>Everything before the first field: the start line, or its packed equivalent.</summary>
     public ReadOnlySpan<byte> Start { get; }
 
     /// <summary>A request's method, or a response's three digits.</summary>
@@ -70,7 +70,7 @@ public readonly ref struct StoredHeaders
 
     public FieldReader Fields => new(_fields, IsPacked);
 
-    /// <summary>The value of the first field with a name; empty = none.</summary>
+    /// <summary>Returns the value of the first field with this name, or an empty span if there is none.</summary>
     public ReadOnlySpan<byte> Find(ReadOnlySpan<byte> lowerName)
     {
         for (var fields = Fields; fields.Next(out var name, out var value);)

@@ -15,8 +15,9 @@ public static unsafe class TokenList
     internal static int RemoveUpgrade(byte* value, int length) => Remove(new(value, length), &IsUpgrade);
 
     /// <summary>
-    /// After an upgrade to this protocol the server reads more requests, and no rule would see them: HTTP/2 and its
-    /// drafts, any HTTP version, and TLS (RFC 2817). Whatever follows the name counts too, for lenient servers.
+    /// Whether the server would read more requests after an upgrade to this protocol, unseen by any rule. That is true
+    /// of HTTP/2 and its drafts, any HTTP version, and TLS (RFC 2817). Anything after the name is ignored, because
+    /// lenient servers ignore it too.
     /// </summary>
     internal static bool CarriesHttp(ReadOnlySpan<byte> protocol)
     {

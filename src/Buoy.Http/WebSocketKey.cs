@@ -2,7 +2,10 @@ using System.Security.Cryptography;
 
 namespace Buoy.Http;
 
-/// <summary>HTTP/1.1 opens a WebSocket with a key and its proof. HTTP/2 has neither, so a proxy stands in.</summary>
+/// <summary>
+/// The key and accept values of a WebSocket handshake. HTTP/1.1 needs both and HTTP/2 has neither, so a proxy between
+/// the two must generate them.
+/// </summary>
 public static class WebSocketKey
 {
     /// <summary>Sec-WebSocket-Key: 16 bytes in base64.</summary>

@@ -10,10 +10,10 @@ public static unsafe partial class Bpf
     /// <summary>Kinds of maps (BPF_MAP_TYPE_*).</summary>
     public const int Hash = 1, Array = 2, RecentHash = 9, ArrayOfMaps = 12, RingBuffer = 27;
 
-    /// <summary>The map's memory can be seen by <see cref="Map"/> (BPF_F_MMAPABLE).</summary>
+    /// <summary>The map's memory can be mapped with <see cref="Map"/> (BPF_F_MMAPABLE).</summary>
     public const uint Mappable = 1 << 10;
 
-    /// <summary>Entries take memory when they come (BPF_F_NO_PREALLOC).</summary>
+    /// <summary>Memory for an entry is allocated only when it is added (BPF_F_NO_PREALLOC).</summary>
     public const uint WithoutReserve = 1;
 
     /// <summary>An array in a map of maps that may be longer than its template (BPF_F_INNER_MAP).</summary>
@@ -28,8 +28,8 @@ public static unsafe partial class Bpf
     private const int GlobalBarrier = 1;
     private static readonly bool Arm = RuntimeInformation.ProcessArchitecture == Architecture.Arm64;
 
-    /// <summary>Makes a map; its descriptor. Throws <see cref="LinuxException"/>.</summary>
-    /// <param name="template">For a map of maps: one like those that it will hold.</param>
+    /// <summary>Creates a map, and returns its descriptor. Throws <see cref="LinuxException"/>.</summary>
+    /// <param name="template">For a map of maps, the descriptor of a map like those that it will hold.</param>
     public static int CreateMap(
         string name, int kind, int keyBytes, int valueBytes, int entries, uint flags = 0, int template = 0)
     {
@@ -45,8 +45,8 @@ public static unsafe partial class Bpf
     }
 
     /// <summary>
-    /// Loads a program for traffic control (tc-bpf(8)); its descriptor. Where the kernel refuses it, the exception has
-    /// the end of the verifier's log.
+    /// Loads a program for traffic control (tc-bpf(8)), and returns its descriptor. If the kernel refuses it, the
+    /// exception has the end of the verifier's log.
     /// </summary>
     public static int LoadClassifier(string name, ReadOnlySpan<byte> instructions, string license)
     {
@@ -80,7 +80,7 @@ public static unsafe partial class Bpf
         }
     }
 
-    /// <summary>The map lives as long as the program does. Throws <see cref="LinuxException"/>.</summary>
+    /// <summary>Keeps a map alive for as long as the program lives. Throws <see cref="LinuxException"/>.</summary>
     public static void BindMap(int program, int map)
     {
         var a = new Arguments();
@@ -90,16 +90,18 @@ public static unsafe partial class Bpf
     }
 
     /// <summary>
-    /// Attaches a program before all others of an interface (tcx, Linux 6.6). It stays when this process ends. Returns
+    /// Attaches a program before all others of an interface (tcx, Linux 6.6). It stays when this process exits. Returns
     /// 0 or an errno(3).
     /// </summary>
     public static int AttachFirst(int link, bool egress, int program) =>
         Tcx(AttachCommand, link, egress, program, Before);
 
-    /// <summary>Ends <see cref="AttachFirst"/>. Returns 0 or an errno(3).</summary>
+    /// <summary>Undoes <see cref="AttachFirst"/>. Returns 0 or an errno(3).</summary>
     public static int Detach(int link, bool egress, int program) => Tcx(DetachCommand, link, egress, program, 0);
 
-    /// <summary>The numbers of an interface's tcx programs; null: no such interface, or no tcx.</summary>
+    /// <summary>
+    /// Returns the ids of an interface's tcx programs, or null if there is no such interface or the kernel has no tcx.
+    /// </summary>
     public static uint[]? Attached(int link, bool egress)
     {
         const int max = 64;
@@ -117,7 +119,9 @@ public static unsafe partial class Bpf
         return new ReadOnlySpan<uint>(ids, (int)a.Get(24)).ToArray();
     }
 
-    /// <summary>A descriptor of the program with this number; negative: it is gone, or not ours to see.</summary>
+    /// <summary>
+    /// Returns a descriptor of the program with this id, or a negative number if it is gone or access is denied.
+    /// </summary>
     public static int OpenProgram(uint id)
     {
         var a = new Arguments();
@@ -125,7 +129,7 @@ public static unsafe partial class Bpf
         return (int)Try(ProgramByIdCommand, a);
     }
 
-    /// <summary>A program's number and name. Throws <see cref="LinuxException"/>.</summary>
+    /// <summary>Returns a program's id and name. Throws <see cref="LinuxException"/>.</summary>
     public static (uint Id, string Name) Describe(int program)
     {
         const int infoBytes = 80;
@@ -143,11 +147,13 @@ public static unsafe partial class Bpf
     /// <summary>Removes an entry. Returns 0 or an errno(3).</summary>
     public static int Delete(int map, void* key) => Element(DeleteCommand, map, key, null);
 
-    /// <summary>The key behind <paramref name="key"/> (null: the first). Returns 0 or an errno(3).</summary>
+    /// <summary>
+    /// Gets the key after <paramref name="key"/>, or the first key if that is null. Returns 0 or an errno(3).
+    /// </summary>
     public static int Next(int map, void* key, void* next) => Element(NextKeyCommand, map, key, next);
 
     /// <summary>
-    /// The maps of a program that the kernel has under this number, as descriptors, in the order in which it uses them.
+    /// Returns descriptors for the maps of the program with this id, in the order in which it uses them.
     /// </summary>
     public static int[] MapsOf(uint program)
     {
@@ -181,7 +187,7 @@ public static unsafe partial class Bpf
         }
     }
 
-    /// <summary>A descriptor of the map with this number. Throws <see cref="LinuxException"/>.</summary>
+    /// <summary>Returns a descriptor of the map with this id. Throws <see cref="LinuxException"/>.</summary>
     public static int OpenMap(uint id)
     {
         var a = new Arguments();
@@ -189,7 +195,7 @@ public static unsafe partial class Bpf
         return Call(MapByIdCommand, a, "bpf(BPF_MAP_GET_FD_BY_ID)");
     }
 
-    /// <summary>A map's name, as it was made. Throws <see cref="LinuxException"/>.</summary>
+    /// <summary>Returns the name that a map was created with. Throws <see cref="LinuxException"/>.</summary>
     public static string NameOf(int map)
     {
         const int infoBytes = 80;
@@ -198,7 +204,9 @@ public static unsafe partial class Bpf
         return Name(info + 24);
     }
 
-    /// <summary>A map's memory; until <see cref="Unmap"/>. Throws <see cref="LinuxException"/>.</summary>
+    /// <summary>
+    /// Maps a BPF map into this process's memory, until <see cref="Unmap"/>. Throws <see cref="LinuxException"/>.
+    /// </summary>
     public static byte* Map(int map, nint length, long offset = 0, bool write = true)
     {
         void* p = mmap(null, length, write ? ReadWrite : 1, Shared, map, offset);
@@ -210,13 +218,13 @@ public static unsafe partial class Bpf
         return (byte*)p;
     }
 
-    /// <summary>Ends <see cref="Map"/>.</summary>
+    /// <summary>Undoes <see cref="Map"/>.</summary>
     public static void Unmap(byte* memory, nint length) => _ = munmap(memory, length);
 
     /// <summary>
-    /// Waits until no processor is at a packet any more that arrived before (membarrier(2), an RCU grace period):
-    /// milliseconds, so not for a loop's thread. Kernels with nohz_full refuse the call: there it waits for some
-    /// thousand times as long as a packet takes.
+    /// Waits until no processor is still handling a packet that arrived before this call (membarrier(2), an RCU grace
+    /// period). That takes milliseconds, so it must not run on a loop's thread. Kernels with nohz_full refuse the call;
+    /// there it sleeps for some thousand times as long as a packet takes.
     /// </summary>
     public static void WaitForPacketsUnderWay()
     {
@@ -286,7 +294,7 @@ public static unsafe partial class Bpf
     [LibraryImport("libc")]
     private static partial int munmap(void* address, nint length);
 
-    /// <summary>union bpf_attr; the places are those of linux/bpf.h.</summary>
+    /// <summary>union bpf_attr. The offsets are those of linux/bpf.h.</summary>
     private struct Arguments
     {
         private const int Size = 144;

@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// System calls of the balancer's data path, blittable and as thin as they can be: those that never block keep the GC
-/// transition out (SuppressGCTransition) and leave errno where <see cref="ErrnoLocation"/> points. Callers cache that
-/// pointer per thread. Only <see cref="epoll_wait"/> may wait, so only it has a normal transition.
+/// The system calls of the balancer's data path, as thin blittable imports. Those that never block skip the GC
+/// transition (SuppressGCTransition) and leave errno where <see cref="ErrnoLocation"/> points. Callers cache that
+/// pointer per thread. Only <see cref="epoll_wait"/> may block, so only it has a normal transition.
 /// </summary>
 public static unsafe partial class DataSyscalls
 {

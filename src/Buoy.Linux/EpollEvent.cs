@@ -4,9 +4,9 @@ using System.Runtime.Intrinsics.X86;
 namespace Buoy.Linux;
 
 /// <summary>
-/// struct epoll_event (linux/eventpoll.h): packed on x86-64, where it has 12 bytes; with padding before the data, 16
-/// bytes, everywhere else. The kernel's arrays are read with <see cref="At"/>. The processor is a constant to the
-/// compiler.
+/// struct epoll_event (linux/eventpoll.h). On x86-64 it is packed into 12 bytes; everywhere else it has padding before
+/// the data, and 16 bytes. Read the kernel's arrays with <see cref="At"/>. The test for the processor is a compile-time
+/// constant.
 /// </summary>
 [StructLayout(LayoutKind.Explicit, Size = 16)]
 public unsafe struct EpollEvent
@@ -21,7 +21,7 @@ public unsafe struct EpollEvent
     [FieldOffset(8)]
     private ulong _padded;
 
-    /// <summary>What the descriptor was added with.</summary>
+    /// <summary>The user data that the descriptor was registered with.</summary>
     public ulong Data
     {
         readonly get => X86Base.IsSupported ? _packed : _padded;
@@ -39,10 +39,13 @@ public unsafe struct EpollEvent
     }
 
     /// <summary>Bytes from one event to the next.</summary>
-    /// <param name="isX86">On x86-64; else on any other processor.</param>
+    /// <param name="isX86">True for x86-64, and false for any other processor.</param>
     public static int Stride(bool isX86) => isX86 ? 12 : 16;
 
-    /// <summary>An event of an array that the kernel filled. The array needs sizeof(EpollEvent) for each.</summary>
+    /// <summary>
+    /// Returns an event of an array that the kernel has filled. The array must have sizeof(EpollEvent) bytes for each
+    /// event.
+    /// </summary>
     public static EpollEvent* At(EpollEvent* events, int index) =>
         (EpollEvent*)((byte*)events + (index * Stride(X86Base.IsSupported)));
 }

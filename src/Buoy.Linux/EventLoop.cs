@@ -18,9 +18,10 @@ public enum PollEvents : uint
 }
 
 /// <summary>
-/// The loop of the cluster daemon and of the balancer's control thread: descriptors, deadlines and posted work, all run
-/// on the one thread that calls <see cref="Run"/>. Level-triggered epoll, a binary heap of deadlines, an eventfd to
-/// wake it. The balancer's data path does not use it: its shards have a poller of their own.
+/// The event loop of the cluster daemon and of the balancer's control thread. Callbacks for descriptors, timers and
+/// posted work all run on the one thread that calls <see cref="Run"/>. It uses level-triggered epoll, a binary heap of
+/// deadlines, and an eventfd for waking up. One iteration is called a turn. The balancer's data path does not use it:
+/// its shards have a poller of their own.
 /// </summary>
 /// <remarks>Only <see cref="Post"/> and <see cref="Stop"/> may be called from another thread.</remarks>
 public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
@@ -47,7 +48,10 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
         public Action<PollEvents> Callback { get; } = callback;
         public bool Removed { get; set; }
 
-        /// <summary>The turn it was added in: what that turn's wait reported of its number was another's.</summary>
+        /// <summary>
+        /// The turn in which the watch was added. Events from that turn's wait belong to an earlier descriptor with the
+        /// same number.
+        /// </summary>
         public long Turn { get; init; }
     }
 
@@ -66,7 +70,7 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
         /// <summary>True until it fired or was cancelled.</summary>
         public bool Pending => _callback is not null;
 
-        /// <summary>Never fire.</summary>
+        /// <summary>Keeps the timer from firing.</summary>
         public void Cancel()
         {
             if (_callback is not null)
@@ -102,7 +106,7 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     /// </summary>
     public Action? AfterTurn { get; set; }
 
-    /// <summary>The longest time between two waits in the last minute. No deadline is kept meanwhile.</summary>
+    /// <summary>The longest time between two waits in the last minute. Timers can be late by that much.</summary>
     public long MaxTurnMs => _longest.Max(s => (Now / 1000) - s.Second < _longest.Length ? s.Ms : 0);
 
     /// <summary>Milliseconds of CLOCK_MONOTONIC: the one clock of everything that runs on a loop.</summary>
@@ -149,8 +153,8 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     public void Modify(int fd, PollEvents events) => Ctl(3, fd, events);
 
     /// <summary>
-    /// A new client of a watched listener, or a negated errno. After a failure the listener is not watched for
-    /// <see cref="AcceptPauseMs"/>.
+    /// Accepts a client on a watched listener, and returns its descriptor or a negated errno. After a failure the
+    /// listener is not watched for <see cref="AcceptPauseMs"/>.
     /// </summary>
     public int Accept(int listener)
     {
@@ -195,8 +199,8 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     }
 
     /// <summary>
-    /// Runs <paramref name="callback"/> once, at the next multiple of <paramref name="period"/> ms of the clock: upkeep
-    /// of the same period falls into one turn, whoever does it.
+    /// Runs <paramref name="callback"/> once, when the clock reaches the next multiple of <paramref name="period"/> ms.
+    /// That way all periodic work with the same period shares one turn.
     /// </summary>
     public LoopTimer ScheduleAligned(int period, Action callback) => Schedule(period - (Now % period), callback);
 
@@ -219,15 +223,17 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     }
 
     /// <summary>
-    /// Gets the exceptions of callbacks; the loop then goes on, unless turn after turn fails. Null: an exception ends
-    /// <see cref="Run"/>.
+    /// Receives the exceptions of callbacks. The loop then goes on, unless many turns in a row fail. If this is null,
+    /// an exception ends <see cref="Run"/>.
     /// </summary>
     public Action<Exception>? Fault { get; set; }
 
-    /// <summary>For <see cref="FaultIsolation"/>. Null: nothing is contained.</summary>
+    /// <summary>
+    /// Receives the faults that <see cref="FaultIsolation"/> contains. If this is null, none are contained.
+    /// </summary>
     public IFaultSink? Faults { get; set; }
 
-    /// <summary>Turns until <see cref="Stop"/>.</summary>
+    /// <summary>Runs the loop until <see cref="Stop"/> is called.</summary>
     public void Run()
     {
         const int MaxFaults = 100;
@@ -276,7 +282,8 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
             work();
         }
 
-        // Those scheduled by these callbacks wait for the next turn: a timer of 0 ms starves nobody.
+        // Timers that these callbacks schedule wait for the next turn, so that a timer of 0 ms cannot starve other
+        // work.
         long now = Now;
         long before = _order;
         while (_timers.TryPeek(out var t, out var key)
@@ -302,7 +309,9 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     /// <summary>Timers in the heap, cancelled ones included.</summary>
     public int TimersHeld => _timers.Count;
 
-    /// <summary>A cancelled timer stays in the heap; when most of them are such, the heap is made anew.</summary>
+    /// <summary>
+    /// Rebuilds the heap if at least half of its timers are cancelled. Until then, cancelled timers stay in it.
+    /// </summary>
     private void SweepCancelled()
     {
         if (_cancelled < 64 || _cancelled * 2 < _timers.Count)

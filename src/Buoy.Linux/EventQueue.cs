@@ -1,21 +1,21 @@
 namespace Buoy.Linux;
 
 /// <summary>
-/// Hands the events of a pure core over one after another: an effect may cause the next event while it is carried out,
-/// and that one waits until all effects of the first are done. For one thread.
+/// Feeds events to a state machine one at a time. If carrying out an effect causes another event, that event waits
+/// until all effects of the first are done. Not thread-safe.
 /// </summary>
-/// <param name="handle">Gives an event to the core and carries out its effects.</param>
+/// <param name="handle">Passes an event to the state machine, and carries out the resulting effects.</param>
 public sealed class EventQueue<T>(Action<T> handle)
 {
     private readonly Queue<T> _events = new();
     private bool _handling;
 
-    /// <summary>Nothing is handled any more.</summary>
+    /// <summary>Whether the queue has stopped handling events.</summary>
     public bool Ended { get; private set; }
 
     /// <summary>
-    /// Handles an event and those that come of it. False: nothing was handled here, because a call further out does it
-    /// or because it <see cref="Ended"/>.
+    /// Handles an event and any that it causes. Returns false if nothing was handled, either because an outer call will
+    /// do it or because the queue has <see cref="Ended"/>.
     /// </summary>
     public bool Feed(T e)
     {
@@ -41,6 +41,6 @@ public sealed class EventQueue<T>(Action<T> handle)
         return true;
     }
 
-    /// <summary>Ends it, also while an event is handled: its effects are still carried out.</summary>
+    /// <summary>Stops handling events. If one is being handled, its effects are still carried out.</summary>
     public void End() => Ended = true;
 }

@@ -5,8 +5,8 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// getaddrinfo(3), and nothing else. For the machine's own name, .NET's <see cref="Dns"/> adds the addresses of all
-/// interfaces, link-local ones too, so a node would choose another address for itself than its peers do.
+/// Resolves names with getaddrinfo(3) alone. For the machine's own name, .NET's <see cref="Dns"/> adds the addresses of
+/// all interfaces, link-local ones too, so a node would choose another address for itself than its peers do.
 /// </summary>
 public static unsafe partial class HostAddresses
 {

@@ -9,8 +9,8 @@ public static unsafe partial class HostName
     private const int MaxLength = 64;
 
     /// <summary>
-    /// gethostname(2), as it was when it was first asked for. With its domain where it has one: Environment.MachineName
-    /// ends at the first dot, and peers, nodes and logs would have another name than with the originals.
+    /// The result of gethostname(2) at first use, including any domain. Environment.MachineName stops at the first dot,
+    /// which would give peers, nodes and logs other names than HAProxy and Pacemaker do.
     /// </summary>
     public static string Full { get; } = Read();
 

@@ -3,10 +3,12 @@ namespace Buoy.Linux;
 /// <summary>Counts and reports the failures of a process's own parts. It is called on the loop's thread.</summary>
 public interface IFaultSink
 {
-    /// <summary>False once a part that serving needs has thrown. That exception must end the process.</summary>
+    /// <summary>
+    /// False once a part that is needed to serve clients has thrown. That exception must make the process exit.
+    /// </summary>
     bool CanContain { get; }
 
-    /// <summary>An exception has switched this part off.</summary>
+    /// <summary>Whether an exception has switched this part off.</summary>
     bool IsOff(string part);
 
     /// <summary>Records an unexpected exception.</summary>
@@ -18,7 +20,10 @@ public interface IFaultSink
 
 public static class FaultIsolation
 {
-    /// <summary>Runs work that serving does not need. False: it has thrown, or its part is off.</summary>
+    /// <summary>
+    /// Runs work that is not needed to serve clients, and contains its exceptions. Returns false if it has thrown, or
+    /// if its part is switched off.
+    /// </summary>
     public static bool Contain(this EventLoop loop, string part, Action work)
     {
         if (loop.Faults?.IsOff(part) == true)

@@ -1,6 +1,8 @@
 namespace Buoy.Linux;
 
-/// <summary>The time and the timers of an <see cref="EventLoop"/>. Code that needs no more runs in the simulator too.
+/// <summary>
+/// The clock and the timers of an <see cref="EventLoop"/>. Code that depends only on this interface can also run in the
+/// simulator.
 /// </summary>
 public interface ILoopClock
 {
@@ -10,7 +12,7 @@ public interface ILoopClock
     /// <inheritdoc cref="EventLoop.NowMicros"/>
     long NowMicros { get; }
 
-    /// <summary>In the machine's time zone.</summary>
+    /// <summary>The wall-clock time, in the machine's time zone.</summary>
     DateTimeOffset Wall { get; }
 
     /// <inheritdoc cref="EventLoop.Schedule"/>

@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// One io_uring with a ring of provided buffers, for one thread: any thread may open it, the one that calls
-/// <see cref="Enable"/> uses and closes it (SINGLE_ISSUER, DEFER_TASKRUN; Linux 6.1). io_uring(7), io_uring_setup(2),
-/// io_uring_enter(2), io_uring_register(2).
+/// An io_uring with a ring of provided buffers. Any thread may open it, but only the one that calls
+/// <see cref="Enable"/> may use and close it (SINGLE_ISSUER, DEFER_TASKRUN; Linux 6.1). See io_uring(7),
+/// io_uring_setup(2), io_uring_enter(2) and io_uring_register(2).
 /// </summary>
 public sealed unsafe partial class IoUring : IDisposable
 {
@@ -19,13 +19,13 @@ public sealed unsafe partial class IoUring : IDisposable
     public const byte BufferSelect = 1 << 5;
     public const byte SkipSuccess = 1 << 6;
 
-    /// <summary>poll_add: stay armed after an event.</summary>
+    /// <summary>A flag for poll_add: stay armed after an event.</summary>
     public const uint PollMulti = 1;
 
-    /// <summary>recv, in ioprio: wait for readiness first, there is nothing yet.</summary>
+    /// <summary>A flag in the ioprio of a recv: wait for readiness first, because no data is expected yet.</summary>
     public const ushort RecvPollFirst = 1;
 
-    /// <summary>recv, in ioprio: stay armed after a completion.</summary>
+    /// <summary>A flag in the ioprio of a recv: stay armed after a completion.</summary>
     public const ushort RecvMulti = 2;
 
     public const uint CqeBuffer = 1;
@@ -147,14 +147,12 @@ public sealed unsafe partial class IoUring : IDisposable
     public int BufferSize { get; }
 
     /// <summary>
-    /// Linux 6.15 or later: who waits for a ring is idle. To older ones it waits for a disk, and <c>top</c> shows a
-    /// processor that does nothing else.
+    /// Whether waiting for the ring counts as idle time, as from Linux 6.15. Older kernels count it as I/O wait, and
+    /// <c>top</c> shows a processor fully in iowait.
     /// </summary>
     public bool WaitsIdly { get; }
 
-    /// <summary>
-    /// The calling thread is the one that uses the ring from here on. Throws <see cref="LinuxException"/>.
-    /// </summary>
+    /// <summary>Enables the ring, and binds it to the calling thread. Throws <see cref="LinuxException"/>.</summary>
     public void Enable()
     {
         if (syscall4(RegisterCall, _fd, RegisterEnable, 0, 0) < 0)
@@ -163,8 +161,8 @@ public sealed unsafe partial class IoUring : IDisposable
         }
     }
 
-    /// <summary>May this process use such a ring?</summary>
-    /// <param name="idly">Only one that <see cref="WaitsIdly"/> counts.</param>
+    /// <summary>Whether this process can use such a ring.</summary>
+    /// <param name="idly">Whether to require <see cref="WaitsIdly"/> as well.</param>
     public static bool IsAllowed(bool idly = false)
     {
         try
@@ -178,9 +176,10 @@ public sealed unsafe partial class IoUring : IDisposable
     }
 
     /// <summary>
-    /// Opens one, hands it an empty request and closes it; tells whether it <see cref="WaitsIdly"/>. Throws
-    /// <see cref="LinuxException"/> where any of the three system calls is refused (seccomp lists may name only some).
-    /// On a thread of its own: the kernel takes a ring apart later, and interrupts what its opener waits for by then.
+    /// Opens a ring, submits a no-op and closes the ring. Returns <see cref="WaitsIdly"/>. Throws
+    /// <see cref="LinuxException"/> if any of the three system calls is refused (a seccomp list may allow only some).
+    /// It uses a thread of its own, because the kernel tears a ring down later, and then interrupts whatever the
+    /// opening thread is waiting for.
     /// </summary>
     public static bool Try()
     {
@@ -224,7 +223,9 @@ public sealed unsafe partial class IoUring : IDisposable
         Volatile.Write(ref _bufferRing->Tail, _bufferTail);
     }
 
-    /// <summary>The next submission, cleared. Submits first where the queue is full.</summary>
+    /// <summary>
+    /// Returns the next submission entry, cleared. If the queue is full, it submits the queued ones first.
+    /// </summary>
     public Sqe* Next()
     {
         if (_tail - Volatile.Read(ref *_sqHead) == _sqEntries)
@@ -240,11 +241,13 @@ public sealed unsafe partial class IoUring : IDisposable
     /// <summary>Submissions that the kernel has not taken yet.</summary>
     public int Queued => (int)(_tail - _submitted);
 
-    /// <summary>The submission that many behind the oldest one that the kernel has not taken.</summary>
+    /// <summary>
+    /// Returns the queued submission at this position, counted from the oldest one that the kernel has not taken.
+    /// </summary>
     public Sqe* QueuedAt(int behind) => _sqes + ((_submitted + (uint)behind) & _sqMask);
 
     /// <summary>
-    /// Hands over what is queued without waiting. Throws <see cref="LinuxException"/> where it is refused for good.
+    /// Submits all queued entries without waiting. Throws <see cref="LinuxException"/> on a permanent error.
     /// </summary>
     public void Submit()
     {
@@ -258,16 +261,16 @@ public sealed unsafe partial class IoUring : IDisposable
             }
             else if (n < 0 && Refusal(*DataSyscalls.ErrnoLocation()) == DataSyscalls.EBUSY)
             {
-                // Completions wait for room: it must be made before the kernel takes anything.
+                // The completion ring has overflowed, and the kernel accepts nothing until there is space in it.
                 StashCompletions();
             }
         }
     }
 
     /// <summary>
-    /// Hands over what is queued and waits at most that long (ms; 0 = not, -1 = without limit) for completions. The
-    /// kernel may take only a part, or nothing where memory is short: the rest stays <see cref="Queued"/> and goes with
-    /// the next call. Throws <see cref="LinuxException"/> where it is refused for good.
+    /// Submits the queued entries, and waits for completions for at most this many ms (0 does not wait, -1 waits
+    /// forever). If memory is short, the kernel may take only some or none; the rest stays <see cref="Queued"/> for the
+    /// next call. Throws <see cref="LinuxException"/> on a permanent error.
     /// </summary>
     public void Wait(int timeoutMs)
     {
@@ -295,11 +298,12 @@ public sealed unsafe partial class IoUring : IDisposable
             return;
         }
 
-        // Time-outs and signals where something was submitted report the count instead.
+        // Nothing was submitted. If something had been, a timeout or a signal would have returned the count instead of
+        // an error.
         _ = Refusal(errno);
     }
 
-    /// <summary>What passes by itself is returned; anything else would be answered the same for ever.</summary>
+    /// <summary>Returns a transient errno, and throws for any other, because retrying would fail forever.</summary>
     private static int Refusal(int errno)
     {
         if (errno is DataSyscalls.EINTR or DataSyscalls.EAGAIN or DataSyscalls.EBUSY or DataSyscalls.ETIME)
@@ -311,8 +315,8 @@ public sealed unsafe partial class IoUring : IDisposable
     }
 
     /// <summary>
-    /// Takes all completions off the ring and keeps them for <see cref="TryTake"/>, so that those which found it full
-    /// can come in with the next call.
+    /// Takes all completions off the ring and keeps them for <see cref="TryTake"/>, so that the kernel can post those
+    /// that overflowed at the next call.
     /// </summary>
     public void StashCompletions()
     {
@@ -354,7 +358,10 @@ public sealed unsafe partial class IoUring : IDisposable
         return true;
     }
 
-    /// <summary>The completion that many behind the next one, in place; a null reference where there is none.</summary>
+    /// <summary>
+    /// Returns a reference to the completion at this position after the next one, without taking it. The reference is
+    /// null if there is none.
+    /// </summary>
     public ref Cqe Peek(int behind)
     {
         int kept = _taken.Count - _takenHead;
@@ -396,7 +403,7 @@ public sealed unsafe partial class IoUring : IDisposable
     [LibraryImport("libc", EntryPoint = "syscall"), SuppressGCTransition]
     private static partial nint syscall6(nint number, nint a, nint b, nint c, nint d, nint e, nint f);
 
-    /// <summary>The one that waits, hence with a normal GC transition.</summary>
+    /// <summary>The only call that blocks, so it has a normal GC transition.</summary>
     [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]
     private static partial nint syscall_waiting(nint number, nint a, nint b, nint c, nint d, nint e, nint f);
 
@@ -430,7 +437,7 @@ public sealed unsafe partial class IoUring : IDisposable
         public uint Flags;
     }
 
-    /// <summary>struct io_uring_buf; the ring's tail lies in the last field of the first.</summary>
+    /// <summary>struct io_uring_buf. The ring's tail is stored in the last field of the first entry.</summary>
     private struct ProvidedBuffer
     {
         public ulong Address;

@@ -3,19 +3,21 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// Local time as the C library has it: TZ may name a file or hold a rule (tzset(3)). The first use reads the files, so
-/// it belongs before a chroot.
+/// Local time as the C library computes it, where TZ may name a file or hold a rule (tzset(3)). The first use reads the
+/// files, so it must come before a chroot.
 /// </summary>
 public static unsafe partial class LocalTime
 {
     private const int SecondsPerMinute = 60;
 
-    /// <summary>Offsets lie within a day: in minutes they fit here, above zero by this bias.</summary>
+    /// <summary>
+    /// The bits that hold a UTC offset in minutes, which is less than a day. The bias makes it positive.
+    /// </summary>
     private const int OffsetBits = 13;
     private const int Bias = 1 << (OffsetBits - 1);
 
     /// <summary>
-    /// The minute that was last asked for, with its offset: log lines ask for the same one again and again.
+    /// The minute that was last asked for, packed with its offset. Log lines ask for the same minute again and again.
     /// </summary>
     private static long _last;
 

@@ -15,7 +15,7 @@ public static unsafe partial class LuaLibrary
     /// <summary>RTLD_NOW and RTLD_GLOBAL: C modules look for Lua's symbols in the process.</summary>
     private static readonly Lazy<nint> Handle = new(static () => dlopen(Library, 0x102));
 
-    /// <summary>Null, or why there is no Lua.</summary>
+    /// <summary>Loads the library. Returns null on success, or else a message that says what to install.</summary>
     public static string? Load()
     {
         if (Handle.Value != 0)
@@ -41,7 +41,7 @@ public static unsafe partial class LuaLibrary
     /// <summary>The chunk name of the function at a level of the call stack; empty if there is none.</summary>
     public static ReadOnlySpan<byte> SourceOf(nint l, int level)
     {
-        // Words of lua_Debug, which has 17 of them.
+        // Indexes into lua_Debug, which consists of 17 machine words.
         const int Source = 4, SourceLength = 5;
         nint* record = stackalloc nint[32];
         if (lua_getstack(l, level, record) != 0 && lua_getinfo(l, "S\0"u8, record) != 0)
@@ -52,7 +52,7 @@ public static unsafe partial class LuaLibrary
         return default;
     }
 
-    /// <summary>.NET keeps its own copy of the environment. C modules and os.execute read that of libc.</summary>
+    /// <summary>Copies .NET's own environment into that of libc, which C modules and os.execute read.</summary>
     public static void ExportEnvironment()
     {
         foreach (System.Collections.DictionaryEntry variable in Environment.GetEnvironmentVariables())

@@ -21,7 +21,8 @@ public sealed partial class NetworkNamespace
     public string Name { get; }
 
     /// <summary>
-    /// Null where there is none of that name, or it may not be opened. It stays open as long as the process.
+    /// Returns null if there is no namespace of that name, or it may not be opened. It stays open until the process
+    /// exits.
     /// </summary>
     public static NetworkNamespace? Open(string name)
     {
@@ -29,7 +30,9 @@ public sealed partial class NetworkNamespace
         return fd < 0 ? null : new NetworkNamespace(fd, name);
     }
 
-    /// <summary>socket(2) there: this thread goes and comes back. A negative errno on failure.</summary>
+    /// <summary>
+    /// Calls socket(2) in the namespace, by switching this thread into it and back. Returns a negated errno on failure.
+    /// </summary>
     public int Socket(int family, int type)
     {
         int home = open(Own, ReadOnlyCloseOnExec);

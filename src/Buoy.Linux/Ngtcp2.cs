@@ -21,7 +21,9 @@ public static unsafe partial class Ngtcp2
     private static readonly Lazy<bool> Found = new(
         static () => NativeLibrary.TryLoad(Library, out _) && ngtcp2_version(Oldest) != 0);
 
-    /// <summary>Null, or why there is no QUIC. It loads the library, so it must be asked before a chroot.</summary>
+    /// <summary>
+    /// Why QUIC is unavailable, or null if it is available. This loads the library, so it must be read before a chroot.
+    /// </summary>
     public static string? Problem
     {
         get

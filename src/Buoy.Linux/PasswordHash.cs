@@ -5,17 +5,18 @@ namespace Buoy.Linux;
 /// <summary>crypt(3): one-way encryption of passwords.</summary>
 public static unsafe class PasswordHash
 {
-    /// <summary>The library's names: distributions have either, and slim images none.</summary>
+    /// <summary>The library's possible names. Distributions have one or the other, and slim images neither.</summary>
     private static readonly string[] Libraries = ["libcrypt.so.1", "libcrypt.so.2"];
 
     private static readonly Lock Gate = new();
     private static readonly delegate* unmanaged<byte*, byte*, byte*> Function = Find();
 
-    /// <summary>Is there a library that can do it?</summary>
+    /// <summary>Whether the library was found.</summary>
     public static bool IsAvailable => Function is not null;
 
     /// <summary>
-    /// The hash of a password by a setting (an earlier hash serves); empty where it is not supported.
+    /// Hashes a password with a crypt(3) setting, for which an earlier hash may be passed. Returns an empty array if
+    /// that is not supported.
     /// </summary>
     public static byte[] Crypt(ReadOnlySpan<byte> password, ReadOnlySpan<byte> setting)
     {

@@ -33,10 +33,11 @@ public sealed unsafe partial class Pcre2Pattern
         _skipsChecks = skipsChecks;
     }
 
-    // The runtime API removes patterns while other threads may still match them.
+    // A finalizer frees the code, because the runtime API removes patterns while other threads may still be matching
+    // them.
     ~Pcre2Pattern() => pcre2_code_free_8(_code);
 
-    /// <summary>Loads the library. Null, or what the user must install.</summary>
+    /// <summary>Loads the library. Returns null on success, or else a message that says what to install.</summary>
     public static string? Load()
     {
         if (Loaded.Value)
@@ -51,8 +52,10 @@ public sealed unsafe partial class Pcre2Pattern
     /// <summary>Matches that PCRE2 gave up at one of its limits, since the process started.</summary>
     public static long LimitsReached => Volatile.Read(ref _limitsReached);
 
-    /// <summary>Needs a successful <see cref="Load"/>.</summary>
-    /// <param name="capture">False: plain parentheses capture nothing.</param>
+    /// <summary>
+    /// Compiles a pattern, or returns null if PCRE2 refuses it. <see cref="Load"/> must have succeeded.
+    /// </summary>
+    /// <param name="capture">Whether plain parentheses capture.</param>
     public static Pcre2Pattern? Compile(ReadOnlySpan<byte> pattern, bool ignoreCase, bool capture, out Pcre2Error error)
     {
         error = default;
@@ -61,7 +64,8 @@ public sealed unsafe partial class Pcre2Pattern
             out int number, out nint offset, 0);
         if (code != 0)
         {
-            // The fast entry does not validate the text, which a leading option such as (*UTF) may require.
+            // pcre2_jit_match is faster but does not validate the text, which a leading option such as (*UTF) may
+            // require.
             return new(code, pcre2_jit_compile_8(code, JitComplete) == 0 && !pattern.StartsWith("(*"u8));
         }
 
@@ -72,8 +76,8 @@ public sealed unsafe partial class Pcre2Pattern
     }
 
     /// <summary>
-    /// The first match at or after <paramref name="start"/>: start and end of each group, -1 for an unset one. Empty if
-    /// there is none. Valid until this thread's next match.
+    /// Finds the first match at or after <paramref name="start"/>, and returns the start and end of each group, with -1
+    /// for an unset one. The span is empty if there is no match, and is valid until this thread's next match.
     /// </summary>
     public ReadOnlySpan<nint> Match(ReadOnlySpan<byte> text, int start)
     {
@@ -87,7 +91,8 @@ public sealed unsafe partial class Pcre2Pattern
                 : pcre2_match_8(_code, p, text.Length, start, 0, work.Data, work.Context);
             if (result == JitStackLimit)
             {
-                // Padding must not get a request past a rule. The interpreter backtracks on the heap.
+                // Retry with the interpreter, which backtracks on the heap. Otherwise a padded request could get past a
+                // rule.
                 result = pcre2_match_8(_code, p, text.Length, start, NoJit, work.Data, work.Context);
             }
         }
@@ -98,7 +103,7 @@ public sealed unsafe partial class Pcre2Pattern
             Interlocked.Increment(ref _limitsReached);
         }
 
-        // 0: it has more groups than are reported.
+        // A result of 0 is a match with more groups than are reported.
         if (result <= NoMatch)
         {
             return default;

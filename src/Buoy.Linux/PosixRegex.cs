@@ -11,11 +11,12 @@ public static unsafe partial class PosixRegex
 {
     private const int Extended = 1, NoMatch = 1, Groups = 10, MaxCopies = 4000, MaxDepth = 100;
 
-    /// <summary>Room for a regex_t, in numbers of 64 bits. glibc's takes 8.</summary>
+    /// <summary>Space for a regex_t, in 64-bit words. glibc's needs 8.</summary>
     private const int CompiledSize = 32;
 
     /// <summary>
-    /// For each text the match and its groups 1 to 9, or null. Throws <see cref="FormatException"/> for a bad pattern.
+    /// Returns, for each text, the match and its groups 1 to 9, or null if it does not match. Throws
+    /// <see cref="FormatException"/> for a bad pattern.
     /// </summary>
     public static string[]?[] Match(string pattern, IReadOnlyList<string> texts)
     {
@@ -54,7 +55,7 @@ public static unsafe partial class PosixRegex
         }
     }
 
-    /// <summary>Why a pattern cannot be used; null: it can.</summary>
+    /// <summary>Returns why a pattern cannot be used, or null if it can.</summary>
     public static string? Problem(string pattern)
     {
         try
@@ -69,7 +70,8 @@ public static unsafe partial class PosixRegex
     }
 
     /// <summary>
-    /// regcomp copies what is repeated, and recurses into groups. Nested counts would take all of a daemon's memory.
+    /// Estimates whether compiling a pattern would cost too much. regcomp copies what is repeated and recurses into
+    /// groups, so nested repeat counts could take all of a daemon's memory.
     /// </summary>
     private static bool IsTooLarge(string pattern)
     {

@@ -5,8 +5,8 @@ using System.Text;
 namespace Buoy.Linux;
 
 /// <summary>
-/// The system's log, as syslog(3) of the C library speaks to it, but never waiting: each line has the time and the
-/// program's name and number before it, and after a restart of the log the next line connects anew.
+/// Writes to the system log as syslog(3) does, but never blocks. Each line is prefixed with the time and the program's
+/// name and pid. After the log daemon restarts, the next line reconnects.
 /// </summary>
 /// <param name="program">The tag.</param>
 /// <param name="path">The log's socket.</param>
@@ -16,13 +16,13 @@ public sealed class SystemLog(string program, string path = "/dev/log") : IDispo
     private Socket? _socket;
 
     /// <summary>
-    /// Sends a line for each text, behind the same prefix. False: nobody takes them, or its buffer is full; a datagram
-    /// log loses lines then, by nature.
+    /// Sends a line for each text, all with the same prefix. Returns false if no log daemon is listening or its buffer
+    /// is full; lines are then lost, as is normal for a datagram log.
     /// </summary>
-    /// <param name="priority">Facility times eight, and severity.</param>
+    /// <param name="priority">The facility times eight, plus the severity.</param>
     public bool WriteEach(int priority, string prefix, IReadOnlyList<string> texts)
     {
-        // "Dec  2 09:08:07": the day has a blank where it has one digit (RFC 3164, 4.1.2).
+        // The format is "Dec  2 09:08:07": a one-digit day is padded with a blank (RFC 3164, 4.1.2).
         var now = DateTime.Now;
         string time = string.Create(CultureInfo.InvariantCulture, $"{now:MMM} {now.Day,2} {now:HH:mm:ss}");
         string head = $"<{priority}>{time} {_tag}{prefix}";
@@ -62,7 +62,7 @@ public sealed class SystemLog(string program, string path = "/dev/log") : IDispo
     {
         if (_socket is not null)
         {
-            return false; // connected, and full
+            return false; // the socket is connected, but its buffer is full
         }
 
         try
@@ -73,7 +73,7 @@ public sealed class SystemLog(string program, string path = "/dev/log") : IDispo
         }
         catch (SocketException)
         {
-            // No log runs here, or no descriptor is free. The other targets are written.
+            // No log daemon runs here, or no descriptor is free. The other log targets are still written.
             Dispose();
             return false;
         }

@@ -2,12 +2,14 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>What the daemon cannot do without, of the kernel and of libraries: looked for once, at the start.</summary>
+/// <summary>Checks at start-up for the kernel features and libraries that the daemon cannot run without.</summary>
 public static partial class SystemRequirements
 {
     private const int PidFdOpen = 434, NoSuchCall = 38;
 
-    /// <summary>What is missing, for people, with the version that has it; null: nothing.</summary>
+    /// <summary>
+    /// Returns a message that names what is missing and the version needed, or null if nothing is missing.
+    /// </summary>
     public static string? Missing()
     {
         nint fd = syscall(PidFdOpen, Environment.ProcessId, 0);
@@ -26,8 +28,11 @@ public static partial class SystemRequirements
         return MissingLibrary("libssl.so.3", "libssl.so.1.1");
     }
 
-    /// <summary>OpenSSL, which .NET loads for keys and digests, and without which it ends the process.</summary>
-    /// <param name="names">Any of them will do.</param>
+    /// <summary>
+    /// Returns a message if OpenSSL cannot be loaded, or else null. .NET loads it for keys and digests, and aborts the
+    /// process without it.
+    /// </summary>
+    /// <param name="names">The library's possible file names, of which one is enough.</param>
     public static string? MissingLibrary(params string[] names)
     {
         if (Array.Exists(names, static n => NativeLibrary.TryLoad(n, out _)))

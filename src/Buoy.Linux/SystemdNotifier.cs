@@ -4,11 +4,11 @@ using System.Text;
 namespace Buoy.Linux;
 
 /// <summary>
-/// Tells the service manager how things stand (sd_notify(3)); does nothing where nobody asks (NOTIFY_SOCKET).
+/// Reports the service's state to systemd (sd_notify(3)). It does nothing if NOTIFY_SOCKET is not set.
 /// </summary>
 public static class SystemdNotifier
 {
-    /// <summary>Sends one state, e.g. <c>READY=1</c>; null, or what went wrong.</summary>
+    /// <summary>Sends one state, such as <c>READY=1</c>. Returns the error message, or null on success.</summary>
     public static string? Send(string state)
     {
         if (Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is not { Length: > 0 } path)

@@ -18,11 +18,13 @@ public sealed unsafe partial class WatchdogDevice : IDisposable
         TimeoutMs = seconds * 1000;
     }
 
-    /// <summary>The time that the device took, ms; it may have rounded.</summary>
+    /// <summary>The timeout that the device uses, which may be the requested one rounded.</summary>
     public int TimeoutMs { get; }
 
-    /// <summary>Opens and so arms it. Throws <see cref="LinuxException"/> where there is none, or another program has
-    /// it.</summary>
+    /// <summary>
+    /// Opens the device, which arms it. Throws <see cref="LinuxException"/> if it does not exist or another program has
+    /// it open.
+    /// </summary>
     public static WatchdogDevice Open(string path, int seconds)
     {
         int fd = open(path, WriteOnly | Cloexec);
@@ -41,7 +43,7 @@ public sealed unsafe partial class WatchdogDevice : IDisposable
         return new WatchdogDevice(fd, seconds);
     }
 
-    /// <summary>The machine may live on for another timeout.</summary>
+    /// <summary>Restarts the timeout.</summary>
     public void Feed()
     {
         int nothing = 0;

@@ -78,7 +78,7 @@ public sealed partial class ClusterDaemon
 
     private Task<string> ServeRelayed(string text)
     {
-        // The tools that ask end with the status, which after an apply must have the new certificates.
+        // The commands that send this request print the status last. After an apply it must show the new certificates.
         _evidence.Refresh();
         if (text.StartsWith(ProbeRequest.Prefix, StringComparison.Ordinal))
         {
@@ -140,7 +140,7 @@ public sealed partial class ClusterDaemon
                 new ConflictReport(c.Id, c.Subject, c.Xml == "", c.Change.Node, c.Change.User, c.Change.At))],
         };
 
-        // The outlooks use the scheduler's reading of the CIB. If that fails, the status says so by itself.
+        // The fencing previews use the scheduler's reading of the CIB. If that fails, the status reports it anyway.
         IReadOnlyList<FencingPreview>? fencing = null;
         _ = FaultFindings.SchedulerFailure(report, () => fencing = _controller.FencingOutlooks());
         return report with { Fencing = fencing };

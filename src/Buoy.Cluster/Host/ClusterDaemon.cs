@@ -33,7 +33,7 @@ namespace Buoy.Cluster.Host;
 /// </summary>
 public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDisposable
 {
-    /// <summary>What a start needed of the program is needed no more, ms.</summary>
+    /// <summary>The time in ms after which the program's pages that only the start-up needed are released.</summary>
     private const long StartIsOver = 3000;
 
     /// <summary>Exit status after a fault of this program.</summary>
@@ -71,7 +71,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private bool _lacksWatchdog;
     private int _status;
 
-    /// <summary>Makes the daemon; nothing moves before <see cref="Run()"/>.</summary>
+    /// <summary>Creates the daemon. It does no work until <see cref="Run()"/> is called.</summary>
     public ClusterDaemon(
         ClusterDaemonOptions options, EventLoop loop, IClusterEngine engine, IAgentExecutor executor,
             IClusterScheduler scheduler)
@@ -114,7 +114,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             DcVersion = options.DcVersion,
             StartupWindowMs = options.StartupWindowMs,
             StartsInStandby = Environment.GetEnvironmentVariable("PCMK_node_start_state") == "standby",
-            // As Pacemaker's: twice the processors.
+            // Twice the number of processors, as in Pacemaker.
             ActionLimit = 2 * Environment.ProcessorCount,
             WatchdogMs = options.Watchdog?.TimeoutMs ?? 0,
             WatchdogWasLeftArmed = _watchdog?.IsLeftArmed == true,
@@ -193,15 +193,15 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     bool IDaemonHost.IsOutOfDescriptors => DescriptorBudget.IsExhausted();
 
     /// <summary>
-    /// Runs a daemon until it is stopped in order, or a fault ends it (1, after a line in the log); the exit status of
-    /// the process. Throws <see cref="IOException"/> where one runs already, and what engine, executor, socket or CIB
-    /// folder throw when they cannot be had.
+    /// Runs a daemon until it is stopped, and returns the exit status of the process. After a fault it logs a line and
+    /// returns 1. Throws <see cref="IOException"/> if a daemon is already running. Exceptions from opening the engine,
+    /// the executor, a socket or the CIB directory reach the caller.
     /// </summary>
     public static int Run(
         ClusterDaemonOptions options, Func<EventLoop, IClusterEngine> engine, Func<EventLoop, IAgentExecutor> executor,
         IClusterScheduler scheduler)
     {
-        // Before anything of the other daemon's is touched: its sockets, its ring, what it runs.
+        // Take the lock first, so that the sockets, the ring and the resources of a running daemon are not touched.
         using var only = new NodeLock(options.RunDirectory, options.StateDirectory);
         using var loop = new EventLoop();
         using var e = engine(loop);
@@ -210,7 +210,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         return daemon.Run();
     }
 
-    /// <summary>Starts the engine and turns the loop until the daemon has stopped.</summary>
+    /// <summary>Starts the engine and runs the event loop until the daemon has stopped.</summary>
     public int Run()
     {
         File.WriteAllText(_pidFile, $"{Environment.ProcessId}\n");
@@ -219,7 +219,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             OnSignal(PosixSignal.SIGTERM, Stop);
             OnSignal(PosixSignal.SIGINT, Stop);
 
-            // The image's stop signal is HAProxy's for a soft stop.
+            // The container image's stop signal is SIGUSR1, which is HAProxy's signal for a soft stop.
             OnSignal((PosixSignal)ProcessControl.SigUsr1, Stop);
             OnSignal(PosixSignal.SIGHUP, () => Reload());
         }
@@ -230,7 +230,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         {
             if (_options.HandleSignals)
             {
-                // This thread is the daemon: a lease that is not renewed in time costs the address.
+                // The daemon runs on this thread, and loses a floating IP if it does not renew the lease in time.
                 if (DaemonPriority.Take(_options.Priority) is { } refused)
                 {
                     Log.Priority(_log, refused);
@@ -243,7 +243,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             _engine.Start(this);
             _options.Starting?.Invoke(_loop);
 
-            // Not sooner: a daemon that cannot start must not reset its machine at every boot.
+            // The watchdog is armed only here: a daemon that cannot start must not reset its machine at every boot.
             if (_watchdog?.Follow(_controller.WatchdogDuty, _controller.WatchdogWaitMs) is { } problem)
             {
                 _watchdog.Disarm();
@@ -260,8 +260,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }
         catch (Exception e)
         {
-            // Not caught up: what the loop held may be half done. The process ends and the others see it as lost. Its
-            // balancer serves on, and is adopted by the daemon that is started next.
+            // There is no recovery, because the loop's state may be half updated. The process exits and the other nodes
+            // see it as lost. Its balancer keeps serving, and is adopted by the daemon that is started next.
             Log.Fatal(_log, $"a fault ended the daemon: {e}");
             return Faulted;
         }
@@ -276,7 +276,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         return _lacksWatchdog ? Controller.Fencing.WatchdogRules.FencedStatus : _status;
     }
 
-    /// <summary>Orderly stop, as SIGTERM. To be called on the loop.</summary>
+    /// <summary>Starts an orderly shutdown, as SIGTERM does. Must be called on the loop's thread.</summary>
     public void Stop() => Feed(new ShutdownRequested());
 
     /// <inheritdoc/>
@@ -315,7 +315,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }
     }
 
-    /// <summary>Null: the part has failed, now or before.</summary>
+    /// <summary>
+    /// Calls <paramref name="make"/> and contains any fault in it. Returns null if the part fails or has failed before.
+    /// </summary>
     private T? Try<T>(string part, Func<T?> make)
         where T : class
     {
@@ -414,7 +416,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         });
     }));
 
-    /// <summary>Those about the stored MAC addresses and clients name their file.</summary>
+    /// <summary>
+    /// Logs a problem. If it names the file of MAC addresses or of clients, it also counts as a stored file's fault.
+    /// </summary>
     private void OnGuardProblem(string text)
     {
         Log.Guard(_log, text);
@@ -548,7 +552,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             });
     }
 
-    /// <summary>Another node's operator wants this node gone: no resource is stopped first.</summary>
+    /// <summary>
+    /// Exits without stopping any resource, because an operator on another node has asked to kill this node.
+    /// </summary>
     private void EndAtOnce(string why)
     {
         Log.Fatal(_log, why);
@@ -571,7 +577,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         return error;
     }
 
-    /// <summary>A ring without a node list knows no names; the CIB does.</summary>
+    /// <summary>
+    /// Returns a node's name. A ring without a node list has no names, so the name then comes from the CIB.
+    /// </summary>
     private string NameOf(uint id, string? name)
     {
         if (!string.IsNullOrEmpty(name) && name != id.ToString())

@@ -9,13 +9,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>Where the daemon keeps its things.</summary>
+/// <summary>The directories, settings and callbacks of a cluster daemon.</summary>
 public sealed record ClusterDaemonOptions
 {
-    /// <summary>Folder of the CIB.</summary>
+    /// <summary>The directory of the CIB.</summary>
     public string StateDirectory { get; init; } = "/var/lib/buoy/cib";
 
-    /// <summary>Folder of the control socket and the pid file.</summary>
+    /// <summary>The directory of the control socket and the pid file.</summary>
     public string RunDirectory { get; init; } = ControlPaths.RunDirectory;
 
     /// <summary>Where log lines go (see <see cref="LineLogger"/>).</summary>
@@ -27,15 +27,20 @@ public sealed record ClusterDaemonOptions
     /// <summary>Sends the probes of another node's drill, and returns what has failed. Called on any thread.</summary>
     public Func<string, string> Probe { get; init; } = static _ => "this daemon sends no probes";
 
-    /// <summary>Finds what the next boot would meet. It is called on a thread that may wait for the disk.</summary>
+    /// <summary>
+    /// Checks the machine for problems that the next boot would run into. It is called on a thread that may wait for
+    /// the disk.
+    /// </summary>
     public Func<MachineDiagnostics?> InspectMachine { get; init; } = static () => null;
 
     public Service.ScriptReader ReadScript { get; init; } = static _ => null;
 
-    /// <summary>What dc-version says.</summary>
+    /// <summary>The value of the cluster property dc-version.</summary>
     public string DcVersion { get; init; } = $"{typeof(ClusterDaemon).Assembly.GetName().Version!.ToString(3)}-buoy";
 
-    /// <summary>Takes SIGTERM, SIGINT and SIGHUP; off where several daemons share a process (tests).</summary>
+    /// <summary>
+    /// Whether to handle SIGTERM, SIGINT and SIGHUP. Tests that run several daemons in one process turn it off.
+    /// </summary>
     public bool HandleSignals { get; init; } = true;
 
     /// <summary>Called on the loop when the daemon listens (sd_notify).</summary>
@@ -44,30 +49,35 @@ public sealed record ClusterDaemonOptions
     /// <summary>Called before the daemon's loop runs, for parts of the program that share it.</summary>
     public Action<EventLoop>? Starting { get; init; }
 
-    /// <summary>Called on the loop with corosync.conf's new state after a reload (to re-open log files and so
-    /// on).</summary>
+    /// <summary>Called on the loop after corosync.conf has been reloaded, for example to reopen log files.</summary>
     public Action? Reloaded { get; init; }
 
-    /// <summary>Called on the loop when the run folder was removed and made anew: what others keep there is gone
-    /// too.</summary>
+    /// <summary>
+    /// Called on the loop after the run directory was removed and created again. The files that other components keep
+    /// there are gone too.
+    /// </summary>
     public Action? RunDirectoryMade { get; init; }
 
-    /// <summary>The floating IPs, which the executor's agents operate; null: no address is guarded.</summary>
+    /// <summary>The floating IPs that the executor's agents operate, or null if no address is guarded.</summary>
     public AddressNode? Addresses { get; init; }
 
-    /// <summary>What the executor's agents say of connections that the kernel can pass on; null: none are.</summary>
+    /// <summary>What the executor's agents report about TCP splicing, or null if no connection is spliced.</summary>
     public SpliceContext? Splice { get; init; }
 
-    /// <summary>What the executor's balancers share with the other nodes; null: nothing is replicated.</summary>
+    /// <summary>
+    /// The state that the executor's balancers share with the other nodes, or null if nothing is replicated.
+    /// </summary>
     public BalancerContext? Balancers { get; init; }
 
-    /// <summary>Files and directories, besides those of the balancers, that other nodes may have written.</summary>
+    /// <summary>
+    /// The files and directories that other nodes are allowed to have written, besides those of the balancers.
+    /// </summary>
     public IReadOnlyList<string> Writable { get; init; } = [];
 
-    /// <summary>Ends the machine when this daemon does not; null: it has none.</summary>
+    /// <summary>The watchdog that resets the machine if this daemon hangs, or null if there is none.</summary>
     public Watchdog? Watchdog { get; init; }
 
-    /// <summary>system {} of corosync.conf.</summary>
+    /// <summary>The <c>system</c> section of corosync.conf.</summary>
     public SystemSettings Priority { get; init; } = new();
 
     /// <summary>Takes the whole machine down at once.</summary>

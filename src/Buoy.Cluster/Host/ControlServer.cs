@@ -7,19 +7,19 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// The daemon's end of the control socket (framing: <see cref="ControlRequest"/>). Runs on the loop, never blocks; each
-/// connection has one request under way at a time, and is not read from meanwhile, so answers come in order.
+/// The server side of the control socket; <see cref="ControlRequest"/> describes the framing. It runs on the loop and
+/// never blocks. Each connection has one request in progress at a time, so responses come in order.
 /// </summary>
 public sealed class ControlServer : IDisposable
 {
-    /// <summary>Connections at once: tools are short-lived, agents call several in a row.</summary>
+    /// <summary>The maximum number of connections. Tools are short-lived, and agents call several in a row.</summary>
     private const int MaxClients = 256;
 
     private const int ReadSize = 64 << 10;
 
     /// <summary>
-    /// Further requests wait for the loop's next turn. Each change costs a run of the scheduler, and many at once must
-    /// not hold up the ring and the leases.
+    /// After requests have been served for this long, further ones wait for the loop's next iteration. Each change
+    /// costs a run of the scheduler, and many at once must not hold up the ring and the leases.
     /// </summary>
     private const int TurnMs = 50;
 
@@ -47,10 +47,10 @@ public sealed class ControlServer : IDisposable
         public int Sent { get; set; }
         public long? Request { get; set; }
 
-        /// <summary>Whom the kernel names as the one who connected.</summary>
+        /// <summary>The user who connected, as reported by the kernel.</summary>
         public Caller Peer { get; } = Caller.Of(ControlSocket.PeerUser((int)socket.Handle));
 
-        /// <summary>Rises with each client that is heard of.</summary>
+        /// <summary>A sequence number that orders the clients by when they last connected or sent data.</summary>
         public long LastActivity { get; set; }
         public bool Ended { get; set; }
 
@@ -59,9 +59,9 @@ public sealed class ControlServer : IDisposable
 
     /// <summary>Listens at <paramref name="path"/> (mode 0660); a socket left there by a dead daemon is
     /// replaced.</summary>
-    /// <param name="onRequest">A request and its id, to be answered with <see cref="Respond"/>.</param>
-    /// <param name="onGone">The asker of a request went away before its answer.</param>
-    /// <param name="onProblem">What was wrong with a client, for the log.</param>
+    /// <param name="onRequest">Receives a request and its id, to be answered with <see cref="Respond"/>.</param>
+    /// <param name="onGone">Called when a client disconnects before its request is answered.</param>
+    /// <param name="onProblem">Receives what was wrong with a client, for the log.</param>
     public ControlServer(
         EventLoop loop, string path, Action<long, ControlRequest> onRequest, Action<long> onGone,
             Action<string> onProblem)
@@ -74,12 +74,14 @@ public sealed class ControlServer : IDisposable
         Listen();
     }
 
-    /// <summary>The socket's file is where clients look for it.</summary>
+    /// <summary>Whether the files of both sockets still exist.</summary>
     public bool IsReachable => File.Exists(_path) && File.Exists(ReadPath);
 
     private string ReadPath => Path.Combine(Path.GetDirectoryName(_path)!, Path.GetFileName(ControlPaths.ReadSocket));
 
-    /// <summary>Listens at the path, again where its file was removed; clients that are connected stay.</summary>
+    /// <summary>
+    /// Creates the listening sockets, or recreates them after their files were removed. Connected clients stay.
+    /// </summary>
     public void Listen()
     {
         StopListening();
@@ -90,7 +92,7 @@ public sealed class ControlServer : IDisposable
     private void Listen(string path, int? group)
     {
         var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
-        // Bound under another name first: nobody can connect before the mode is right.
+        // The socket is bound under another name first, so that nobody can connect before its mode is set.
         string fresh = path + ".new";
         File.Delete(fresh);
         listener.Bind(new UnixDomainSocketEndPoint(fresh));
@@ -100,7 +102,8 @@ public sealed class ControlServer : IDisposable
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite);
             if (group is { } clients)
             {
-                // A daemon that is not root's may not give it away: then it is its own group's.
+                // A daemon that does not run as root may be unable to change the group. The socket then keeps the
+                // daemon's group.
                 _ = ControlSocket.ChangeOwner(fresh, -1, clients);
             }
         }
@@ -111,7 +114,7 @@ public sealed class ControlServer : IDisposable
         _loop.Add((int)listener.Handle, PollEvents.Readable, _ => OnAccept(listener, onlyReads: path != _path));
     }
 
-    /// <summary>Answers a request; of one whose asker is gone nothing happens.</summary>
+    /// <summary>Answers a request. Does nothing if the client has disconnected.</summary>
     public void Respond(long request, ControlResponse response)
     {
         if (!_byRequest.Remove(request, out var c))
@@ -169,7 +172,7 @@ public sealed class ControlServer : IDisposable
                 return;
             }
 
-            // Who hangs without asking anything must not shut out those who ask: the one silent for longest goes.
+            // Idle clients must not lock out those with requests, so the client that has been idle longest is closed.
             bool isFull = _clients.Count >= MaxClients || (_clients.Count > 0 && DescriptorBudget.IsEssential(fd));
             if (isFull && _clients.Where(c => c.Request is null).MinBy(c => c.LastActivity) is { } silent)
             {
@@ -222,8 +225,8 @@ public sealed class ControlServer : IDisposable
             return;
         }
 
-        // While a request is under way only its connection's end is of interest; what is pipelined waits, within the
-        // bound.
+        // While a request is in progress, the socket is read only to notice a disconnect. Pipelined requests wait in
+        // the buffer, up to the size of one message.
         if (c.Have + (long)n > ControlClient.MaxMessage + 4L)
         {
             Close(c, "more was sent than a message may hold");
@@ -323,7 +326,9 @@ public sealed class ControlServer : IDisposable
         }
     }
 
-    /// <summary>Sends what it can; false when the rest must wait or the client is gone.</summary>
+    /// <summary>
+    /// Sends as much of the response as possible. Returns false if the rest must wait or the client is gone.
+    /// </summary>
     private bool Flush(Client c)
     {
         while (c.Sent < c.Out.Length)

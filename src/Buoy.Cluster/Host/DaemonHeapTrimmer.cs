@@ -3,23 +3,25 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// Keeps the daemon's heap small. The runtime's own nursery is as large as the processor's cache, tens of megabytes
-/// that a burst of messages fills once and that stay resident for ever. Here the young are collected between two turns
-/// of the loop, where nothing waits, after a few megabytes; and once a burst is over, what it left is given back to the
-/// kernel.
+/// Keeps the daemon's heap small. The runtime's nursery (generation 0) is as large as the processor's cache: tens of
+/// megabytes that a burst of messages fills once and that then stay resident. This class collects the young generations
+/// after every few megabytes, between two iterations of the loop, when nothing is waiting. Once a burst is over, it
+/// returns the freed memory to the kernel.
 /// </summary>
 internal sealed class DaemonHeapTrimmer
 {
     /// <summary>
-    /// Bytes allocated between two collections of the young: each megabyte more keeps one resident under load, each
-    /// less costs CPU per large message.
+    /// The bytes allocated between two collections of the young generations. A larger value keeps that much more memory
+    /// resident under load; a smaller one costs CPU for each large message.
     /// </summary>
     private const long Nursery = 2 << 20;
 
-    /// <summary>Bytes allocated after which giving back is worth its pause of some milliseconds.</summary>
+    /// <summary>
+    /// After this many bytes were allocated, returning memory to the kernel is worth a pause of some milliseconds.
+    /// </summary>
     private const long Burst = 16 << 20;
 
-    /// <summary>A burst is over when in so long, ms, not even one nursery was filled.</summary>
+    /// <summary>A burst is over when not even one nursery was filled in this many milliseconds.</summary>
     private const long Rest = 2000;
 
     private readonly EventLoop _loop;
@@ -28,7 +30,7 @@ internal sealed class DaemonHeapTrimmer
     private long _nursery = Nursery;
     private bool _waits;
 
-    /// <summary>Begins; runs on the loop's thread, whose allocations it counts.</summary>
+    /// <summary>Starts trimming. It runs on the loop's thread and counts that thread's allocations.</summary>
     public DaemonHeapTrimmer(EventLoop loop)
     {
         _loop = loop;
@@ -36,7 +38,7 @@ internal sealed class DaemonHeapTrimmer
         loop.AfterTurn = AfterTurn;
     }
 
-    /// <summary>Times that memory was given back.</summary>
+    /// <summary>How often memory was returned to the kernel.</summary>
     public int Returns { get; private set; }
 
     private void AfterTurn()
@@ -47,12 +49,13 @@ internal sealed class DaemonHeapTrimmer
             return;
         }
 
-        // What is under way outlives a collection. Left where it lies, it would keep each nursery resident for as long
-        // as the load lasts; so the few survivors are moved together, and the last ones looked at again.
+        // Objects in use survive a collection. Left in place, they would keep each nursery resident for as long as the
+        // load lasts. So the few survivors are compacted, and generation 1 is included to check the previous survivors
+        // again.
         GC.Collect(1, GCCollectionMode.Forced, blocking: true, compacting: true);
         _collectedAt = allocated;
 
-        // Each collection looks through the old objects that have changed, so a large heap gets fewer.
+        // Each collection scans the old objects that have changed, so a large heap is collected less often.
         _nursery = Math.Clamp(GC.GetTotalMemory(forceFullCollection: false) / 3, Nursery, 4 * Nursery);
         if (!_waits && allocated - _returnedAt >= Burst)
         {

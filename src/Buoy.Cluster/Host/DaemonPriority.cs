@@ -4,16 +4,18 @@ using Buoy.Membership.Configuration;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// How this daemon goes before other programs: system {} of corosync.conf(5). Only the loop's thread does, so that what
-/// it starts is ordinary. Where the file says nothing it is nice, not real-time as Corosync would be: a daemon that
-/// also schedules and executes may need a processor for longer than others can wait for it.
+/// Raises the daemon's scheduling priority as the <c>system</c> section of corosync.conf(5) asks. Only the loop's
+/// thread is raised, so that what it starts has normal priority. The default is a nice value, and not real-time as in
+/// Corosync: a daemon that also runs the scheduler and agents may need a processor for longer than others can wait.
 /// </summary>
 public static class DaemonPriority
 {
-    /// <summary>What the root of all control groups lists: v2, and v1 with its processor controller.</summary>
+    /// <summary>The process list of the root cgroup, in cgroup v2 and in v1's cpu controller.</summary>
     private static readonly string[] s_rootGroups = ["/sys/fs/cgroup/cgroup.procs", "/sys/fs/cgroup/cpu/cgroup.procs"];
 
-    /// <summary>Takes it for the calling thread; a line for the log where not all was granted, else null.</summary>
+    /// <summary>
+    /// Sets the calling thread's priority. Returns a line for the log if something was refused, otherwise null.
+    /// </summary>
     public static string? Take(SystemSettings settings)
     {
         string? moved = settings.RootGroup == RootGroupUse.Yes ? MoveToRootGroup() : null;
@@ -39,7 +41,7 @@ public static class DaemonPriority
             return moved;
         }
 
-        // As Corosync: the highest ordinary priority in its place.
+        // Fall back to the highest normal priority, as Corosync does.
         _ = Be(SystemSettings.MinNice);
         return $"sched_rr: {new LinuxException("sched_setscheduler", errno).Message}; a nice value of "
             + $"{SystemSettings.MinNice} takes its place; {moved}".TrimEnd(' ', ';');

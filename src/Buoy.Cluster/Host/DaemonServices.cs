@@ -10,22 +10,23 @@ using Buoy.Membership.Services;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// What the daemon offers local processes beside the resources: process groups, cmap, quorum notifications, and the
-/// calls of the corosync tools. Its messages travel in the same total order as the cluster's own, behind them.
+/// The Corosync services that the daemon offers to local processes: process groups, cmap, quorum notifications, and the
+/// calls of the corosync tools. Their messages share the cluster's total order, and queue behind the cluster's own
+/// messages.
 /// </summary>
 internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDisposable
 {
     private const byte KindByte = (byte)RingMessageKind.Services;
 
-    /// <summary>Second byte: a node is to end (corosync-cfgtool -k).</summary>
+    /// <summary>The second byte of a message that tells a node to exit (corosync-cfgtool -k).</summary>
     private const byte Kill = 16;
 
-    /// <summary>Bytes that wait for the ring at which clients are no longer read from, and are again.</summary>
+    /// <summary>Reading from clients pauses and resumes at these numbers of bytes queued for the ring.</summary>
     private const long PauseAbove = 2 << 20, ResumeBelow = 256 << 10;
 
     private const long RetryMs = 1;
 
-    /// <summary>While somebody tracks a statistic, look at it this often, ms; as Corosync's stats map does.</summary>
+    /// <summary>How often statistics are refreshed while a client tracks one, as in Corosync's stats map.</summary>
     private const long TrackMs = 1000;
 
     private readonly EventLoop _loop;
@@ -64,13 +65,13 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         loop.Schedule(TrackMs, Track);
     }
 
-    /// <summary>Whether a message of the total order is for the services.</summary>
+    /// <summary>Whether a message from the ring is for the services.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 1 && message[0] == KindByte;
 
-    /// <summary>The service socket's file is where clients look for it.</summary>
+    /// <summary>Whether the service socket's file still exists.</summary>
     public bool IsReachable => _server.IsReachable;
 
-    /// <summary>Makes the service socket anew where its file was removed.</summary>
+    /// <summary>Recreates the service socket after its file was removed.</summary>
     public void Listen() => _server.Listen();
 
     /// <inheritdoc/>
@@ -80,7 +81,7 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         _server.Dispose();
     }
 
-    /// <summary>A new view.</summary>
+    /// <summary>Called when the membership changes.</summary>
     public void OnView(ClusterView view)
     {
         _view = view;
@@ -95,7 +96,7 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         OnChange();
     }
 
-    /// <summary>Another verdict on the same view.</summary>
+    /// <summary>Called when quorum is gained or lost without a change of membership.</summary>
     public void OnQuorum(bool quorate)
     {
         _availability.OnQuorum(quorate);
@@ -111,7 +112,7 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         }
     }
 
-    /// <summary>A message of the total order that <see cref="Owns"/> says is ours.</summary>
+    /// <summary>Handles a message from the ring for which <see cref="Owns"/> returned true.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         switch (message[1])
@@ -134,7 +135,7 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         }
     }
 
-    /// <summary>Answers the tools' calls that are the services'; null for those that are not.</summary>
+    /// <summary>Answers a corosync tool's request. Returns null if the request is not for these services.</summary>
     public ControlResponse? Handle(ControlRequest r)
     {
         string Argument(string name) => r.Arguments.GetValueOrDefault(name) ?? "";
@@ -197,7 +198,8 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
     }
 
     /// <summary>
-    /// stats.clear.*: what is shown is counted from now on. Clients have no counts that could be cleared.
+    /// Handles the keys stats.clear.*: the selected counters are shown as starting from zero again. IPC clients have no
+    /// counters that could be cleared.
     /// </summary>
     private MapStatus Clear(string key)
     {

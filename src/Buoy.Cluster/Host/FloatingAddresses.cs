@@ -8,7 +8,7 @@ namespace Buoy.Cluster.Host;
 /// <summary>The floating IPs of the configuration, whichever agent moves them.</summary>
 internal static class FloatingAddresses
 {
-    /// <summary>All of a CIB, once each; parameters that depend on a rule count too.</summary>
+    /// <summary>Returns each floating IP of a CIB once, including those in parameters that depend on a rule.</summary>
     public static IReadOnlyCollection<FloatingAddress> Of(XElement cib)
     {
         var found = new HashSet<FloatingAddress>();

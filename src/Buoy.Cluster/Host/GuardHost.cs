@@ -104,7 +104,10 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
         }
     }
 
-    /// <summary>The interface's own addresses come first: the ring may have a thin link of its own.</summary>
+    /// <summary>
+    /// Returns the addresses of the node with this MAC address. Those of that interface come first, because the ring
+    /// may use a separate link with little bandwidth.
+    /// </summary>
     public IReadOnlyList<IPAddress> PathsTo(MacAddress mac)
     {
         if (_table.Find(mac) is not var (node, own, others))
@@ -119,8 +122,8 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
     }
 
     /// <summary>
-    /// Heartbeats take the ring's links, every network that the nodes share, and the way of routed clients. That
-    /// stands in for probes: a node that the router reaches is heard.
+    /// Chooses the paths for heartbeats: the ring's links, every network that the nodes share, and the path that routed
+    /// clients take. This replaces probing: if the router can reach a node, that node's heartbeats arrive.
     /// </summary>
     private void FindPaths()
     {
@@ -141,7 +144,7 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
         }
         catch (LinuxException)
         {
-            // Those of a second ago stay.
+            // Keep the paths that were found last time.
         }
     }
 }

@@ -10,17 +10,17 @@ using Buoy.Network.GuardHost;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// What the floating IPs need when the ring is cut: the file with the members' last known MAC addresses, and the port
-/// at which a daemon asks another, past the ring, whether it holds an address.
+/// What the floating IPs need when the ring is down: the file with the members' last known MAC addresses, and the UDP
+/// port at which one daemon asks another, without the ring, whether it holds an address.
 /// </summary>
 /// <remarks>
-/// Question: "BUOYQ", 8 bytes that come back, the address (4 or 16 bytes). Answer: "BUOYA", the 8 bytes, 1 = holds it,
-/// 0 = does not. Only stations of members are answered. It is not authenticated: an answer can only make a node
-/// refuse an address for which the segment answered already.
+/// A request is "BUOYQ", an 8-byte nonce and the address (4 or 16 bytes). The response is "BUOYA", the nonce, and 1 if
+/// the node holds the address or 0 if not. Only the known addresses of members are answered. There is no
+/// authentication: a response can only make a node refuse an address that is already answered for on the segment.
 /// </remarks>
 internal sealed class GuardLink : IDisposable
 {
-    /// <summary>UDP port of the question: behind those of eight links from 5405 on.</summary>
+    /// <summary>The UDP port. It lies above the ports of the ring's eight links, which start at 5405.</summary>
     private const ushort Port = 5415;
 
     private const int NonceBytes = 8, MaxOpen = 4096;
@@ -38,8 +38,8 @@ internal sealed class GuardLink : IDisposable
     private bool _isAwaited = true;
     private ulong _nonce = (ulong)EventLoop.NowMicros << 16;
 
-    /// <summary>Reads the last known stations from <paramref name="file"/> and opens the port.</summary>
-    /// <param name="table">The stations that are known.</param>
+    /// <summary>Reads the last known MAC addresses from <paramref name="file"/> and opens the port.</summary>
+    /// <param name="table">The known MAC addresses of the nodes.</param>
     public GuardLink(
         EventLoop loop, IClusterEngine engine, AddressNode context, NodeMacTable table, string file,
         Action<string> problem)
@@ -57,7 +57,7 @@ internal sealed class GuardLink : IDisposable
         }
     }
 
-    /// <summary>Addresses of the other nodes that this node reaches over a network of its own, or the ring's.</summary>
+    /// <summary>Returns the other nodes' addresses on the ring's links and on directly connected networks.</summary>
     public IReadOnlyList<(uint Node, IPAddress Address)> Addresses(IEnumerable<IPAddress> floating)
     {
         using var stack = new NetworkStack();
@@ -101,7 +101,8 @@ internal sealed class GuardLink : IDisposable
     {
         using var stack = new NetworkStack();
 
-        // A floating IP's interface may be younger than hundreds of containers.
+        // Interfaces with addresses are sorted first, because a floating IP's interface may have been created after
+        // those of hundreds of containers.
         var addresses = stack.View.Addresses(Announcer.Applies)
             .ToLookup(static e => e.Link.Index, static e => e.Address.Address);
         return stack.View.Links().Where(static l => Announcer.Applies(l) && l.IsUp)
@@ -114,7 +115,10 @@ internal sealed class GuardLink : IDisposable
 
     public void ReadNewClients() => _inboxes.ForEach(static inbox => inbox.Flush());
 
-    /// <summary>Waking up for each heartbeat would be a third of what a node at rest costs.</summary>
+    /// <summary>
+    /// Sets whether an arriving datagram wakes the loop. Waking up for each heartbeat would be a third of an idle
+    /// node's cost.
+    /// </summary>
     public void Await(bool isAwaited)
     {
         if (_isAwaited != isAwaited)
@@ -163,7 +167,7 @@ internal sealed class GuardLink : IDisposable
         }
         catch (LinuxException e)
         {
-            // Without IPv6 in the kernel there is nobody to ask over it.
+            // A failure on IPv6 is not reported: if the kernel has no IPv6, no node is reached over it.
             if (!any.IsV6)
             {
                 _problem($"cannot listen on UDP port {Port} for heartbeats of floating IPs: {e.Message}. An active "

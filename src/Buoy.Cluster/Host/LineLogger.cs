@@ -31,7 +31,7 @@ public sealed class LineLogger(Action<LogLevel, string> write, LogLevel lowest =
         write(logLevel, Prefix(logLevel, eventId) + formatter(state, exception).Replace('\n', ' '));
     }
 
-    /// <summary>What stands before the text of a message that is logged now.</summary>
+    /// <summary>Returns the start of a log line: the current time, the event id and the level.</summary>
     public string Prefix(LogLevel logLevel, EventId eventId)
     {
         string level = logLevel switch

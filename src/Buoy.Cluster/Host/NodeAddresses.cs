@@ -6,14 +6,14 @@ using Buoy.Network;
 namespace Buoy.Cluster.Host;
 
 /// <summary>The IP addresses of the cluster's nodes, absent ones too. Floating IPs may be among them.</summary>
-/// <param name="reported">Those that the other nodes reported last.</param>
+/// <param name="reported">Returns the addresses that the other nodes reported last.</param>
 internal sealed class NodeAddresses(IClusterEngine engine, Func<IEnumerable<IPAddress>> reported)
 {
     private const int HoldMs = 10_000;
     private IPAddress[] _known = [];
     private long? _readAt;
 
-    /// <summary>This node's, as of the last <see cref="All"/>.</summary>
+    /// <summary>This node's subnets, as of the last call of <see cref="All"/>.</summary>
     public IReadOnlyList<IPNetwork> Subnets { get; private set; } = [];
 
     public IEnumerable<IPAddress> All()
@@ -26,7 +26,9 @@ internal sealed class NodeAddresses(IClusterEngine engine, Func<IEnumerable<IPAd
         return _known.Concat(reported());
     }
 
-    /// <summary>The next look asks the ring and the kernel again.</summary>
+    /// <summary>
+    /// Drops the cache, so that the next call of <see cref="All"/> asks the ring and the kernel again.
+    /// </summary>
     public void Forget() => _readAt = null;
 
     private void Read()
@@ -35,7 +37,8 @@ internal sealed class NodeAddresses(IClusterEngine engine, Func<IEnumerable<IPAd
         try
         {
             using var stack = new NetworkStack();
-            // As in the others' reports. It leaves out kube-proxy's dummy interface with its thousands of addresses.
+            // This is the filter that the other nodes use for their reports. It leaves out kube-proxy's dummy interface
+            // with its thousands of addresses.
             var own = stack.View.Addresses(static l => Announcer.Applies(l) && l.IsUp)
                 .ConvertAll(static e => e.Address);
             Subnets = [.. own.Select(static a => new IPNetwork(a.Address, a.PrefixLength)).Distinct()];
@@ -48,7 +51,7 @@ internal sealed class NodeAddresses(IClusterEngine engine, Func<IEnumerable<IPAd
         }
         catch (LinuxException)
         {
-            // The last known ones serve until the next look.
+            // Keep the last known addresses until the next read.
         }
     }
 }

@@ -3,14 +3,15 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// Held while a daemon runs: a second one on the same node would take its control socket and fight over its resources.
-/// The kernel releases it with the process, so nothing stale can be left. There is one in the run folder and one in the
-/// state folder, because a run folder may be removed under a daemon.
+/// A file lock that is held while a daemon runs: a second daemon on the same node would take its control socket and
+/// fight over its resources. The kernel releases it when the process exits, so it cannot go stale. There is one lock in
+/// the run directory and one in the state directory, because the run directory may be removed while a daemon runs.
 /// </summary>
 internal sealed class NodeLock : IDisposable
 {
     /// <summary>
-    /// Time that one which was killed gets to be gone, ms: whoever restarts it need not wait for its end.
+    /// How long to wait for a killed daemon to release the lock, so that whoever restarts it need not wait for its
+    /// exit.
     /// </summary>
     private const int LastBreathMs = 2000;
 
@@ -21,7 +22,10 @@ internal sealed class NodeLock : IDisposable
 
     private readonly List<FileStream> _files = [];
 
-    /// <summary>Throws <see cref="IOException"/> that says who holds it, or which folder cannot be used.</summary>
+    /// <summary>
+    /// Takes the locks. Throws an <see cref="IOException"/> that names the process holding them, or the unusable
+    /// directory.
+    /// </summary>
     public NodeLock(string runDirectory, string? stateDirectory = null)
     {
         try
@@ -68,7 +72,7 @@ internal sealed class NodeLock : IDisposable
                         + $"node already: {path} is locked", e);
                 }
 
-                // No event tells the release: a daemon that ends removes its pid file before it.
+                // Poll, because no event signals the release: an exiting daemon removes its pid file before it unlocks.
                 Thread.Sleep(PollMs);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -8,10 +8,11 @@ using Buoy.Splice;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// Counts how many of a floating IP's open connections would go on if its node were lost. The active node says how
-/// many it has, every other member how many it keeps: what counts is what is there, not what was sent.
+/// Counts how many of a floating IP's open connections would survive the loss of its node. The active node reports how
+/// many it has, and every other member how many records it keeps. So the count is of records that arrived, not of those
+/// sent.
 /// </summary>
-/// <param name="held">The floating IPs that are here.</param>
+/// <param name="held">The floating IPs that are on this node.</param>
 /// <param name="isOff">Whether a floating IP has no protection.</param>
 /// <param name="counted">Called after each count, about once a second.</param>
 internal sealed class ProtectedConnections(
@@ -22,19 +23,19 @@ internal sealed class ProtectedConnections(
     private EventLoop.LoopTimer? _timer;
     private bool _disposed;
 
-    /// <summary>What a node says of an address.</summary>
-    /// <param name="Holds">The address is there.</param>
-    /// <param name="Spliced">Connections that the kernel passes on, or would.</param>
-    /// <param name="WithSockets">Others of the same address that are open there.</param>
+    /// <summary>One node's connection counts for one floating IP.</summary>
+    /// <param name="Holds">Whether the node holds the address.</param>
+    /// <param name="Spliced">The connections that the kernel forwards there, or would forward after a failover.</param>
+    /// <param name="WithSockets">The other open connections to the address on that node, which have sockets.</param>
     internal readonly record struct AddressCounts(IPAddress Address, bool Holds, int Spliced, int WithSockets);
 
     /// <summary>This node's last count.</summary>
     public AddressCounts[] Figures { get; private set; } = [];
 
-    /// <summary>The reasons of that count.</summary>
+    /// <summary>Why connections were unprotected at the last count.</summary>
     public IReadOnlyList<ProtectionStatusMessage.Count> Reasons { get; private set; } = [];
 
-    /// <summary>Begins with the first count, and goes on for the daemon's life.</summary>
+    /// <summary>Schedules the next count. Each count calls this again, until the daemon exits.</summary>
     public void Begin(SpliceService service) => _timer = loop.ScheduleAligned(PollMs, () =>
         service.CountByAddress(counts => loop.Post(() => Count(service, counts)),
             hasSockets: Figures.Any(static f => f.WithSockets > 0)));
@@ -46,7 +47,10 @@ internal sealed class ProtectedConnections(
         _timer?.Cancel();
     }
 
-    /// <summary>The smallest number that another member keeps; none, where nobody does.</summary>
+    /// <summary>
+    /// Reports each floating IP's open and protected connections. The protected number is the smallest number of
+    /// records that any other member keeps, or 0 if there is no other member.
+    /// </summary>
     internal static IReadOnlyList<ProtectionReport> Report(
         IReadOnlyDictionary<uint, AddressCounts[]> told, IReadOnlySet<uint> members, Func<uint, string> name)
     {

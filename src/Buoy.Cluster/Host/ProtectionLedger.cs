@@ -7,13 +7,19 @@ using Reason = Buoy.Cluster.Host.UnprotectedReasons.Reason;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>What all members, this one too, have reported on connection protection, and what follows. Pure.</summary>
+/// <summary>
+/// Collects what all members, including this one, have reported on connection protection, and draws conclusions from
+/// it. It does no I/O.
+/// </summary>
 internal sealed class ProtectionLedger
 {
     private const string NoReport = "it reports no connection protection: an earlier release without BUOY_SPLICE=on, "
         + "or one that cannot load BPF programs";
 
-    /// <summary>A node that joins loads its BPF programs first. Release 0.1.0 waits a second more.</summary>
+    /// <summary>
+    /// How long a new member may take to report: it loads its BPF programs first, and release 0.1.0 waits a second
+    /// more.
+    /// </summary>
     private const int GraceMs = 5000;
 
     private readonly Dictionary<uint, long> _since = [];
@@ -26,7 +32,7 @@ internal sealed class ProtectionLedger
     public IReadOnlyCollection<uint> Members => _joined.Keys;
 
     /// <summary>
-    /// Every member could continue connections. Figures come only from a node that has loaded its BPF programs.
+    /// Whether every member could continue connections. Only a node that has loaded its BPF programs sends counts.
     /// </summary>
     public bool AllAble => _joined.Count > 0 && Members.All(IsAble);
 
@@ -34,16 +40,21 @@ internal sealed class ProtectionLedger
     public bool AllRouteLocally =>
         Members.All(m => _notes.TryGetValue(m, out var note) ? note.RoutesLocally : !_figures.ContainsKey(m));
 
-    /// <summary>Every member has a lack, as in containers.</summary>
+    /// <summary>
+    /// Whether every member reports that it could not continue connections, as happens in containers.
+    /// </summary>
     public bool AllImpaired => Members.All(m => _notes.GetValueOrDefault(m)?.Impairment is not null);
 
     /// <summary>
-    /// Some member protects connections. Defaults differ between nodes where only some have BUOY_SPLICE=on, and the
-    /// others must still be ready. Release 0.1.0 sends no note, and figures only when it is on.
+    /// Whether any member protects connections. Defaults differ between nodes if only some have BUOY_SPLICE=on, and the
+    /// others must still be ready. Release 0.1.0 sends no status message, and sends counts only when protection is on.
     /// </summary>
     public bool AnyWants => Members.Any(m => _notes.TryGetValue(m, out var n) ? n.Wants : _figures.ContainsKey(m));
 
-    /// <summary>A daemon that was restarted between two views may be another release, or have another switch.</summary>
+    /// <summary>
+    /// Forgets the reports of members that left or restarted. A daemon that was restarted between two views may be
+    /// another release, or have another BUOY_SPLICE setting.
+    /// </summary>
     public void OnView(IEnumerable<ViewMember> members, long now)
     {
         var before = _joined;
@@ -78,7 +89,7 @@ internal sealed class ProtectionLedger
         }
     }
 
-    /// <param name="findings">Null: its balancers know nothing.</param>
+    /// <param name="findings">Null if the node's balancers have reported nothing.</param>
     public void SetFindings(uint node, IReadOnlyList<BackendFinding>? findings)
     {
         if (_joined.ContainsKey(node))
@@ -90,7 +101,9 @@ internal sealed class ProtectionLedger
     /// <inheritdoc cref="ProtectionDetails.OlderNodes"/>
     public IEnumerable<uint> Older => _figures.Keys.Except(_findings.Keys);
 
-    /// <summary>What the members' balancers have found; null: none has reported.</summary>
+    /// <summary>
+    /// Returns what the members' balancers have found about their backends, or null if none has reported.
+    /// </summary>
     public IReadOnlyList<BackendReport>? Findings(Func<uint, string> name)
     {
         if (_findings.Values.All(static f => f is null))
@@ -117,7 +130,9 @@ internal sealed class ProtectionLedger
             .Max(static f => (int?)f.Spliced) < kept.Spliced)
         .Sum(static kept => kept.Spliced);
 
-    /// <summary>The members that are not able, but for those that are about to be.</summary>
+    /// <summary>
+    /// Returns the members that could not continue connections, except new ones that have had no time to report.
+    /// </summary>
     public IReadOnlyList<ProtectionGapReport> Impairments(Func<uint, string> name, long now) =>
     [
         .. from member in Members.Order()
@@ -131,7 +146,9 @@ internal sealed class ProtectionLedger
     public IReadOnlyList<ProtectionReport> Shares(Func<uint, string> name) =>
         ProtectedConnections.Report(Kept(), Members.ToHashSet(), name);
 
-    /// <summary>The connections that <see cref="Shares"/> calls open but not protected, by reason.</summary>
+    /// <summary>
+    /// Returns the connections that <see cref="Shares"/> counts as open but not protected, grouped by reason.
+    /// </summary>
     /// <param name="isOff">Whether a floating IP has no protection.</param>
     public IReadOnlyList<UnprotectedReport> Reasons(Func<uint, string> name, Func<IPAddress, bool> isOff)
     {
@@ -154,7 +171,9 @@ internal sealed class ProtectionLedger
 
     private bool IsAble(uint node) => _figures.ContainsKey(node) && _notes.GetValueOrDefault(node)?.Impairment is null;
 
-    /// <summary>A member that is not able would continue nothing, whatever records it has.</summary>
+    /// <summary>
+    /// Returns each member's counts, without the records of members that could not continue connections anyway.
+    /// </summary>
     private Dictionary<uint, AddressCounts[]> Kept() => Members.ToDictionary(static m => m,
         m => IsAble(m) ? _figures[m] : [.. _figures.GetValueOrDefault(m, []).Where(static f => f.Holds)]);
 

@@ -5,12 +5,12 @@ using Buoy.Splice;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>What this node does about connection protection. Pure.</summary>
-/// <param name="Settings">Of all floating IPs, with this node's default.</param>
-/// <param name="Variable">BUOY_SPLICE on this node; null: not set.</param>
+/// <summary>Decides what this node does about connection protection. It does no I/O.</summary>
+/// <param name="Settings">The settings of all floating IPs, with this node's default applied.</param>
+/// <param name="Variable">The value of BUOY_SPLICE on this node, or null if it is not set.</param>
 internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings, bool? Variable)
 {
-    /// <summary>Some floating IP has protection.</summary>
+    /// <summary>Whether any floating IP has protection.</summary>
     public bool Wants => Settings.Any(static s => s.Mode != ProtectionMode.Off);
 
     /// <summary>The floating IPs that all nodes have.</summary>
@@ -19,7 +19,10 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     /// <summary>Whether the BPF programs must be loaded here.</summary>
     public bool NeedsService(ProtectionLedger ledger) => Variable != false && (Wants || ledger.AnyWants);
 
-    /// <summary>Nobody asked for protection, and no node can give it: that is no fault to report.</summary>
+    /// <summary>
+    /// Returns true if no node can protect connections and nobody asked for it explicitly. That is not reported as a
+    /// fault.
+    /// </summary>
     public bool IsQuiet(ProtectionLedger ledger) =>
         ledger.AllImpaired && !Settings.Any(static s => s.IsGiven && s.Mode != ProtectionMode.Off);
 
@@ -27,10 +30,10 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     public bool IsOff(IPAddress address) =>
         !Settings.Any(s => s.Mode != ProtectionMode.Off && s.Address.Equals(address));
 
-    /// <summary>What the balancers of this node are told.</summary>
-    /// <param name="held">The floating IPs that are here.</param>
+    /// <summary>Returns the scope of protection that is sent to this node's balancers.</summary>
+    /// <param name="held">The floating IPs that are on this node.</param>
     /// <param name="nodes">The addresses of all nodes' interfaces.</param>
-    /// <param name="subnets">Of this node's addresses.</param>
+    /// <param name="subnets">The subnets of this node's addresses.</param>
     public ProtectionScope Fronts(
         ProtectionLedger ledger, IReadOnlySet<IPAddress> held, IEnumerable<IPAddress> nodes,
         (int First, int Last) ports, IReadOnlyList<IPNetwork>? subnets = null)
@@ -41,7 +44,7 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
         var all = nodes.Where(static a => !a.IsIPv6LinkLocal).Except(Settings.Select(static s => s.Address))
             .OrderBy(static a => a.ToString(), StringComparer.Ordinal).ToList();
 
-        // A node takes packets from a floating IP that is local there only on that address's own interface.
+        // A node on which a floating IP is local accepts packets from that address only on the address's own interface.
         var colocated = all.FindAll(node => subnets?.Any(subnet => subnet.Contains(node) && Settings.All(s =>
             s.Mode == ProtectionMode.Off || s.Address.AddressFamily != node.AddressFamily
             || (subnet.Contains(s.Address) && !s.IsUnguarded))) == true);
@@ -64,9 +67,11 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
             [.. here.Where(s => s.Mode == mode).Select(static s => s.Address).Distinct()];
     }
 
-    /// <summary>Whether another node may go on with the connections of a floating IP that is stopped here.</summary>
-    /// <param name="moves">The cluster starts it on another member.</param>
-    /// <param name="decides">This partition runs resources. Else another one may be about to take the address.</param>
+    /// <summary>Whether another node may continue the connections of a floating IP that is stopped here.</summary>
+    /// <param name="moves">Whether the cluster starts the address on another member.</param>
+    /// <param name="decides">
+    /// Whether this partition runs resources. If not, another partition may be about to take the address.
+    /// </param>
     public static bool GoesOn(ProtectionLedger ledger, IPAddress address, uint own, bool moves, bool decides) =>
         !decides || (moves && ledger.AllAble) || ledger.IsContinued(address, own);
 

@@ -5,10 +5,13 @@ using Buoy.Splice;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>What a member reports beside its figures: whether it could continue connections, and its reasons.</summary>
-/// <param name="Wants">Some floating IP has protection, with this member's default.</param>
+/// <summary>
+/// What a member reports besides its connection counts: whether it could continue another node's connections, and why
+/// some of its own are not protected.
+/// </summary>
+/// <param name="Wants">Whether any floating IP has protection, with this member's default applied.</param>
 /// <param name="Impairment">
-/// Why it could not continue another node's connections; null: nothing is known to lack.
+/// Why it could not continue another node's connections, or null if no reason is known.
 /// </param>
 /// <param name="Reasons">Its connections in TCP mode that are not protected.</param>
 internal sealed record ProtectionStatusMessage(
@@ -16,15 +19,17 @@ internal sealed record ProtectionStatusMessage(
 {
     private const int HeaderBytes = 4, AddressBytes = 16, EntryBytes = AddressBytes + 5, MaxImpairmentChars = 400;
 
-    /// <summary>It could also continue a connection whose client or server runs on it.</summary>
+    /// <summary>
+    /// Whether the member could also continue a connection whose client or server runs on that member.
+    /// </summary>
     public bool RoutesLocally { get; init; }
 
-    /// <summary>So many connections of a floating IP have this reason.</summary>
+    /// <summary>The number of a floating IP's connections that are unprotected for one reason.</summary>
     internal readonly record struct Count(IPAddress Address, UnprotectedReason Reason, int Connections);
 
     /// <summary>
-    /// Zero, flags, the length of the lack, the lack, the counts. Release 0.1.0 reads a message of an unknown kind
-    /// as records, and no record begins with zero.
+    /// Writes a zero byte, the flags, the length of <see cref="Impairment"/>, its text, and the counts. The zero is
+    /// there because release 0.1.0 reads a message of an unknown kind as records, and no record begins with zero.
     /// </summary>
     public byte[] Write()
     {
@@ -46,7 +51,7 @@ internal sealed record ProtectionStatusMessage(
         return message;
     }
 
-    /// <summary>Null: the message is cut short.</summary>
+    /// <summary>Returns null if the message is truncated.</summary>
     public static ProtectionStatusMessage? Read(ReadOnlySpan<byte> message)
     {
         if (message.Length < HeaderBytes)

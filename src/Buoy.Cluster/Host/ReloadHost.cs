@@ -7,11 +7,11 @@ using Buoy.Membership;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>A node's part of a reload: the question (no results yet) or its answer.</summary>
+/// <summary>A request to reload, which has no results, or one node's response to it.</summary>
 /// <param name="Origin">The node that was asked by a tool.</param>
-/// <param name="Id">Its request.</param>
-/// <param name="Resource">What is to be reloaded; null: all that can be.</param>
-/// <param name="Node">Who answers.</param>
+/// <param name="Id">The id of the tool's request.</param>
+/// <param name="Resource">The resource to reload, or null for all that can be reloaded.</param>
+/// <param name="Node">The name of the node that responds.</param>
 internal sealed record ReloadMessage(uint Origin, long Id, string? Resource, string? Node, List<ReloadResult>? Results);
 
 /// <summary>JSON of a reload's messages.</summary>
@@ -19,9 +19,9 @@ internal sealed record ReloadMessage(uint Origin, long Id, string? Resource, str
 internal sealed partial class ReloadJson : JsonSerializerContext;
 
 /// <summary>
-/// Reloads the programs of resources on all nodes, or on this one: each node checks its own files, the one where the
-/// resource runs loads them, and the tool that asked gets what every node says. The cluster's state does not change:
-/// nothing is stopped.
+/// Reloads the programs of resources on all nodes, or only on this one. Each node checks its own files, the node where
+/// the resource runs loads them, and the tool that asked gets every node's result. The cluster's state does not change,
+/// and nothing is stopped.
 /// </summary>
 /// <param name="knows">Whether a node's release can reload.</param>
 internal sealed class ReloadHost(
@@ -30,22 +30,22 @@ internal sealed class ReloadHost(
 {
     private const byte KindByte = (byte)RingMessageKind.Reload;
 
-    /// <summary>Longer than a node takes: a check and a start.</summary>
+    /// <summary>Longer than a node needs to check its configuration and start the program.</summary>
     private const int TimeoutMs = 40_000;
 
     private readonly Dictionary<long, PendingReload> _open = [];
     private IReadOnlyList<ViewMember> _members = [];
 
-    /// <param name="Old">Members that cannot be asked.</param>
+    /// <param name="Old">The members whose release is too old to reload.</param>
     private sealed record PendingReload(HashSet<uint> Missing, uint[] Old, string? Resource)
     {
         public SortedDictionary<string, List<ReloadResult>> Responses { get; } = new(StringComparer.Ordinal);
     }
 
-    /// <summary>Whether a message of the total order is one of these.</summary>
+    /// <summary>Whether a message from the ring is a reload message.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == KindByte;
 
-    /// <summary>A tool asks.</summary>
+    /// <summary>Starts the reload that a tool has requested.</summary>
     public void Ask(long id, ControlRequest r)
     {
         string? resource = r.Arguments.GetValueOrDefault("resource");
@@ -68,7 +68,7 @@ internal sealed class ReloadHost(
         _ = loop.Schedule(TimeoutMs, () => End(id));
     }
 
-    /// <summary>Who is not here any more does not answer.</summary>
+    /// <summary>Stops waiting for the responses of nodes that have left.</summary>
     public void OnView(ClusterView view)
     {
         _members = view.Members;
@@ -79,7 +79,7 @@ internal sealed class ReloadHost(
         }
     }
 
-    /// <summary>A question or an answer.</summary>
+    /// <summary>Handles a reload request or a response from the ring.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         if (JsonSerializer.Deserialize(message[1..], ReloadJson.Default.ReloadMessage) is not { } word)
@@ -119,7 +119,10 @@ internal sealed class ReloadHost(
         }
     }
 
-    /// <summary>A line for each node; an error where one could not do it, or none knows the resource.</summary>
+    /// <summary>
+    /// Builds the response, with a line for each node. It is an error if a node could not reload, or none knows the
+    /// resource.
+    /// </summary>
     private static ControlResponse Sum(PendingReload asked)
     {
         const int Ok = 0, NotRunning = 7;

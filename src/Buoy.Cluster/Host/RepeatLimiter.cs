@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// Passes equal messages on ten times in a period, and counts the rest. They need not follow each other: a retry often
-/// logs several lines. Debug messages all pass. Thread-safe.
+/// Logs at most ten equal messages in a period, and counts the rest. They need not be consecutive, because a retry
+/// often logs several lines. Debug messages are not limited. Thread-safe.
 /// </summary>
 public sealed class RepeatLimiter(ILogger next) : ILogger, IDisposable
 {

@@ -9,7 +9,9 @@ internal sealed class ReplicaHost
 {
     private const byte KindByte = (byte)RingMessageKind.Replica;
 
-    /// <summary>After a full chunk. It bounds the share of the daemon's time that replication takes.</summary>
+    /// <summary>
+    /// The pause after a full chunk. It bounds the share of the daemon's time that replication takes.
+    /// </summary>
     private const int PauseMs = 2;
 
     private readonly EventLoop _loop;
@@ -20,7 +22,7 @@ internal sealed class ReplicaHost
     private EventLoop.LoopTimer? _timer;
     private bool _isUnderWay;
 
-    /// <param name="send">Into the total order.</param>
+    /// <param name="send">Sends a message to all members through the ring.</param>
     public ReplicaHost(EventLoop loop, IClusterEngine engine, ReplicaHub hub, Action<byte[]> send)
     {
         _loop = loop;
@@ -32,7 +34,7 @@ internal sealed class ReplicaHost
         hub.HasOutput = () => Plan(0);
     }
 
-    /// <summary>Whether a message of the total order is one of these.</summary>
+    /// <summary>Whether a message from the ring is a replication chunk.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
     public void OnView(ClusterView view)

@@ -3,17 +3,20 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// Has the run folder made anew when somebody removed it, or a socket in it, while the daemon runs: no tool, and no
-/// agent that calls one, would reach the daemon again.
+/// Recreates the run directory if it, or a socket in it, is removed while the daemon runs. Otherwise no tool, and no
+/// agent that calls one, could reach the daemon again.
 /// </summary>
 internal sealed class RunDirectoryKeeper : IDisposable
 {
     /// <summary>
-    /// Who removes the folder gets so long to finish, ms: a new socket in it would stop him half-way.
+    /// How long a process that removes the directory gets to finish. A new socket in it would make the removal fail
+    /// halfway.
     /// </summary>
     private const int SettleMs = 200;
 
-    /// <summary>A folder that another one was mounted over reports nothing: it is looked at so often, ms.</summary>
+    /// <summary>
+    /// How often the directory is checked anyway, because mounting another one over it raises no event.
+    /// </summary>
     private const int PollMs = 5000;
 
     private readonly EventLoop _loop;
@@ -24,8 +27,8 @@ internal sealed class RunDirectoryKeeper : IDisposable
     private FileChanges? _watch;
     private EventLoop.LoopTimer? _timer;
 
-    /// <param name="isWhole">Everything that the daemon needs there is there.</param>
-    /// <param name="restore">Makes it anew; may throw what files and sockets throw.</param>
+    /// <param name="isWhole">Returns whether all files that the daemon needs in the directory exist.</param>
+    /// <param name="restore">Recreates them. It may throw the exceptions of files and sockets.</param>
     public RunDirectoryKeeper(EventLoop loop, string directory, Func<bool> isWhole, Action restore, Action<string> log)
     {
         _loop = loop;

@@ -4,29 +4,30 @@ using Buoy.Linux;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>What clients of the service socket ask; called on the loop.</summary>
+/// <summary>Handles the requests of the service socket's clients. It is called on the loop.</summary>
 internal interface IServiceRequests
 {
-    /// <summary>A frame of a client. Null, or why it is refused.</summary>
+    /// <summary>Handles a client's frame. Returns why it is refused, or null if it is accepted.</summary>
     string? OnRequest(long client, byte kind, ReadOnlySpan<byte> body);
 
-    /// <summary>A client has gone.</summary>
+    /// <summary>Called when a client has disconnected.</summary>
     void OnGone(long client);
 }
 
 /// <summary>
-/// The daemon's end of <see cref="ServiceProtocol"/>: frames in and out on the loop. Output is gathered and sent once
-/// per turn; while <see cref="Pause"/>d nobody is read from, so that senders wait in their own send calls.
+/// The server side of <see cref="ServiceProtocol"/>, which reads and writes frames on the loop. Output is gathered and
+/// sent once per iteration. While <see cref="Pause"/> is in effect no client is read from, so senders block in their
+/// own send calls.
 /// </summary>
 internal sealed class ServiceServer : IDisposable
 {
     private const int ReadSize = 256 << 10;
     private const int MaxClients = 1024;
 
-    /// <summary>Unsent bytes at which a client that does not read is let go.</summary>
+    /// <summary>A client that does not read is disconnected when this many bytes are waiting for it.</summary>
     private const int MaxUnsent = 64 << 20;
 
-    /// <summary>A client's buffer of this size stays for its next frame.</summary>
+    /// <summary>A client's input buffer is reused for its next frame if it is no larger than this.</summary>
     private const int KeptFrame = 80 << 10;
 
     private readonly EventLoop _loop;
@@ -47,7 +48,7 @@ internal sealed class ServiceServer : IDisposable
         public int Fd { get; } = fd;
         public uint Process { get; } = ControlSocket.PeerProcess(fd);
 
-        /// <summary>Begin of a frame whose rest has not come.</summary>
+        /// <summary>The start of a frame whose rest has not arrived yet.</summary>
         public byte[] In { get; set; } = new byte[4];
         public int Have { get; set; }
         public ChunkQueue Out { get; } = output;
@@ -66,15 +67,17 @@ internal sealed class ServiceServer : IDisposable
         Listen();
     }
 
-    /// <summary>The socket's file is where clients look for it.</summary>
+    /// <summary>Whether the socket's file still exists.</summary>
     public bool IsReachable => File.Exists(_path);
 
-    /// <summary>Listens at the path, again where its file was removed; clients that are connected stay. Throws
-    /// <see cref="LinuxException"/>.</summary>
+    /// <summary>
+    /// Creates the listening socket, or recreates it after its file was removed. Connected clients stay. Throws
+    /// <see cref="LinuxException"/>.
+    /// </summary>
     public void Listen()
     {
         StopListening();
-        // Bound under another name first: nobody can connect before the mode is right.
+        // The socket is bound under another name first, so that nobody can connect before its mode is set.
         string fresh = _path + ".new";
         File.Delete(fresh);
         int listener = ControlSocket.ListenUnix(fresh, 64);
@@ -99,13 +102,13 @@ internal sealed class ServiceServer : IDisposable
         }
     }
 
-    /// <summary>Connections open now.</summary>
+    /// <summary>The number of connected clients.</summary>
     public int Clients => _clients.Count;
 
     /// <summary>Process id of a client.</summary>
     public uint ProcessOf(long client) => _clients.TryGetValue(client, out var c) ? c.Process : 0;
 
-    /// <summary>Whether clients are read from.</summary>
+    /// <summary>Stops or resumes reading from all clients.</summary>
     public void Pause(bool pause)
     {
         if (pause == _paused)
@@ -120,7 +123,9 @@ internal sealed class ServiceServer : IDisposable
         }
     }
 
-    /// <summary>Sends a frame of two parts to a client; of one that is gone nothing happens.</summary>
+    /// <summary>
+    /// Sends a client a frame whose body is given in two parts. Does nothing if the client has disconnected.
+    /// </summary>
     public void Send(long client, byte kind, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {
         if (!_clients.TryGetValue(client, out var c) || c.Closed)
@@ -229,7 +234,10 @@ internal sealed class ServiceServer : IDisposable
         }
     }
 
-    /// <summary>Adds what is missing of the frame that has begun; returns how many bytes that took.</summary>
+    /// <summary>
+    /// Appends data to the client's partial frame, and handles the frame if it is complete. Returns the number of bytes
+    /// used.
+    /// </summary>
     private int Complete(Client c, ReadOnlySpan<byte> data)
     {
         int taken = 0;
@@ -266,7 +274,7 @@ internal sealed class ServiceServer : IDisposable
         return taken;
     }
 
-    /// <summary>Remembers the begin of a frame.</summary>
+    /// <summary>Buffers the start of an incomplete frame.</summary>
     private void Keep(Client c, ReadOnlySpan<byte> data)
     {
         Grow(c, data.Length < 4 ? 4 : 4 + BinaryPrimitives.ReadInt32LittleEndian(data));
@@ -284,7 +292,9 @@ internal sealed class ServiceServer : IDisposable
         }
     }
 
-    /// <summary>Length of the frame that begins here; -1 and the end of the client where it cannot be one.</summary>
+    /// <summary>
+    /// Returns the length of the frame that begins here. If it is invalid, closes the client and returns -1.
+    /// </summary>
     private int Length(Client c, ReadOnlySpan<byte> data)
     {
         int length = BinaryPrimitives.ReadInt32LittleEndian(data);

@@ -10,14 +10,17 @@ using AddressCounts = Buoy.Cluster.Host.ProtectedConnections.AddressCounts;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// The daemon's part in connections that outlive their node. It opens the <see cref="SpliceService"/> when
-/// <see cref="ProtectionPlan"/> needs it, and exchanges reports with the members (<see cref="ProtectionLedger"/>).
+/// The daemon's part in connection protection, which lets connections survive the loss of their node. It opens the
+/// <see cref="SpliceService"/> when <see cref="ProtectionPlan"/> needs it, and exchanges reports with the members
+/// (<see cref="ProtectionLedger"/>).
 /// </summary>
 internal sealed class SpliceHost : IDisposable
 {
     internal const byte KindByte = (byte)RingMessageKind.Protection;
 
-    /// <summary>Second byte; <see cref="RecordKind"/> has 1, 2 and 5, and <see cref="Disconnects"/> 6.</summary>
+    /// <summary>
+    /// Values of a message's second byte. <see cref="RecordKind"/> uses 1, 2 and 5, and <see cref="Disconnects"/> 6.
+    /// </summary>
     private const byte Figures = 3, Note = 4, Findings = 7;
 
     private const int PollMs = 1000, SettledMs = 10_000, FewAddresses = 16, GatherMs = 10;
@@ -45,11 +48,11 @@ internal sealed class SpliceHost : IDisposable
     private int _surplusCounts;
     private bool _isLeft, _stale;
 
-    /// <param name="context">Where the agents speak.</param>
+    /// <param name="context">The object through which the resource agents report their floating IPs.</param>
     /// <param name="nodes">The addresses that the other nodes reported.</param>
-    /// <param name="send">Into the total order.</param>
-    /// <param name="log">Gets what an operator should know, once.</param>
-    /// <param name="directory">The run folder, where the balancers' sockets are.</param>
+    /// <param name="send">Sends a message to all members through the ring.</param>
+    /// <param name="log">Receives the messages for the operator, each only once.</param>
+    /// <param name="directory">The run directory, which holds the balancers' sockets.</param>
     public SpliceHost(
         EventLoop loop, IClusterEngine engine, SpliceContext context, ClusterController controller,
         Func<IEnumerable<IPAddress>> nodes, Action<byte[]> send, Action<string> log, string directory)
@@ -75,10 +78,13 @@ internal sealed class SpliceHost : IDisposable
         context.Stopped = (address, moves) => Hold(address, false, (s, a) => Stop(s, a, moves));
     }
 
-    /// <summary>Whether this partition has quorum, with the witness's word.</summary>
+    /// <summary>Whether this partition has quorum, taking the witness into account.</summary>
     public bool IsQuorate { get; set; }
 
-    /// <summary>Connections that the kernel passes on here, and those of other nodes that would go on here.</summary>
+    /// <summary>
+    /// The numbers of connections that the kernel forwards here, and of other nodes' connections that could continue
+    /// here.
+    /// </summary>
     public IEnumerable<KeyValuePair<string, long>> Counters
     {
         get
@@ -90,10 +96,13 @@ internal sealed class SpliceHost : IDisposable
 
     private ProtectionMode Default => ProtectionSetting.Default(_plan.Variable, _controller.DefaultProtection);
 
-    /// <summary>Whether a message of the total order is one of these.</summary>
+    /// <summary>Whether a message from the ring is about connection protection.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == KindByte;
 
-    /// <summary>Which share of the open connections would outlive their node; null: none is meant to.</summary>
+    /// <summary>
+    /// Returns how many of the open connections would survive the loss of their node, or null if protection is not in
+    /// use.
+    /// </summary>
     public IReadOnlyList<ProtectionReport>? Protection(Func<uint, string> name)
     {
         if (_ledger.Shares(name) is var shares && (shares.Count > 0 || _ledger.AnyWants) && !_plan.IsQuiet(_ledger))
@@ -114,7 +123,8 @@ internal sealed class SpliceHost : IDisposable
     };
 
     /// <summary>
-    /// Who joins must know all that passes here. So must one who was back before he was missed: hence in every view.
+    /// Sends all reports and records again in every view. A node that joins needs them, and so does one that restarted
+    /// before its absence was noticed.
     /// </summary>
     public void OnView(ClusterView view)
     {
@@ -129,10 +139,12 @@ internal sealed class SpliceHost : IDisposable
         _replication.OnView(view.Members.Count);
     }
 
-    /// <summary>The CIB's configuration has changed.</summary>
+    /// <summary>Called when the CIB's configuration has changed.</summary>
     public void OnConfiguration() => _stale = true;
 
-    /// <summary>After each event of the controller. A stored CIB counts only once the members agree on it.</summary>
+    /// <summary>
+    /// Called after each event of the controller. A stored CIB is used only once the members agree on it.
+    /// </summary>
     public void OnTurn()
     {
         if (!_stale || _controller.Syncing)
@@ -160,7 +172,7 @@ internal sealed class SpliceHost : IDisposable
     public void Disconnect(ControlRequest request, Func<uint, string> name, Action<ControlResponse> respond) =>
         Disconnects.Ask(request, _ledger.Members, name, respond);
 
-    /// <summary>A member's report or records.</summary>
+    /// <summary>Handles a member's report, connection records or disconnect message.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         if (message is [_, ClientDisconnector.Kind, ..])
@@ -216,8 +228,9 @@ internal sealed class SpliceHost : IDisposable
     }
 
     /// <summary>
-    /// A connection that ends during a move may be reported by neither node. The counts show that. They also differ by
-    /// chance, so the more records there are, the longer they must differ.
+    /// Resends all records if this node keeps more than the active node has connections. That happens when a connection
+    /// closes during a move and neither node reports it. The counts also differ by chance, so the more records there
+    /// are, the longer they must differ.
     /// </summary>
     private void OnCounted()
     {
@@ -232,7 +245,7 @@ internal sealed class SpliceHost : IDisposable
         }
     }
 
-    /// <summary>Brings the service and the members up to date. Neither gets what it has already.</summary>
+    /// <summary>Brings the service and the other members up to date, sending only what has changed.</summary>
     private void Update()
     {
         Record();
@@ -246,10 +259,12 @@ internal sealed class SpliceHost : IDisposable
         Use();
         _drain.Release(address => _ledger.IsContinued(address, _engine.LocalNodeId));
 
-        // The first release logs each message that it does not know, and its members show only after the exchange.
+        // The first release logs each message that it does not know, and the members' releases are known only after the
+        // CIB has been synchronized.
         if (_ledger.Members.Count > 1 && !_stale && !_controller.Syncing && _controller.AllKnow)
         {
-            // Figures go last: alone they would call this node able, and of an earlier release.
+            // The counts are sent last. If they arrived alone, the others would take this node for an earlier release
+            // that is able to continue connections.
             Send(Note, OwnNote().Write(), ref _sentNote);
             if (OwnFigures() is { } figures)
             {
@@ -305,7 +320,7 @@ internal sealed class SpliceHost : IDisposable
         }
     }
 
-    /// <summary>Null: the kernel refuses.</summary>
+    /// <summary>Opens the service on first use. Returns null if the kernel refuses the BPF programs.</summary>
     private SpliceService? Open()
     {
         if (_service is not null || _refusal is not null)
@@ -337,14 +352,14 @@ internal sealed class SpliceHost : IDisposable
         return _service;
     }
 
-    /// <summary>The service's lack and the nodes' addresses change without an event.</summary>
+    /// <summary>Polls, because the service's impairment and the nodes' addresses change without an event.</summary>
     private void Poll() => _timer = _loop.ScheduleAligned(PollMs, () =>
     {
         Update();
         Poll();
     });
 
-    /// <summary>All nodes have the address, and its own protected connections pass at another one.</summary>
+    /// <summary>Whether all nodes have the address, and another node forwards its protected connections.</summary>
     private bool IsLedElsewhere(IPAddress address) => !_led.Contains(address) && _plan.Shared.Contains(address);
 
     private void Lead(IPAddress address, bool leads)
@@ -382,7 +397,7 @@ internal sealed class SpliceHost : IDisposable
         }
         else
         {
-            // After a split brain the loser stops before it has the winner's figures.
+            // After a split brain, the losing node stops the address before it has received the winner's counts.
             service.Stop(address, certain: EventLoop.Now - _viewAt >= SettledMs
                 && _controller.KnownNodeIds().All(_ledger.Members.Contains));
         }
@@ -397,7 +412,8 @@ internal sealed class SpliceHost : IDisposable
             report(service, address);
 
             // After each move a balancer tests again whether servers respond to the floating IP. At first their
-            // responses may still go to the previous owner. Many addresses that arrive share one message.
+            // responses may still go to the previous owner. If many addresses arrive together, one update covers them
+            // all.
             if (!here || _held.Count <= FewAddresses || EventLoop.Now - _usedAt >= GatherMs)
             {
                 Use();

@@ -8,7 +8,7 @@ namespace Buoy.Cluster.Host;
 /// <summary>This node's interfaces and routes, as <see cref="SpliceService"/> needs them.</summary>
 internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
 {
-    /// <summary>How long an answer of the kernel is used, and how many are kept.</summary>
+    /// <summary>How long a route from the kernel is cached, and how many routes are cached.</summary>
     private const int HoldMs = 1000, MaxCount = 4096;
     private const int Ethernet = 1;
     private readonly Dictionary<(IPAddress Peer, IPAddress Source, uint Mark), RouteInfo?> _known = [];
@@ -21,7 +21,10 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     public static SpliceService Open(ISpliceJournal journal, string directory, Action<string> log) =>
         new(SpliceKernel.Open(AllLinks()), new SpliceNetwork(new NetworkStack()), journal, directory, log);
 
-    /// <summary>A former daemon left its programs attached. Their connections need a service, even when off.</summary>
+    /// <summary>
+    /// Whether a previous daemon left its BPF programs attached. Their connections need the service even if protection
+    /// is off.
+    /// </summary>
     public static bool IsLeft()
     {
         try
@@ -30,19 +33,20 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
         }
         catch (LinuxException)
         {
-            // Then no former daemon could attach them either.
+            // If this fails, no previous daemon could have attached the programs either.
             return false;
         }
     }
 
     /// <summary>
-    /// The socket for a balancer that is about to start. A service that is opened later finds it in the folder.
+    /// Returns the listening socket for a balancer that is about to start. A service that is opened later finds it in
+    /// the directory.
     /// </summary>
     public static int? SocketForBalancer(SpliceService? service, string directory)
     {
         if (service is null)
         {
-            // Only to remove the sockets of balancers that have ended.
+            // This connects only to remove the sockets of balancers that have exited.
             BalancerSockets.Connect(directory, static _ => false).ForEach(static b => ControlSocket.Close(b.Fd));
         }
 
@@ -76,7 +80,8 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     }
 
     /// <summary>
-    /// Linux names no IPv4 route from an address that it lacks. A standby asks with its own address in that subnet.
+    /// Looks up a route. Linux returns no IPv4 route for a source address that the node does not have, so a passive
+    /// node asks with its own address in that subnet.
     /// </summary>
     private RouteInfo? RouteTo(IPAddress peer, IPAddress source, uint mark = 0)
     {

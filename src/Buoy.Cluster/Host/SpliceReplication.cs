@@ -9,10 +9,12 @@ internal sealed class SpliceReplication(
 {
     private const int RecordsAtOnce = 128, LaterMs = 250;
 
-    /// <summary>Messages in the ring's queue at most: what the cluster has to say waits behind them.</summary>
+    /// <summary>
+    /// The maximum number of messages in the ring's queue, because the cluster's own messages wait behind them.
+    /// </summary>
     private const int MaxUnderWay = 4;
 
-    /// <summary>Between two slices of a resync. The receiver's splicer must keep up.</summary>
+    /// <summary>The pause between two slices of a resync, so that the receiver's splicer can keep up.</summary>
     private const int PaceMs = 2;
     private readonly Queue<byte[]> _waiting = new();
     private EventLoop.LoopTimer? _later, _pace;
@@ -23,7 +25,7 @@ internal sealed class SpliceReplication(
     private readonly RecordBatcher _batcher = new();
     private IEnumerator<(RecordKind, SpliceRecord)[]>? _resync;
 
-    /// <summary>A member's records.</summary>
+    /// <summary>Applies the records that a member has sent.</summary>
     public static void Receive(SpliceService service, byte kind, ReadOnlySpan<byte> rest)
     {
         var records = RecordBatch.Read(rest);
@@ -41,7 +43,10 @@ internal sealed class SpliceReplication(
         }
     }
 
-    /// <summary>A node that joins needs all records. So does one that was back before it was missed.</summary>
+    /// <summary>
+    /// Resends all records. A node that joins needs them, and so does one that restarted before its absence was
+    /// noticed.
+    /// </summary>
     public void OnView(int members)
     {
         _members = members;
@@ -80,7 +85,7 @@ internal sealed class SpliceReplication(
         return _batcher.Due;
     }
 
-    /// <summary>One of this node's messages has left the ring's queue.</summary>
+    /// <summary>Called when one of this node's messages has left the ring's queue.</summary>
     public void OnSent()
     {
         _underWay = Math.Max(0, _underWay - 1);
@@ -90,7 +95,10 @@ internal sealed class SpliceReplication(
         }
     }
 
-    /// <summary>The active node responds with the end of each kept record that it does not have.</summary>
+    /// <summary>
+    /// Sends all records, both this node's own and those it keeps for others. For each kept record that the active node
+    /// does not have, that node responds with an End record.
+    /// </summary>
     public void SendAll() => service()?.ReportRecords((here, kept) =>
     {
         _resync = here.Select(static r => (RecordKind.Begin, r)).Concat(kept.Select(static r => (RecordKind.Kept, r)))
@@ -98,7 +106,9 @@ internal sealed class SpliceReplication(
         Resync();
     });
 
-    /// <summary>What could not be told is made up for when every member understands it.</summary>
+    /// <summary>
+    /// Resends all records once every member's release understands them, to make up for those that could not be sent.
+    /// </summary>
     private void SendAllLater() => _later ??= loop.Schedule(LaterMs, () =>
     {
         _later = null;
@@ -122,7 +132,10 @@ internal sealed class SpliceReplication(
         }
     }
 
-    /// <summary>The next slice. It is made when the last has left, so new records never wait behind a resync.</summary>
+    /// <summary>
+    /// Sends the next slice of a resync. It is built only when the previous one has left, so new records never wait
+    /// behind a resync.
+    /// </summary>
     private void Resync()
     {
         _ = Flush(DataSyscalls.MonotonicMs(), all: true);

@@ -8,26 +8,31 @@ using Buoy.Splice;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// A floating IP may move to a node that cannot continue protected connections: one that joined after they were handed
-/// over. Then they stay here, and that node passes their packets on as it does for connections with sockets.
+/// Drains protected connections when a floating IP moves to a node that cannot continue them, because it joined after
+/// they were spliced. They stay on this node, and the new owner forwards their packets as it does for connections with
+/// sockets.
 /// </summary>
 internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
 {
-    /// <summary>After listing the clients it pauses a millisecond for so many of them.</summary>
+    /// <summary>
+    /// After the clients were listed, the next listing waits one millisecond for every this many connections.
+    /// </summary>
     private const int ListedPerMs = 50;
     private readonly HashSet<IPAddress> _draining = [];
 
-    /// <summary>Replaced whole, and only after a change: a caller can tell by the reference.</summary>
+    /// <summary>
+    /// The clients of each address. It is replaced whole and only after a change, so a caller can compare references.
+    /// </summary>
     private volatile Dictionary<WireAddress, List<FlowKey>> _known = [];
     private long _version, _nextList;
 
-    /// <summary>The address leaves, and its connections stay.</summary>
+    /// <summary>Called when the address leaves this node and its connections stay.</summary>
     public void Begin(IPAddress address) => _draining.Add(address);
 
-    /// <summary>The address is back, or nobody gets it.</summary>
+    /// <summary>Called when the address is back, or when no node takes it.</summary>
     public void Cancel(IPAddress address) => _draining.Remove(address);
 
-    /// <summary>Gives the connections away where their address has gone to a node that can continue them.</summary>
+    /// <summary>Hands over the connections of each address that has moved to a node that can continue them.</summary>
     public void Release(Func<IPAddress, bool> continued)
     {
         foreach (var address in _draining.Where(continued).ToList())
@@ -91,7 +96,7 @@ internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
         return FlowKey.Of(address.IsIPv4 ? bytes[12..] : bytes, (ushort)peer.Port, (ushort)own.Port);
     }
 
-    /// <summary>For all addresses in one pass, on the splicer's thread.</summary>
+    /// <summary>Rebuilds the client lists of all addresses in one pass. It runs on the splicer's thread.</summary>
     private void List(IEnumerable<SpliceRecord> records, long version)
     {
         if (version == _version && _known.Count > 0)

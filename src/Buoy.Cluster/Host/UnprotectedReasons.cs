@@ -2,7 +2,9 @@ using Buoy.Splice;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>Why connections would end with their node: a label for metrics, and a text for operators.</summary>
+/// <summary>
+/// The reasons why connections would be lost with their node. Each has a label for metrics and a text for operators.
+/// </summary>
 internal static class UnprotectedReasons
 {
     public static readonly Reason Alone = new("no_other_node", "no other node is online"),

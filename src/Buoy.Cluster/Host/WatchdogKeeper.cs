@@ -3,19 +3,22 @@ using Buoy.Linux;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>A watchdog as the daemon uses it; the program gives the real one.</summary>
-/// <param name="TimeoutMs">Unfed for so long it resets the machine; 0: the device does not exist.</param>
+/// <summary>A watchdog device as the daemon sees it. The main program supplies the real one.</summary>
+/// <param name="TimeoutMs">
+/// It resets the machine if it is not fed for this long. It is 0 if the device does not exist.
+/// </param>
 /// <param name="Arm">Opens the device, which also feeds it. Throws <see cref="LinuxException"/>.</param>
 public sealed record Watchdog(int TimeoutMs, Func<ArmedWatchdog> Arm);
 
-/// <param name="TimeoutMs">What the device has made of the time that it was given.</param>
-/// <param name="Feed">Begins that time again.</param>
-/// <param name="Disarm">The machine may live on without us.</param>
+/// <param name="TimeoutMs">The timeout that the device actually uses, which may differ from the requested one.</param>
+/// <param name="Feed">Restarts the timeout.</param>
+/// <param name="Disarm">Stops the watchdog, so that the machine keeps running without the daemon.</param>
 public sealed record ArmedWatchdog(int TimeoutMs, Action Feed, Action Disarm);
 
 /// <summary>
-/// Carries out the <see cref="WatchdogDuty"/>. A mark in the run directory tells the next daemon that the watchdog is
-/// armed, or that the node is being fenced: a restart must not cancel a reset on which the others rely.
+/// Carries out the <see cref="WatchdogDuty"/>. A marker file in the run directory tells the next daemon that the
+/// watchdog is armed, or that the node is being fenced: a restart must not cancel a reset on which the other nodes
+/// rely.
 /// </summary>
 internal sealed class WatchdogKeeper
 {
@@ -41,11 +44,15 @@ internal sealed class WatchdogKeeper
         }
     }
 
-    /// <summary>The previous daemon's watchdog is running, and this one has not taken it over.</summary>
+    /// <summary>
+    /// Whether the previous daemon's watchdog is still running, and this daemon has not taken it over.
+    /// </summary>
     public bool IsLeftArmed { get; private set; }
 
-    /// <summary>After each event, before its effects. Returns why the node cannot do its duty; null: it can.</summary>
-    /// <param name="waitMs">How long the others wait for this watchdog.</param>
+    /// <summary>
+    /// Called after each event, before its effects. Returns why the watchdog cannot be used, or null if it can.
+    /// </summary>
+    /// <param name="waitMs">How long the other nodes wait for this watchdog (stonith-watchdog-timeout).</param>
     public string? Follow(WatchdogDuty duty, long waitMs)
     {
         try
@@ -68,7 +75,9 @@ internal sealed class WatchdogKeeper
         return null;
     }
 
-    /// <summary>Also after the run directory was removed.</summary>
+    /// <summary>
+    /// Writes the marker file while the watchdog is armed. It is also called after the run directory was removed.
+    /// </summary>
     public void WriteMarker()
     {
         if (_device is not null || IsLeftArmed)
@@ -77,7 +86,9 @@ internal sealed class WatchdogKeeper
         }
     }
 
-    /// <summary>The daemon exits and the machine may live on, unless it is being fenced.</summary>
+    /// <summary>
+    /// Disarms the watchdog so that the machine survives the daemon's exit, unless the node is being fenced.
+    /// </summary>
     public void Disarm()
     {
         if (_device is not null && _duty != WatchdogDuty.Reset)

@@ -15,8 +15,8 @@ internal static class ProbeClient
     private const string NoConnection = "no connection";
 
     /// <summary>Returns the first result that passes, or else the last. It never throws.</summary>
-    /// <param name="requests">So many are sent at once.</param>
-    /// <param name="connected">Gets this node's end of each connection, on another thread.</param>
+    /// <param name="requests">The number of requests to send at once.</param>
+    /// <param name="connected">Receives the local address of each connection, on another thread.</param>
     public static async Task<ProbeResult> Send(Probe probe, int requests, Action<IPAddress> connected)
     {
         var results = Enumerable.Range(0, requests).Select(_ => SendOnOwnThread(probe, connected)).ToList();
@@ -31,7 +31,10 @@ internal static class ProbeClient
         return await results[^1];
     }
 
-    /// <summary>The pool's threads have the loop's priority and renew a witness's lease, so TLS avoids them.</summary>
+    /// <summary>
+    /// Sends one request on a thread of its own. TLS must avoid the thread pool, whose threads have the loop's priority
+    /// and renew the witness's lease.
+    /// </summary>
     private static async Task<ProbeResult> SendOnOwnThread(Probe probe, Action<IPAddress> connected)
     {
         try
@@ -42,7 +45,7 @@ internal static class ProbeClient
                 return SendOne(probe, connected);
             }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-            // The probe's own limit cannot interrupt a disk that hangs.
+            // The probe's own timeout cannot interrupt a read from a disk that hangs.
             return await request.WaitAsync(TimeSpan.FromSeconds(probe.Timeout + Probe.DefaultTimeout));
         }
         catch (Exception e)
@@ -111,8 +114,9 @@ internal static class ProbeClient
     }
 
     /// <summary>
-    /// A server is right to turn an expired certificate away, so that says nothing about real clients. It does so in
-    /// the handshake, by closing, or with a page of its own.
+    /// Blames a failure on the probe's client certificate if that is not valid now. A server is right to reject it, so
+    /// the failure says nothing about real clients. A server may reject it in the handshake, by closing, or with an
+    /// error page.
     /// </summary>
     private static ProbeResult BlameOwnCertificate(ProbeResult failure, Probe probe, ProbeTls? tls)
     {
@@ -171,7 +175,10 @@ internal static class ProbeClient
         return failure with { Got = $"status {status} without that text" };
     }
 
-    /// <summary>It reads on after the text, because a body that stalls or breaks off fails a client too.</summary>
+    /// <summary>
+    /// Returns whether the body contains the text. It reads on after a match, because a body that stalls or breaks off
+    /// would fail a real client too.
+    /// </summary>
     private static bool ReadAndFind(Stream body, byte[] text)
     {
         byte[] buffer = new byte[text.Length + ReadSize];
@@ -189,7 +196,9 @@ internal static class ProbeClient
         return isFound;
     }
 
-    /// <summary>A message can quote the server, and is shown on terminals.</summary>
+    /// <summary>
+    /// Shortens a message and removes control characters, because it can quote the server and is shown on terminals.
+    /// </summary>
     private static string Printable(string text) =>
         string.Concat(text.EnumerateRunes().Where(static rune => !Rune.IsControl(rune)).Take(MaxMessage)).TrimEnd('.');
 }

@@ -12,7 +12,7 @@ namespace Buoy.Cluster.Probes;
 
 /// <summary>
 /// Runs this node's probes, sends their results when they change, and keeps those of every member. Only the tools read
-/// them, so a probe moves nothing.
+/// the results, so a failed probe never moves a resource.
 /// </summary>
 internal sealed class ProbeHost(
     EventLoop loop, uint self, ClusterController controller, Action<byte[]> send, ILogger log) : IDisposable
@@ -21,7 +21,7 @@ internal sealed class ProbeHost(
     private const string Part = "probes";
     private const int TickMs = 1000, OptionalMs = 300, MaxSources = 64;
 
-    /// <summary>That spreads many probes over their interval.</summary>
+    /// <summary>This limit spreads many probes over their interval.</summary>
     private const int MaxStartsPerTick = 10;
 
     private readonly SortedDictionary<uint, NodeProbes> _others = [];
@@ -43,7 +43,7 @@ internal sealed class ProbeHost(
     /// <summary>The addresses from which any node's probes may come.</summary>
     public IReadOnlySet<IPAddress> Sources { get; private set; } = new HashSet<IPAddress>();
 
-    /// <summary>These are known before a node's first probe.</summary>
+    /// <summary>Returns the nodes' addresses, which are known as sources even before a node has sent a probe.</summary>
     public required Func<IEnumerable<IPAddress>> NodeAddresses { private get; init; }
 
     private NodeProbes Own => new(controller.NodeName,
@@ -51,7 +51,7 @@ internal sealed class ProbeHost(
 
     public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
-    /// <param name="left">Also a node that is back already, with another daemon.</param>
+    /// <param name="left">The nodes that left, including any that is already back with a new daemon.</param>
     public void OnView(IEnumerable<uint> left)
     {
         left.ToList().ForEach(id => _others.Remove(id));
@@ -165,7 +165,10 @@ internal sealed class ProbeHost(
         }
     }
 
-    /// <summary>An address that is no floating IP any more may be another host's, and gets no request.</summary>
+    /// <summary>
+    /// Selects the probes that this node sends. An address that is no longer a floating IP may belong to another host,
+    /// so it is not probed.
+    /// </summary>
     private List<Probe> ForThisNode(List<Probe> stored)
     {
         var model = new ServiceModel(controller.Cib, static _ => null);
@@ -180,7 +183,9 @@ internal sealed class ProbeHost(
         .. Reports.SelectMany(static node => node.Sources).Select(IPAddress.Parse),
     ];
 
-    /// <summary>It begins on the loop, and ends on another thread.</summary>
+    /// <summary>
+    /// Sends a probe and records its result. The method starts on the loop, and finishes on another thread.
+    /// </summary>
     private async Task<ProbeResult> Run(Probe probe, int requests)
     {
         long began = EventLoop.Now;

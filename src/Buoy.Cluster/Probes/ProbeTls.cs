@@ -13,7 +13,9 @@ public sealed class ProbeTls : IDisposable
     private const X509KeyUsageFlags ServerUsages =
         X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyEncipherment | X509KeyUsageFlags.KeyAgreement;
 
-    /// <summary>The daemon reads a file whole for each request. A system's bundle has about 200 KiB.</summary>
+    /// <summary>
+    /// The daemon reads each file whole for each request, hence the limit. A system's CA bundle has about 200 KiB.
+    /// </summary>
     private const int MaxFileSize = 4 << 20;
 
     private readonly bool _isInsecure;
@@ -30,10 +32,13 @@ public sealed class ProbeTls : IDisposable
         _client = Load(probe.Cert, "key of its certificate", static path => X509Certificate2.CreateFromPemFile(path));
     }
 
-    /// <summary>What was wrong with the server's certificate. Null: nothing, or none came.</summary>
+    /// <summary>What was wrong with the server's certificate, or null if nothing was or none was received.</summary>
     internal string? Refusal { get; private set; }
 
-    /// <summary>The certificate of <c>--cert</c>, or its issuer in that file, if it is not valid now.</summary>
+    /// <summary>
+    /// Describes the certificate of <c>--cert</c>, or its issuer in that file, if it is not valid now. Otherwise
+    /// returns null.
+    /// </summary>
     internal string? DescribeOutdatedClient()
     {
         if (_client is null)
@@ -141,7 +146,9 @@ public sealed class ProbeTls : IDisposable
         return all;
     }
 
-    /// <summary>The collection's own search compares only the issuer and the serial number.</summary>
+    /// <summary>
+    /// Searches by the certificate's bytes, because the collection's own search compares only issuer and serial number.
+    /// </summary>
     private static bool Has(X509Certificate2Collection all, X509Certificate2 wanted) =>
         all.Any(certificate => certificate.RawDataMemory.Span.SequenceEqual(wanted.RawDataMemory.Span));
 
@@ -173,7 +180,8 @@ public sealed class ProbeTls : IDisposable
             return "no certificate";
         }
 
-        // Unlike curl, .NET falls back on the common name if all alternative names are of another kind than the host.
+        // Unlike curl, .NET falls back on the common name if the host is a DNS name and all alternative names are IP
+        // addresses, or the other way round.
         var leaf = chain.ChainElements[0].Certificate;
         var names = AlternativeNames(leaf);
         bool hasOnlyOtherKind = names.Count > 0 && !names.Exists(n => IPAddress.IsValid(n) == IPAddress.IsValid(host));

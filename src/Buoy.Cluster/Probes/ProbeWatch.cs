@@ -2,7 +2,7 @@ using Buoy.Control;
 
 namespace Buoy.Cluster.Probes;
 
-/// <summary>When one probe is due on this node, and whether it counts as failing. Pure.</summary>
+/// <summary>Tracks when one probe is due on this node, and whether it counts as failing. It does no I/O.</summary>
 internal sealed class ProbeWatch(Probe probe)
 {
     /// <summary>
@@ -13,7 +13,7 @@ internal sealed class ProbeWatch(Probe probe)
     private long _lastBegan, _failsSince;
     private int _failures;
 
-    /// <summary>Null: it has neither passed nor failed yet.</summary>
+    /// <summary>The probe's state, or null if it has neither passed nor failed yet.</summary>
     public ProbeReport? Report { get; private set; }
 
     public bool Fails => Report is { Result.Passed: false };
@@ -22,7 +22,10 @@ internal sealed class ProbeWatch(Probe probe)
 
     public void OnBegin() => DueAt = long.MaxValue;
 
-    /// <summary>A start or a move may have ended the outage, and the status must not report it any longer.</summary>
+    /// <summary>
+    /// Makes a failing probe due at once: a start or a move may have ended the outage, and the status must not keep
+    /// showing it.
+    /// </summary>
     public void OnClusterChanged()
     {
         if (Fails && DueAt != long.MaxValue)
@@ -31,12 +34,13 @@ internal sealed class ProbeWatch(Probe probe)
         }
     }
 
-    /// <param name="requests">So many were sent at once.</param>
-    /// <param name="began">By the loop's clock.</param>
-    /// <param name="beganSeconds">Since 1970.</param>
+    /// <param name="requests">The number of requests that were sent at once.</param>
+    /// <param name="began">When they were sent, by the loop's clock.</param>
+    /// <param name="beganSeconds">The same moment in seconds since 1970.</param>
     public void OnResult(ProbeResult result, int requests, long began, long beganSeconds)
     {
-        // A request that hung from before an apply says nothing about the time after it.
+        // Ignore a result that a later request has overtaken. A request that hung since before an apply says nothing
+        // about the time after it.
         if (began < _lastBegan)
         {
             return;

@@ -9,8 +9,8 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Quic;
 
 /// <summary>
-/// Tells the other nodes of this node's QUIC clients, and resets those whose node or balancer has died. A client that
-/// waits for a response sends nothing for 15 s, so no packet of its own would bring it a reset.
+/// Reports this node's QUIC clients to the other nodes, and resets the clients whose node or balancer has died. A
+/// client that waits for a response sends nothing for 15 s, so none of its own packets would trigger a reset.
 /// </summary>
 internal sealed class QuicHost : IDisposable
 {
@@ -28,10 +28,12 @@ internal sealed class QuicHost : IDisposable
     private readonly Dictionary<QuicClient, bool> _untold = [];
     private EventLoop.LoopTimer? _pollTimer;
 
-    /// <summary>The next message begins the whole list.</summary>
+    /// <summary>
+    /// Whether the next message starts the full list, which replaces the one that the other nodes have.
+    /// </summary>
     private bool _replaces = true;
 
-    /// <param name="send">Into the total order.</param>
+    /// <param name="send">Sends a message to all members through the ring.</param>
     public QuicHost(EventLoop loop, AddressNode node, string directory, Action<byte[]> send, Action<string> problem)
     {
         (_loop, _node, _send, _problem, _ledger) = (loop, node, send, problem, new QuicLedger(WaitMs));
@@ -101,7 +103,7 @@ internal sealed class QuicHost : IDisposable
 
     private void SendChanges(IEnumerable<QuicChange> changes)
     {
-        // A client that comes and goes between two looks costs the ring nothing.
+        // The opening and the closing of a client between two polls cancel out, so nothing is sent for it.
         foreach (var (client, isOpen) in changes)
         {
             _ = _untold.Remove(client) || _untold.TryAdd(client, isOpen);

@@ -5,28 +5,34 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Quic;
 
 /// <summary>
-/// The QUIC clients of other nodes and of dead balancers, and when each gets a stateless reset. Unlike the ACK that
-/// <see cref="LostClients"/> sends, a reset also ends a healthy connection. So only the node that has replaced another
-/// one sends it, and only for as long as that holds. Pure.
+/// Tracks the QUIC clients of other nodes and of dead balancers, and when each gets a stateless reset. Unlike the ACK
+/// that <see cref="LostClients"/> sends, a reset also kills a healthy connection. So only a node that has taken over
+/// from another sends it, and only while that is so. It does no I/O.
 /// </summary>
 /// <param name="waitMs">
-/// How long a node must have lost an address before the first reset. Null: it has not lost it to this one.
+/// Returns how long to wait before the first reset once a node has lost an address, or null if this node has not taken
+/// the address over from it.
 /// </param>
 internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
 {
-    /// <summary>Resets that take a few milliseconds.</summary>
+    /// <summary>The maximum number of resets per call. Sending that many takes a few milliseconds.</summary>
     public const int AtOnce = 500;
 
-    /// <summary>Between rounds. Nothing confirms a reset, and the network may still be learning the new way.</summary>
+    /// <summary>
+    /// The pauses in ms between rounds of resets. They are repeated because nothing confirms a reset, and the network
+    /// may still be learning the new path.
+    /// </summary>
     private static readonly int[] Pauses = [100, 400, 1500, 5000];
 
-    /// <summary>No node: of this node's dead balancers.</summary>
+    /// <summary>The clients by node and address. A null node stands for this node's dead balancers.</summary>
     private readonly Dictionary<(uint? Node, IPAddress Address), Group> _groups = [];
 
     public bool IsEmpty => _groups.Count == 0;
 
-    /// <param name="node">Null: they are certain to be lost.</param>
-    /// <param name="replaces">The node begins its whole list.</param>
+    /// <param name="node">
+    /// The clients' node, or null for clients that are certainly lost because their balancer here died.
+    /// </param>
+    /// <param name="replaces">Whether these changes start the node's full list, which replaces what is known.</param>
     public void Receive(uint? node, IEnumerable<QuicChange> changes, bool replaces = false)
     {
         foreach (var key in _groups.Keys.Where(k => replaces && k.Node == node))
@@ -77,7 +83,7 @@ internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
     {
         public HashSet<QuicClient> Clients { get; } = [];
 
-        /// <summary>The rest of the round that is under way.</summary>
+        /// <summary>The clients that have not been reset yet in the current round.</summary>
         public Queue<QuicClient>? Left { get; set; }
 
         public long? DueAt { get; set; }

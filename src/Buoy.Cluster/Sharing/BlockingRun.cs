@@ -8,7 +8,7 @@ public static class BlockingRun
 {
     private const int LimitMs = 30_000, MaxOutput = 64 << 10;
 
-    /// <param name="path">A file that holds the output meanwhile.</param>
+    /// <param name="path">A temporary file for the program's output.</param>
     public static (int Code, string Output) Wait(
         string path, string program, IReadOnlyList<string> arguments, string[] variables)
     {

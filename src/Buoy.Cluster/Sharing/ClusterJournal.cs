@@ -3,10 +3,13 @@ using Buoy.Replication;
 
 namespace Buoy.Cluster.Sharing;
 
-/// <summary>What the daemons share among themselves. All but the digests of files outlives them, in one file.</summary>
+/// <summary>
+/// The key-value state that the daemons share. Everything except the digests of files is also stored in one file, and
+/// so survives a restart.
+/// </summary>
 internal sealed class ClusterJournal
 {
-    /// <summary>The first parts of keys.</summary>
+    /// <summary>The kinds of entries. The kind is the first part of an entry's key.</summary>
     public const string Applied = "applied", Result = "result", History = "history", Digests = "digests";
 
     private readonly ReplicaHub _hub;
@@ -35,7 +38,7 @@ internal sealed class ClusterJournal
         };
     }
 
-    /// <summary>Gets the first part of the key.</summary>
+    /// <summary>Raised when an entry has changed, with the first part of its key.</summary>
     public event Action<string>? Changed;
 
     private static ReadOnlySpan<byte> Format => "buoy journal 1\n"u8;

@@ -1,16 +1,16 @@
 namespace Buoy.Cluster.Sharing;
 
-/// <summary>Carries a version of the balancer's files to a machine that is no member yet.</summary>
+/// <summary>Copies a version of the balancer's files to a machine that is not a member yet.</summary>
 /// <param name="state">The daemon's state directory.</param>
 public sealed class JoinFiles(string state)
 {
     private readonly FileStore _store = new(Path.Combine(state, "files"));
 
-    /// <summary>On the member that has packed it. Throws <see cref="IOException"/>.</summary>
+    /// <summary>Reads a version on the member that has packed it. Throws <see cref="IOException"/>.</summary>
     public byte[] Read(string version) => _store.Load(version);
 
-    /// <summary>Removes nothing. Throws <see cref="IOException"/>.</summary>
-    /// <param name="directory">That of haproxy.cfg. Outside it, only missing files are written.</param>
+    /// <summary>Installs a version's files, without removing any. Throws <see cref="IOException"/>.</summary>
+    /// <param name="directory">The directory of haproxy.cfg. Outside it, only missing files are written.</param>
     public void Install(byte[] version, string directory, Action<string> log)
     {
         var set = FileSet.Read(version);

@@ -5,8 +5,9 @@ using static Buoy.Linux.FilePermissions;
 namespace Buoy.Cluster.Sharing;
 
 /// <summary>
-/// The mode and owner that a version's files and directories get here. Nobody may read a file who cannot on the node
-/// that packed it, whatever this node's directories allow. All paths of this node are real ones.
+/// Decides the mode and owner that a version's files and directories get on this node. A user who cannot read a file on
+/// the node that packed it must not be able to here, whatever this node's directories allow. All paths of this node
+/// have their symbolic links resolved.
 /// </summary>
 internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
 {
@@ -16,8 +17,9 @@ internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
     private readonly Dictionary<string, FilePermissions> _directories = [];
 
     /// <summary>
-    /// A new directory is like its source, or else private. One that exists is closed like its source if the
-    /// configuration names it. It is never opened: it may hold other files.
+    /// Returns a directory's permissions. A new directory gets those of its source, or else is private. An existing one
+    /// that the configuration names is restricted like its source. It never gets wider permissions, because it may hold
+    /// other files.
     /// </summary>
     public FilePermissions OfDirectory(string path)
     {
@@ -38,7 +40,7 @@ internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
             : own with { Mode = own.Mode & (named!.Mode | ~(GroupBits | OtherBits)) };
     }
 
-    /// <param name="place">Where the content is to be.</param>
+    /// <param name="place">The path at which the content will be written.</param>
     public FilePermissions OfFile(FileItem item, string place)
     {
         string now = Real(item.Path);

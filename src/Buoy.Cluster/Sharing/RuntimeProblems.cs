@@ -3,7 +3,9 @@ using Buoy.Replication;
 
 namespace Buoy.Cluster.Sharing;
 
-/// <summary>The differences of runtime state that no repair has ended, one line for each node.</summary>
+/// <summary>
+/// Describes the differences in the balancers' runtime state that repairs did not remove, in one line for each node.
+/// </summary>
 internal static class RuntimeProblems
 {
     private const int MaxNamed = 3;

@@ -25,7 +25,7 @@ internal sealed class SharedHistory
         journal.Changed += kind => _json = kind == ClusterJournal.History ? null : _json;
     }
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The failovers as JSON, oldest first.</summary>
     public string Json => _json ??= JsonSerializer.Serialize(
         Newest(_journal.All(ClusterJournal.History).SelectMany(Records)), ControlJson.Default.ListFailoverRecord);
 

@@ -6,15 +6,19 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Sharing;
 
 /// <summary>The version of a resource's files that was applied last.</summary>
-/// <param name="Previous">What an undo returns to; null: nothing.</param>
-/// <param name="Nodes">Those that the cluster had then. A node that is added later keeps its files.</param>
-/// <param name="Packed">A stamp from before the files were read; null: the entry's own stands in.</param>
+/// <param name="Previous">The version that an undo returns to, or null if there is none.</param>
+/// <param name="Nodes">
+/// The nodes that the cluster had at that time. A node that is added later keeps its own files.
+/// </param>
+/// <param name="Packed">
+/// A journal stamp taken before the files were read. If it is null, the entry's own stamp is used.
+/// </param>
 internal sealed record AppliedFiles(string Version, string? Previous, IReadOnlyList<uint> Nodes, long? Packed = null);
 
-/// <summary>What a node has made of <see cref="AppliedFiles"/>.</summary>
+/// <summary>The result of installing <see cref="AppliedFiles"/> on one node.</summary>
 /// <param name="Applied">The stamp of that entry.</param>
-/// <param name="IsInstalled">The files are in place, also if they could not be loaded.</param>
-/// <param name="Kept">For people: where the copies of replaced edits are.</param>
+/// <param name="IsInstalled">Whether the files are in place, even if they could not be loaded.</param>
+/// <param name="Kept">A message for the operator that says where the copies of overwritten edits are.</param>
 internal sealed record InstallResult(
     long Applied, bool IsInstalled, string? Error, string? StandbyError = null, string? Kept = null);
 
@@ -24,7 +28,9 @@ internal sealed record InstallResult(
 [JsonSerializable(typeof(Dictionary<string, PathFacts>))]
 internal sealed partial class SharingJson : JsonSerializerContext
 {
-    /// <summary>Null: there is no entry, or it is of a later release.</summary>
+    /// <summary>
+    /// Returns null if there is no entry, or if it cannot be parsed because a later release wrote it.
+    /// </summary>
     public static T? Read<T>(Frame? entry, JsonTypeInfo<T> type)
         where T : class
     {

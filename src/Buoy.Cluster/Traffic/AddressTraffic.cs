@@ -4,15 +4,20 @@ using Buoy.Replication;
 
 namespace Buoy.Cluster.Traffic;
 
-/// <summary>The ports of one floating IP: measured while it is here, and remembered from other nodes. Pure.</summary>
-/// <param name="isImpaired">Whether a node fails a check. A move from any other node is the operator's wish.</param>
+/// <summary>
+/// The traffic on the ports of one floating IP. It is measured while the address is on this node, and otherwise taken
+/// from other nodes' reports. This class does no I/O.
+/// </summary>
+/// <param name="isImpaired">
+/// Whether a node fails a check. A move away from a healthy node is taken to be the operator's wish.
+/// </param>
 internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
 {
-    /// <summary>A scanner can ask for each port of a range.</summary>
+    /// <summary>Limits the ports that are tracked, because a scanner can try every port of a range.</summary>
     private const int MaxPorts = 256;
     private const int RateSeconds = 60;
 
-    /// <summary>The new clients of each second.</summary>
+    /// <summary>The number of clients accepted in each of the last seconds.</summary>
     private readonly Queue<int> _accepted = [];
     private readonly SortedDictionary<int, PortTraffic> _ports = [];
     private readonly Dictionary<int, (PortReport? Report, long? ServedAt)> _known = [];
@@ -30,11 +35,14 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     /// <inheritdoc cref="TrafficReport.ClientRate"/>
     public double ClientRate => Math.Round(_accepted.DefaultIfEmpty().Average(), 3);
 
-    /// <summary>The ports at which clients are not accepted. On a new site, whoever arrives counts as one.</summary>
+    /// <summary>
+    /// The ports at which clients are not accepted. While no port has had clients yet, any connection attempt counts as
+    /// a client.
+    /// </summary>
     public IEnumerable<int> Closed => _ports.Where(p => p.Value.State == PortState.NotAccepted
         || (p.Value.IsAsked && !_ports.Values.Any(static any => any.HasHadClients))).Select(static p => p.Key);
 
-    /// <summary>Another node's report.</summary>
+    /// <summary>Takes in another node's report.</summary>
     public void Learn(uint node, TrafficReport report, long now)
     {
         SetAddress(report.Address);
@@ -48,7 +56,10 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         }
     }
 
-    /// <summary>The clients of a resource's former address say nothing about its new one.</summary>
+    /// <summary>
+    /// Forgets all traffic if the resource's address has changed: the old address's clients say nothing about the new
+    /// one.
+    /// </summary>
     public void SetAddress(string address)
     {
         if (address != _address && _address is not null)
@@ -62,7 +73,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         _address = address;
     }
 
-    /// <summary>This node does not have the address.</summary>
+    /// <summary>Called when this node does not have the address.</summary>
     public void Leave()
     {
         _ports.Clear();
@@ -70,9 +81,11 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         _isHere = false;
     }
 
-    /// <summary>Once a second while the address is here.</summary>
-    /// <param name="isReloaded">The last counts of a balancer are lost.</param>
-    /// <param name="mustRespond">Whether the configuration shows that a port is not one-way.</param>
+    /// <summary>
+    /// Updates the ports and returns their reports. Called once a second while the address is on this node.
+    /// </summary>
+    /// <param name="isReloaded">Whether a balancer was reloaded, which loses its last counts.</param>
+    /// <param name="mustRespond">Whether the configuration shows that a port's clients expect a response.</param>
     public List<PortReport> Poll(Func<int, bool> listens, IEnumerable<(FlowKey Flow, bool IsReset)> syns,
         IEnumerable<ClientCounts> counted, long now, bool isReloaded = false, Func<int, bool>? mustRespond = null)
     {

@@ -2,19 +2,22 @@ using Buoy.Agents.NodeHealth;
 
 namespace Buoy.Cluster.Traffic;
 
-/// <summary>Notices what happens to this node's balancers between two counts of their clients. Pure.</summary>
+/// <summary>
+/// Detects reloads and certificate changes of this node's balancers between two counts of their clients. It does no
+/// I/O.
+/// </summary>
 internal sealed class BalancerChanges
 {
     private List<RunningBalancer> _processes = [];
     private int _certificates;
 
-    /// <summary>A process has replaced another, whose last second of counts is lost.</summary>
+    /// <summary>Whether a process has replaced another, whose last second of counts is then lost.</summary>
     public bool IsReloaded { get; private set; }
 
     /// <summary>When a process or a certificate was last replaced, or a certificate expired.</summary>
     public long At { get; private set; } = long.MinValue;
 
-    /// <summary>Once a second.</summary>
+    /// <summary>Called once a second.</summary>
     public void Poll(List<RunningBalancer> processes, long unixSeconds, long now)
     {
         HashCode hash = default;

@@ -4,8 +4,8 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Adds the balancers' own limits to a floating IP's report. A maxconn is often reached by design, so it is named only
-/// where clients fail. Pure.
+/// Adds the limits that the balancers have reached to a floating IP's report. A maxconn is often reached by design, so
+/// it is named only where clients fail.
 /// </summary>
 internal static class LimitCauses
 {

@@ -3,15 +3,18 @@ using Buoy.Control;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Takes back a move that has ended the service: a port was served on the previous node, and fails here before it
-/// has served anybody. The mark that sends the floating IP back stays for as long as that helps. Pure.
+/// Rolls back a move that broke the service: a port was served on the previous node, and fails here before it has
+/// served any client. The node attribute that sends the floating IP back stays for as long as that helps. This class
+/// does no I/O.
 /// </summary>
 internal sealed class MoveProbation
 {
-    /// <summary>How long a move is on trial, and how long before it a port must have been served.</summary>
+    /// <summary>How long a move is watched, and how recently before it a port must have been served.</summary>
     public const int ProbationMs = 60_000;
 
-    /// <summary>A node whose checks say that it serves nobody has so long to show the opposite.</summary>
+    /// <summary>
+    /// After a rollback to a node whose checks say that it serves nobody, that node has this long to serve a client.
+    /// </summary>
     private const int ConfirmMs = 15_000;
 
     private readonly HashSet<int> _ports = [];
@@ -22,14 +25,18 @@ internal sealed class MoveProbation
     private long _until;
     private bool _isConfirmed;
 
-    /// <summary>The node to go back to, and the port that failed here; null: no move is taken back.</summary>
+    /// <summary>
+    /// The node to go back to and the port that failed here, or null if no move is being rolled back.
+    /// </summary>
     public (uint Node, int Port)? Rollback { get; private set; }
 
     public bool IsOpen => _ports.Count > 0 || Rollback is not null;
 
-    /// <summary>The floating IP has come here because a node lacks something.</summary>
-    /// <param name="ports">That node has served them.</param>
-    /// <param name="there">Its last report.</param>
+    /// <summary>
+    /// Starts watching a move. Called when the floating IP has come here because its previous node failed a check.
+    /// </summary>
+    /// <param name="ports">The ports that the previous node has served.</param>
+    /// <param name="there">The previous node's last report.</param>
     public void Begin(uint from, IEnumerable<int> ports, IReadOnlyList<PortReport> there, long now)
     {
         if (Rollback is null)
@@ -43,8 +50,11 @@ internal sealed class MoveProbation
         }
     }
 
-    /// <param name="here">Null: this node does not have the floating IP.</param>
-    /// <param name="nodeOf">A node's report and the kinds for which it serves nobody; null: it is no member.</param>
+    /// <param name="here">This node's report, or null if it does not have the floating IP.</param>
+    /// <param name="nodeOf">
+    /// Returns a node's report and the kinds of failed checks because of which it serves nobody, or null if it is not a
+    /// member.
+    /// </param>
     public void Poll(TrafficReport? here, Func<uint, (TrafficReport? Report, HashSet<string> Lacks)?> nodeOf, long now)
     {
         if (nodeOf(_from) is not var (there, impairments))
@@ -80,7 +90,10 @@ internal sealed class MoveProbation
         }
     }
 
-    /// <summary>A move that has saved the main port is not taken back for a statistics page.</summary>
+    /// <summary>
+    /// Weighs ports by their traffic on the previous node, so that a move that saved the main port is not rolled back
+    /// for a statistics page.
+    /// </summary>
     private long UseOf(IEnumerable<int> ports) => ports.Sum(p => _use.GetValueOrDefault(p));
 
     private static PortState StateOf(TrafficReport? report, int port) =>

@@ -5,7 +5,7 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Judges from real clients whether one port of a floating IP is served. Pure. design/fitness.md gives the
+/// Judges from real clients whether one port of a floating IP is served. It does no I/O. design/fitness.md gives the
 /// reason for each rule.
 /// </summary>
 /// <param name="regulars">The clients that the previous active node knew.</param>
@@ -13,16 +13,21 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
 {
     private const int RecentMs = 10_000, ForgetMs = 30_000, MaxRegulars = 32, MaxWaiting = 256;
 
-    /// <summary>Clients must fail in so many different seconds, with no success between them.</summary>
+    /// <summary>
+    /// A port fails once clients have failed in this many different seconds, with no success between them.
+    /// </summary>
     private const int BadSeconds = 3;
 
-    /// <summary>So many unknown addresses are no scanners, if the port was in use just before they came.</summary>
+    /// <summary>
+    /// This many unknown addresses are taken for real clients and not scanners, if the port was in use just before they
+    /// came.
+    /// </summary>
     private const int Crowd = 8;
 
     private readonly Queue<uint> _regulars = new(regulars);
     private readonly ResponseShare _share = new(usual);
 
-    /// <summary>SYNs since the last accepted client, with the time of the look that found each.</summary>
+    /// <summary>The SYNs since the last accepted client, each with the time of the poll that found it.</summary>
     private readonly List<(FlowKey Flow, long At)> _waiting = [];
     private readonly List<long> _failures = [], _silences = [];
     private long _lost, _accepted, _answered, _polledAt;
@@ -33,12 +38,12 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
     /// <summary>When a client was last accepted, also by the previous active node.</summary>
     public long? AcceptedAt { get; set; }
 
-    /// <summary>It is not one-way, so a client that gets no response has failed.</summary>
+    /// <summary>Whether the port's protocol has responses, so that a client that gets none has failed.</summary>
     public bool Responds { get; set; }
 
     public bool HasHadClients => _regulars.Count > 0;
 
-    /// <summary>Somebody keeps arriving and is not accepted, be it a scanner.</summary>
+    /// <summary>Whether SYNs keep arriving without being accepted, even if only from a scanner.</summary>
     public bool IsAsked => Seconds(_waiting) >= BadSeconds;
 
     public PortReport Report => new(port, State, _accepted + _lost, _accepted, _answered)
@@ -47,14 +52,14 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
         Responds = Responds && _answered == 0 ? true : null,
     };
 
-    /// <summary>Once a second.</summary>
-    /// <param name="isReloaded">The last counts of a balancer are lost.</param>
+    /// <summary>Updates the state. Called once a second.</summary>
+    /// <param name="isReloaded">Whether a balancer was reloaded, which loses its last counts.</param>
     public void Poll(IEnumerable<(FlowKey Flow, bool IsReset)> arrived, IReadOnlyList<ClientCounts> counts, long now,
         bool isReloaded = false)
     {
         if (isReloaded)
         {
-            // The previous process may have accepted these clients, and those of the last look.
+            // The previous process may have accepted these clients, and those of the previous poll.
             arrived = [];
             _waiting.RemoveAll(w => w.At == _polledAt);
         }
@@ -70,7 +75,8 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
         // Silence is normal for a one-way protocol.
         Track(_silences, Responds && counts.Any(static c => c.Silent > 0), answered > 0, now);
 
-        // The kernel of a server that hangs still accepts. That shows only that this node reaches it.
+        // If a server hangs, its kernel still accepts connections. So a connection only shows that this node reaches
+        // the server.
         if (answered > 0 || (connected > 0 && _answered == 0))
         {
             _servedAt = now;
@@ -114,7 +120,8 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
             }
             else if (syns.Contains(flow) || _waiting.Exists(w => w.Flow == flow))
             {
-                // Half a handshake, as scanners and health checks make it: that host gets its responses.
+                // A SYN followed by a reset is the half handshake of scanners and health checks. That host does get
+                // responses.
                 _ = syns.RemoveAll(s => s.Client == flow.Client);
                 _ = _waiting.RemoveAll(w => w.Flow.Client == flow.Client);
             }
@@ -127,7 +134,10 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
         _waiting.RemoveRange(0, Math.Max(0, _waiting.Count - MaxWaiting));
     }
 
-    /// <summary>Those who are not accepted were most of the port's clients, or are many.</summary>
+    /// <summary>
+    /// Whether the clients that are not accepted include at least half of the port's usual clients, or come from many
+    /// addresses.
+    /// </summary>
     private bool IsBlocked()
     {
         if (!HasHadClients || !IsAsked)

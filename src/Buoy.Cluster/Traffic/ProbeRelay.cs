@@ -10,7 +10,7 @@ namespace Buoy.Cluster.Traffic;
 /// a message: "ask" or "result" | the node that it is for | the tool's request | the text
 /// </code>
 /// </summary>
-/// <param name="serve">Begins on the loop, and must not block it.</param>
+/// <param name="serve">Serves a request from another node. It is called on the loop, and must not block it.</param>
 internal sealed class ProbeRelay(
     EventLoop loop, uint self, Func<string, Task<string>> serve, Action<byte[]> send,
     Action<long, ControlResponse> reply)
@@ -18,7 +18,7 @@ internal sealed class ProbeRelay(
     private const byte KindByte = (byte)RingMessageKind.Probe;
     private const int TimeoutMs = 15_000;
 
-    /// <summary>The ring takes a message of 1 MiB.</summary>
+    /// <summary>The limit of a result. The ring takes messages of up to 1 MiB.</summary>
     private const int MaxBytes = 1_000_000;
     private readonly Dictionary<long, string?> _open = [];
 

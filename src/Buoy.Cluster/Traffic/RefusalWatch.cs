@@ -7,15 +7,17 @@ namespace Buoy.Cluster.Traffic;
 /// <summary>What a <see cref="RefusalWatch"/> needs to know of the balancer and the node.</summary>
 /// <param name="Listens">Whether the balancer has a port, on any address.</param>
 /// <param name="IsOpen">Whether any program listens on a port of this floating IP.</param>
-/// <param name="HasHadClients">On any floating IP of any node.</param>
+/// <param name="HasHadClients">Whether any floating IP on any node has had clients.</param>
 /// <param name="ChangedAt">See <see cref="RejectionWatch.Poll"/>.</param>
 internal sealed record ListenerFacts(
     Func<int, bool> Listens, Func<int, bool> IsOpen, bool HasHadClients, long ChangedAt);
 
-/// <summary>Finds the <see cref="PortRefusal"/>s of one floating IP. Only the status uses them. Pure.</summary>
+/// <summary>
+/// Finds the <see cref="PortRefusal"/>s of one floating IP. Only the status uses them. This class does no I/O.
+/// </summary>
 internal sealed class RefusalWatch
 {
-    /// <summary>A port that stays closed so long beside one that is served was closed on purpose.</summary>
+    /// <summary>A port that stays closed for this long while another one is served was closed on purpose.</summary>
     private const int IntendedMs = 3_600_000;
 
     /// <summary>Each port that has had clients on any node, and when it was last reported.</summary>
@@ -26,7 +28,7 @@ internal sealed class RefusalWatch
 
     public bool HasHadClients => _known.Count > 0;
 
-    /// <summary>The ports of this node's report or of another's.</summary>
+    /// <summary>Remembers the ports in a report of this node or of another one.</summary>
     public void Learn(IEnumerable<PortReport> ports, long now)
     {
         foreach (var port in ports)
@@ -35,7 +37,7 @@ internal sealed class RefusalWatch
         }
     }
 
-    /// <summary>Once a second while the address is here.</summary>
+    /// <summary>Returns the current refusals. Called once a second while the address is on this node.</summary>
     public List<PortRefusal> Poll(IReadOnlyList<PortReport> ports, ListenerFacts listener,
         IEnumerable<(FlowKey Flow, bool IsReset)> syns, IEnumerable<ClientCounts> counted, long now)
     {

@@ -3,14 +3,14 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Notices that the clients whom a port used to serve are now all rejected there. Pure. verdict.md, "Clients that
-/// are refused", has the reasons.
+/// Detects that the clients which a port used to serve are all being rejected there. It does no I/O. verdict.md,
+/// "Clients that are refused", has the reasons.
 /// </summary>
 internal sealed class RejectionWatch
 {
     private const int MaxRegulars = 32, BadSeconds = 3, ForgetMs = 30_000, Crowd = 8;
 
-    /// <summary>A success may be reported so long after the change that it preceded.</summary>
+    /// <summary>A success from before a change may still be reported this long after the change.</summary>
     private const int ReportMs = 3000;
 
     /// <summary>A single host that begins to fail later than this after a change has a problem of its own.</summary>
@@ -22,7 +22,7 @@ internal sealed class RejectionWatch
 
     public bool IsFailing { get; private set; }
 
-    /// <summary>Once a second.</summary>
+    /// <summary>Updates <see cref="IsFailing"/>. Called once a second.</summary>
     /// <param name="changedAt">When the balancer or one of its certificates was last replaced, or one expired.</param>
     public void Poll(IReadOnlyList<RejectionCounts> counts, long changedAt, long now)
     {

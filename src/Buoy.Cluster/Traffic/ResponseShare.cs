@@ -3,34 +3,38 @@ using Buoy.Control;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Notices a fault that hits only some clients of a port: the share of them that gets a response falls far below the
-/// usual one. It only causes a warning. Pure.
+/// Detects a fault that hits only some clients of a port: the share of clients that get a response falls far below the
+/// usual share. It only causes a warning. This class does no I/O.
 /// </summary>
-/// <param name="usual">What the previous active node knew.</param>
+/// <param name="usual">The usual rates, as the previous active node measured them.</param>
 internal sealed class ResponseShare(ClientRates usual)
 {
-    /// <summary>The usual rates follow the last ten minutes. While the share is low, they follow slowly.</summary>
+    /// <summary>
+    /// The usual rates are averaged over the last ten minutes. While the share is low, they adapt much more slowly.
+    /// </summary>
     private const int RecentSeconds = 10, UsualSeconds = 600, SlowSeconds = 36_000;
 
-    /// <summary>Fewer clients, or a shorter burst, can be one browser or a server's restart.</summary>
+    /// <summary>Fewer failed clients, or a shorter burst, may be just one browser or a server's restart.</summary>
     private const int MinClients = 10, MinSeconds = 4;
 
-    /// <summary>One dead server of three is below this.</summary>
+    /// <summary>
+    /// The share is low if it is below this fraction of the usual one. One dead server of three is enough for that.
+    /// </summary>
     private const double LowPart = 0.7;
 
     private readonly Queue<ClientRates> _recent = [];
     private ClientRates _usual = usual;
 
-    /// <summary>Null: the share is as usual.</summary>
+    /// <summary>The current drop, or null if the share is as usual.</summary>
     public SuccessRateDrop? Drop { get; private set; }
 
-    /// <summary>For the next active node.</summary>
+    /// <summary>The usual rates, to be handed to the next active node.</summary>
     public ClientRates Usual => Drop is null ? _recent.Aggregate(_usual, Learn) : _usual;
 
-    /// <summary>Once a second.</summary>
+    /// <summary>Adds one second's counts. Called once a second.</summary>
     public void Poll(int connected, int answered, int failed)
     {
-        // HTTP counts no connections to servers. Its failures are all known.
+        // In HTTP mode, connections to servers are not counted, because all failures are known directly.
         _recent.Enqueue(new(1, answered, failed, Math.Max(0, connected - answered)));
         if (_recent.Count > RecentSeconds)
         {
@@ -44,7 +48,8 @@ internal sealed class ResponseShare(ClientRates usual)
     {
         double answered = _recent.Sum(static s => s.Answered), seconds = _recent.Count;
 
-        // A client that still waits looks like a port check. It counts only in the place of a missing response.
+        // A client that is still waiting looks like a port check. So waiting clients count only as far as responses are
+        // missing.
         double waiting = Math.Min(_recent.Sum(static s => s.Waiting) - (_usual.Waiting * seconds),
             (_usual.Answered * seconds) - answered);
         double lost = Math.Max(_recent.Sum(static s => s.Failed), waiting);

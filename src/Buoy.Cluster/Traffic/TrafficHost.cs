@@ -25,11 +25,17 @@ internal sealed class TrafficHost(
 {
     private const byte KindByte = (byte)RingMessageKind.Traffic;
 
-    /// <summary>A change of state is sent at once. Mere numbers wait, because each message wakes the ring.</summary>
+    /// <summary>
+    /// A change of state is sent at once. Changed counters alone wait for NumbersMs, because each message wakes the
+    /// ring.
+    /// </summary>
     private const int PollMs = 1000, NumbersMs = 5000;
     private const int MaxBans = 64;
 
-    /// <summary>Of all floating IPs in one message. That keeps it well below what the ring takes.</summary>
+    /// <summary>
+    /// The maximum number of ports in one message, over all floating IPs. That keeps it well below the ring's size
+    /// limit.
+    /// </summary>
     private const int MaxPorts = 1000;
 
     private readonly SortedDictionary<uint, List<TrafficReport>> _reports = [];
@@ -46,7 +52,9 @@ internal sealed class TrafficHost(
     /// <summary>The floating IP and port of each probe.</summary>
     public Func<IReadOnlySet<IPEndPoint>> Probed { get; set; } = static () => ReadOnlySet<IPEndPoint>.Empty;
 
-    /// <summary>The source addresses of all nodes' probes. They are no clients of <see cref="Probed"/>.</summary>
+    /// <summary>
+    /// The source addresses of all nodes' probes. Their connections to <see cref="Probed"/> are not counted as clients.
+    /// </summary>
     public Func<IReadOnlySet<IPAddress>> ProbeSources { get; set; } = static () => ReadOnlySet<IPAddress>.Empty;
 
     public IEnumerable<TrafficReport> Reports => _reports.Values.SelectMany(static all => all)
@@ -57,7 +65,7 @@ internal sealed class TrafficHost(
 
     public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
-    /// <param name="left">Also a node that is back already, with another daemon.</param>
+    /// <param name="left">The nodes that left, including any that is already back with a new daemon.</param>
     public void OnView(IEnumerable<uint> left)
     {
         left.ToList().ForEach(id => _reports.Remove(id));
@@ -80,7 +88,10 @@ internal sealed class TrafficHost(
         }
     }
 
-    /// <summary>A client that was busiest until its ban keeps trying, and its failures are intended.</summary>
+    /// <summary>
+    /// Stops counting banned clients. One that was the busiest before its ban keeps trying, and its failures are
+    /// intended.
+    /// </summary>
     public void OnDisconnected(IPNetwork clients)
     {
         _banned.Enqueue(clients);
@@ -112,7 +123,7 @@ internal sealed class TrafficHost(
         _timer = loop.ScheduleAligned(PollMs, Poll);
         if (!loop.Contain("traffic", Count))
         {
-            // Counters that stand still must not move a floating IP, or show clients as served.
+            // Counting has failed. Stale counters must not move a floating IP, or show clients as served.
             _verdicts.AddRange(
                 from a in _addresses
                 where a.Value.Probation.Rollback is not null
@@ -123,7 +134,7 @@ internal sealed class TrafficHost(
             Publish([]);
         }
 
-        // These reach the floating IPs, whose exceptions must not be contained.
+        // These calls run the code of the floating IPs, whose exceptions must not be contained.
         _verdicts.ForEach(v => node.Health.Note(v.Need, v.Problem));
         _verdicts.Clear();
     }
@@ -191,7 +202,7 @@ internal sealed class TrafficHost(
                 Listens, syns[address], counts[address], EventLoop.Now, _changes.IsReloaded, IsKubernetes);
             var report = new TrafficReport(host.Resource, $"{address}", controller.NodeName, ports,
 
-                // The addresses of one balancer name its backends once.
+                // If a balancer has several floating IPs, only the first one reports its backends.
                 behind.Where(p => !evidence.ContainsKey(p.Key)).SelectMany(static p => p.Value.Down)
                     .DistinctBy(static d => d.Name).ToDictionary(static d => d.Name, static d => d.IsMissed),
                 host.Conflict.Stranger(EventLoop.Now)?.ToString())

@@ -3,8 +3,8 @@ using Buoy.Network.Guard;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Notices clients that keep arriving at a floating IP which has never accepted one. Pure. verdict.md, "Clients that
-/// are refused", has the reasons.
+/// Detects clients that keep arriving at a floating IP which has never accepted one. It does no I/O. verdict.md,
+/// "Clients that are refused", has the reasons.
 /// </summary>
 internal sealed class UnboundPorts
 {
@@ -14,9 +14,11 @@ internal sealed class UnboundPorts
 
     private readonly List<(FlowKey Flow, long At)> _arrivals = [];
 
-    /// <summary>Once a second. It returns the ports at which clients keep arriving.</summary>
+    /// <summary>Returns the ports at which clients keep arriving. Called once a second.</summary>
     /// <param name="listens">Whether the balancer has a port, on any address.</param>
-    /// <param name="hasHadClients">The balancer has had clients elsewhere, so its ports are the intended ones.</param>
+    /// <param name="hasHadClients">
+    /// Whether the balancer has had clients on another address, which shows that its ports are the intended ones.
+    /// </param>
     public List<int> Poll(IEnumerable<FlowKey> syns, Func<int, bool> listens, bool hasHadClients, long now)
     {
         _arrivals.RemoveAll(a => now - a.At > ForgetMs);

@@ -6,7 +6,9 @@ using Buoy.Membership.Witness;
 
 namespace Buoy.Cluster.Witness;
 
-/// <summary>The way to <c>buoy witness</c>: it finds the address, and carries datagrams.</summary>
+/// <summary>
+/// The link to a <c>buoy witness</c> process. It resolves the witness's name, and exchanges UDP datagrams with it.
+/// </summary>
 internal sealed class DatagramLink : IWitnessLink
 {
     private const int ResolveMs = 30_000, SilentMs = 10_000, NextAddressMs = 2500;
@@ -25,8 +27,8 @@ internal sealed class DatagramLink : IWitnessLink
     private int _tried;
     private bool _disposed;
 
-    /// <param name="report">Gets why there is no answer.</param>
-    /// <exception cref="FormatException">The name or the key is none.</exception>
+    /// <param name="report">Receives the reason when the witness cannot be reached.</param>
+    /// <exception cref="FormatException">The name or the key is invalid.</exception>
     public DatagramLink(
         EventLoop loop, string name, string key, Action<WitnessResponse> answered, Action<string> report)
     {
@@ -78,7 +80,7 @@ internal sealed class DatagramLink : IWitnessLink
         Close();
     }
 
-    /// <summary>Names are looked up beside the loop: a name server may take seconds.</summary>
+    /// <summary>Resolves the name on another thread, because a name server may take seconds.</summary>
     private void Resolve()
     {
         _resolvedAt = EventLoop.Now;
@@ -102,7 +104,10 @@ internal sealed class DatagramLink : IWitnessLink
         }), TaskScheduler.Default);
     }
 
-    /// <summary>One family of a name may be filtered, so its addresses take turns until one responds.</summary>
+    /// <summary>
+    /// Switches to the name's next address. IPv4 or IPv6 may be filtered, so the addresses take turns until one
+    /// responds.
+    /// </summary>
     private void OpenNext()
     {
         _openedAt = EventLoop.Now;

@@ -2,13 +2,15 @@ using Buoy.Membership.Witness;
 
 namespace Buoy.Cluster.Witness;
 
-/// <summary>The way to one kind of witness. Answers come later on the daemon's loop, or never.</summary>
+/// <summary>The link to one kind of witness. Responses arrive later on the daemon's loop, or never.</summary>
 internal interface IWitnessLink : IDisposable
 {
-    /// <summary>Passes a question on.</summary>
+    /// <summary>Sends a request to the witness.</summary>
     void Ask(in WitnessRequest query);
 
-    /// <summary>Sends the last question, where that needs no waiting.</summary>
+    /// <summary>
+    /// Sends the daemon's last request when it leaves, if this kind of link can do so without waiting.
+    /// </summary>
     void Leave(in WitnessRequest farewell)
     {
     }

@@ -6,7 +6,7 @@ namespace Buoy.Cluster.Witness;
 /// <param name="Servers">The API servers' own addresses.</param>
 public sealed partial record LeaseAddress(IReadOnlyList<Uri> Servers, string Namespace, string Name)
 {
-    /// <summary>A witness whose name begins so is a Lease.</summary>
+    /// <summary>A witness whose name has this prefix is a Kubernetes Lease.</summary>
     public const string Scheme = "kubernetes://";
 
     private const int Port = 6443;
@@ -14,7 +14,7 @@ public sealed partial record LeaseAddress(IReadOnlyList<Uri> Servers, string Nam
     /// <summary>The object's path on each server.</summary>
     public string Path => $"/apis/coordination.k8s.io/v1/namespaces/{Namespace}/leases/{Name}";
 
-    /// <exception cref="FormatException">It is none.</exception>
+    /// <exception cref="FormatException">The text is not the address of a Lease.</exception>
     public static LeaseAddress Parse(string text)
     {
         if (text.StartsWith(Scheme, StringComparison.Ordinal)

@@ -17,14 +17,18 @@ public sealed class LeaseApi : IDisposable
     private readonly HttpClient _http;
     private Uri _quickest;
 
-    /// <summary>The last few versions that were seen: servers may respond out of order.</summary>
+    /// <summary>
+    /// The last few versions of the Lease. More than one is kept because servers may respond out of order.
+    /// </summary>
     private JsonObject[] _seen = [];
 
-    /// <summary>The account may not update the Lease: the Role of release 0.1.0 names only get and patch.</summary>
+    /// <summary>
+    /// Set if the service account may not update the Lease. The Role of release 0.1.0 allows only get and patch.
+    /// </summary>
     private volatile bool _mustPatch;
 
     /// <param name="authority">Certificates of the cluster's authority: PEM, in Base64.</param>
-    /// <exception cref="FormatException">The token or the authority is none.</exception>
+    /// <exception cref="FormatException">The token or the CA certificate is invalid.</exception>
     public LeaseApi(LeaseAddress address, string token, string authority)
     {
         if (token.Length == 0 || token.AsSpan().ContainsAnyExceptInRange('!', '~'))
@@ -59,7 +63,7 @@ public sealed class LeaseApi : IDisposable
 
     /// <summary>
     /// Asks the server that answered first last time, and one more whenever one fails or <paramref name="hedgeMs"/>
-    /// pass. A patch names its version, so only one server carries it out.
+    /// pass. A patch names the resourceVersion that it applies to, so only one server carries it out.
     /// </summary>
     /// <inheritdoc cref="Ask"/>
     public async Task<JsonObject?> AskAny(string? patch, int hedgeMs, int timeoutMs)
@@ -96,9 +100,9 @@ public sealed class LeaseApi : IDisposable
     /// Asks one server. A write is a PUT of the whole Lease, because an overloaded API server keeps a queue free for
     /// leader election, and a PATCH does not get into it.
     /// </summary>
-    /// <param name="patch">A merge patch; null: the Lease is read.</param>
-    /// <returns>The Lease; null: it has another version than the patch names.</returns>
-    /// <exception cref="IOException">There is no such answer.</exception>
+    /// <param name="patch">A merge patch, or null to read the Lease.</param>
+    /// <returns>The Lease, or null if its resourceVersion is not the one that the patch names.</returns>
+    /// <exception cref="IOException">The request failed, timed out or got any other response.</exception>
     public async Task<JsonObject?> Ask(Uri server, string? patch, int timeoutMs)
     {
         using var limit = new CancellationTokenSource(timeoutMs);
@@ -150,7 +154,9 @@ public sealed class LeaseApi : IDisposable
         return lease;
     }
 
-    /// <summary>The version that a patch names, with the patch applied; null: that version is not at hand.</summary>
+    /// <summary>
+    /// Applies a patch to the version of the Lease that it names. Returns null if that version is not remembered.
+    /// </summary>
     private string? Patched(string patch)
     {
         var changes = JsonNode.Parse(patch);
@@ -177,7 +183,9 @@ public sealed class LeaseApi : IDisposable
         }
     }
 
-    /// <summary>As for kubectl, any certificate of the authority ends the chain, also an intermediate one.</summary>
+    /// <summary>
+    /// Whether the chain reaches any trusted certificate. As in kubectl, that may also be an intermediate one.
+    /// </summary>
     internal static bool IsAnchored(X509Chain chain, X509ChainPolicy trust) =>
         chain.ChainStatus.All(static s =>
             s.Status is X509ChainStatusFlags.PartialChain or X509ChainStatusFlags.UntrustedRoot)

@@ -4,13 +4,16 @@ using Buoy.Membership.Witness;
 
 namespace Buoy.Cluster.Witness;
 
-/// <summary>A Lease of <c>coordination.k8s.io/v1</c>. What its spec has no field for is an annotation.</summary>
+/// <summary>
+/// Reads and writes the JSON of a Lease of <c>coordination.k8s.io/v1</c>. Values for which its spec has no field are
+/// stored as annotations.
+/// </summary>
 public static class LeaseJson
 {
     private const string Node = "buoy-node-", Token = "buoy/token-ms", Long = "buoy/long", Wanted = "buoy/wanted",
         Write = "buoy/write", Cluster = "buoy/cluster";
 
-    /// <exception cref="FormatException">It is no Lease, or another program's.</exception>
+    /// <exception cref="FormatException">The object is not a Lease, or another program holds it.</exception>
     public static LeaseState Read(JsonObject lease)
     {
         string version = Version(lease)
@@ -45,8 +48,8 @@ public static class LeaseJson
         return patch;
     }
 
-    /// <summary>The merge patch that makes a Lease one cluster's.</summary>
-    /// <exception cref="FormatException">It is another's.</exception>
+    /// <summary>Returns the merge patch that reserves a Lease for one cluster.</summary>
+    /// <exception cref="FormatException">The Lease belongs to another cluster.</exception>
     public static JsonObject Reserve(JsonObject lease, string cluster)
     {
         if (Note(lease, Cluster) is { } other && other != cluster)
@@ -58,7 +61,7 @@ public static class LeaseJson
         return Patch(Read(lease).Version, new JsonObject { [Cluster] = cluster });
     }
 
-    /// <summary>The resourceVersion of a Lease or a patch; null: it has none.</summary>
+    /// <summary>Returns the resourceVersion of a Lease or a patch, or null if it has none.</summary>
     public static string? Version(JsonNode? lease) => Text(lease, "metadata", "resourceVersion");
 
     /// <summary>A copy with a merge patch applied (RFC 7386). Labels and others' annotations stay.</summary>
@@ -79,7 +82,7 @@ public static class LeaseJson
         return merged;
     }
 
-    /// <summary>The text at a path; null: there is none.</summary>
+    /// <summary>Returns the string at a path of property names, or null if there is none.</summary>
     public static string? Text(JsonNode? node, params string[] path)
     {
         if (path.Aggregate(node, static (n, key) => (n as JsonObject)?[key]) is JsonValue value
@@ -93,7 +96,8 @@ public static class LeaseJson
 
     private static JsonObject Patch(string version, JsonObject notes)
     {
-        // Kubernetes keeps the version where a write changes nothing, and the other node would miss a renewal.
+        // Make every write change something. Otherwise Kubernetes keeps the resourceVersion, and the other node would
+        // miss a renewal.
         notes[Write] = version;
         return new() { ["metadata"] = new JsonObject { ["resourceVersion"] = version, ["annotations"] = notes } };
     }

@@ -4,8 +4,10 @@ using Buoy.Membership.Witness;
 
 namespace Buoy.Cluster.Witness;
 
-/// <summary>A Lease in the Kubernetes API as a witness: the election runs on the loop, HTTPS beside it.</summary>
-/// <param name="report">Gets why there is no answer.</param>
+/// <summary>
+/// Uses a Lease in the Kubernetes API as the witness. The election runs on the loop, and HTTPS on the thread pool.
+/// </summary>
+/// <param name="report">Receives the reason when a request fails.</param>
 internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessResponse> answered, Action<string> report)
     : IWitnessLink
 {
@@ -44,7 +46,10 @@ internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessResp
         }
     }
 
-    /// <summary>A read goes to all servers at once: so each connection is open when a write needs it.</summary>
+    /// <summary>
+    /// Reads or writes the Lease. A read is sent to all servers at once, so that each connection is open when a write
+    /// needs it.
+    /// </summary>
     private async Task<LeaseState?> Request(WriteLease? write, int tokenMs)
     {
         if (await api.AskAny(write is null ? null : LeaseJson.Patch(write).ToJsonString(),

@@ -3,7 +3,7 @@ using Buoy.Membership.Witness;
 
 namespace Buoy.Cluster.Witness;
 
-/// <summary>A member's word in the total order: whether it reaches the witness, and its token.</summary>
+/// <summary>The ring message in which a member reports whether it reaches the witness, and its token timeout.</summary>
 internal static class WitnessReachMessage
 {
     public const byte KindByte = (byte)RingMessageKind.WitnessReach;
@@ -18,7 +18,7 @@ internal static class WitnessReachMessage
         return word;
     }
 
-    /// <summary>Null: it is too short.</summary>
+    /// <summary>Returns null if the message is too short.</summary>
     public static MemberReaches? Read(uint sender, ReadOnlySpan<byte> word)
     {
         if (word.Length < TokenAt)

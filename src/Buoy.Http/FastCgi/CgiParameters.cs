@@ -30,8 +30,8 @@ public sealed class CgiParameters
     }
 
     /// <summary>
-    /// Adds a parameter that hides all later ones of its name: applications differ in which they take.
-    /// An empty one only hides them, because scripts test whether a parameter is set.
+    /// Adds a parameter and suppresses all later ones with its name, because applications differ in which duplicate
+    /// they use. An empty value only suppresses them, because scripts test whether a parameter is set.
     /// </summary>
     public void Override(byte[] name, ReadOnlySpan<byte> value)
     {
@@ -67,8 +67,9 @@ public sealed class CgiParameters
     }
 
     /// <summary>
-    /// The headers, but for credentials and those of the connection. <c>Proxy</c> would become the variable that HTTP
-    /// libraries read (httpoxy), and <c>X_User</c> the same one as <c>X-User</c>.
+    /// Adds the request's headers, except credentials and hop-by-hop ones. <c>Proxy</c> is left out because it would
+    /// become the variable that HTTP libraries read (httpoxy), and a name like <c>X_User</c> because it would collide
+    /// with <c>X-User</c>.
     /// </summary>
     public void AddHeaders(FieldReader fields)
     {
@@ -104,7 +105,9 @@ public sealed class CgiParameters
         || name.SequenceEqual("UPGRADE"u8) || name.SequenceEqual("TRANSFER_ENCODING"u8)
         || name.SequenceEqual("CONTENT_LENGTH"u8);
 
-    /// <summary>Writes their stream. Records end between pairs, since PHP parses each record alone.</summary>
+    /// <summary>
+    /// Writes the parameters as FastCGI records. A record ends only between pairs, since PHP parses each record alone.
+    /// </summary>
     public void WriteTo(ByteQueue into)
     {
         for (var rest = _pairs.WrittenSpan; !rest.IsEmpty;)

@@ -6,8 +6,8 @@ namespace Buoy.Http.FastCgi;
 public static class CgiPath
 {
     /// <summary>
-    /// Decodes a path, then resolves its dot segments. Gives the length, which is at most the path's, or -1 for a bad
-    /// escape, a NUL, a line break or a path that is not absolute.
+    /// Decodes a path, then resolves its dot segments. Returns the new length, which is at most the path's, or -1 for a
+    /// bad escape, a NUL, a line break or a path that is not absolute.
     /// </summary>
     public static int Decode(ReadOnlySpan<byte> path, Span<byte> into)
     {

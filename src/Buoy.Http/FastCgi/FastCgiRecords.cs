@@ -20,7 +20,9 @@ public static class FastCgiRecords
 
     public static void Begin(ByteQueue into) => Write(into, RecordType.BeginRequest, [0, 1, 0, 0, 0, 0, 0, 0]);
 
-    /// <summary>As many records as the content needs. Empty content ends its stream.</summary>
+    /// <summary>
+    /// Writes as many records as the content needs. Empty content writes the record that ends its stream.
+    /// </summary>
     public static void Write(ByteQueue into, RecordType type, scoped ReadOnlySpan<byte> content)
     {
         for (int at = 0; at == 0 || at < content.Length; at += ushort.MaxValue)

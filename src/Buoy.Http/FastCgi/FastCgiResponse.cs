@@ -6,7 +6,8 @@ namespace Buoy.Http.FastCgi;
 
 /// <summary>
 /// Reads an application's records, and writes its CGI response (RFC 3875, section 6) as HTTP/1.1. A response with a
-/// length is whole at its last byte. Any other needs END_REQUEST, so a worker's death shows.
+/// Content-Length is complete at its last byte. Any other needs END_REQUEST, so that the client notices if a worker
+/// dies.
 /// </summary>
 /// <param name="reasonOf">The reason phrase of a status.</param>
 /// <param name="onErrors">Gets what the application writes to STDERR.</param>
@@ -20,7 +21,9 @@ public sealed class FastCgiResponse(
     private int _recordFilled, _content, _padding;
     private bool _hasHeaders, _isBodiless, _takesChunks;
 
-    /// <summary>Bytes of the body that its length still promises; -1 = it has none.</summary>
+    /// <summary>
+    /// The bytes of the body that are still to come according to Content-Length, or -1 if there is no such header.
+    /// </summary>
     private long _left = -1;
 
     public bool IsComplete { get; private set; }
@@ -28,7 +31,7 @@ public sealed class FastCgiResponse(
     /// <summary>The records or the response are malformed.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>The part of the response that may be passed on.</summary>
+    /// <summary>The part of the response that is ready to be forwarded.</summary>
     public ReadOnlySpan<byte> Output => _output.Bytes;
 
     public void Skip(int bytes) => _output.Skip(bytes);
@@ -39,7 +42,7 @@ public sealed class FastCgiResponse(
         _takesChunks = takesChunks;
     }
 
-    /// <summary>Gives its buffers back.</summary>
+    /// <summary>Returns its buffers to the pool.</summary>
     public void Clear()
     {
         _headers.Clear();
@@ -78,7 +81,7 @@ public sealed class FastCgiResponse(
         }
     }
 
-    /// <summary>Management records, and those of other requests, have none.</summary>
+    /// <summary>The current record's type, or null for a management record or one of another request.</summary>
     private RecordType? Type => _record is [_, var type, 0, 1, ..] ? (RecordType)type : null;
 
     private void EndRecord()
@@ -184,7 +187,8 @@ public sealed class FastCgiResponse(
         WriteLine(status.Length > 3 ? default : Encoding.ASCII.GetBytes(" " + reasonOf(code)));
         for (var fields = new FieldReader(lines, packed: false); fields.Next(out var name, out var value);)
         {
-            // The framing is ours to choose (RFC 3875, 6.3.4). A name with a blank cannot be sent.
+            // The web server, not the application, chooses the framing (RFC 3875, 6.3.4). A name with a blank cannot be
+            // sent.
             if (!Ascii.EqualsIgnoreCase(name, "status"u8) && !Ascii.EqualsIgnoreCase(name, "transfer-encoding"u8)
                 && !name.Contains((byte)' '))
             {

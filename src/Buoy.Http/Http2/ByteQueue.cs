@@ -2,8 +2,10 @@ using System.Buffers;
 
 namespace Buoy.Http.Http2;
 
-/// <summary>Bytes that wait, first come, first gone; holds no memory while there are none.</summary>
-/// <param name="spare">Where small buffers come from and go to; null = the shared pool, like large ones.</param>
+/// <summary>A first-in, first-out queue of bytes. It holds no memory while it is empty.</summary>
+/// <param name="spare">
+/// The pool for small buffers. If it is null, they come from the shared pool, as large ones do.
+/// </param>
 public class ByteQueue(SpareBuffers? spare = null)
 {
     private byte[] _bytes = [];
@@ -14,7 +16,9 @@ public class ByteQueue(SpareBuffers? spare = null)
 
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(_start, Length);
 
-    /// <summary>Room for that many bytes, of which <see cref="Add"/> says how many were written.</summary>
+    /// <summary>
+    /// Returns space for this many bytes. Call <see cref="Add"/> afterwards with the number that were written.
+    /// </summary>
     public Span<byte> Reserve(int size)
     {
         if (_end + size > _bytes.Length)
@@ -64,7 +68,7 @@ public class ByteQueue(SpareBuffers? spare = null)
         _end += bytes.Length;
     }
 
-    /// <summary>So many bytes were sent.</summary>
+    /// <summary>Removes this many bytes from the front, after they were sent.</summary>
     public void Skip(int count)
     {
         _start += count;
@@ -86,20 +90,22 @@ public class ByteQueue(SpareBuffers? spare = null)
 }
 
 /// <summary>
-/// One thread's small buffers. The shared pool keeps only one of a size per thread and locks for the others, while a
-/// turn needs one for each of its messages.
+/// One thread's pool of small buffers. The shared pool keeps only one buffer of each size per thread and takes a lock
+/// for the others, while an iteration of the loop needs one for each of its messages.
 /// </summary>
 public sealed class SpareBuffers
 {
     public const int Size = 512;
 
-    /// <summary>In a struct, because a store into an array of references checks the type.</summary>
+    /// <summary>
+    /// Each buffer is wrapped in a struct, because a store into an array of references costs a type check.
+    /// </summary>
     private readonly ValueTuple<byte[]>[] _kept = new ValueTuple<byte[]>[256];
     private int _count;
 
     public byte[]? Take() => _count > 0 ? _kept[--_count].Item1 : null;
 
-    /// <summary>False where it is too large, or there are enough.</summary>
+    /// <summary>Takes a buffer back. Returns false if it has another size, or the pool is full.</summary>
     public bool Keep(byte[] bytes)
     {
         if (bytes.Length != Size || _count == _kept.Length)

@@ -9,18 +9,18 @@ public sealed class FieldBlock
     private int _length;
     private int _frames;
 
-    /// <summary>The stream whose block is awaited, 0 = none is.</summary>
+    /// <summary>The stream whose block is being collected, or 0 if there is none.</summary>
     public int Stream { get; private set; }
 
-    /// <summary>The frame that began it.</summary>
+    /// <summary>The HEADERS frame that began the block.</summary>
     public FrameHeader First { get; private set; }
 
-    /// <summary>It says that the stream depends on itself.</summary>
+    /// <summary>Whether that frame's priority makes the stream depend on itself.</summary>
     public bool DependsOnItself { get; private set; }
 
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, _length);
 
-    /// <summary>HEADERS without its end.</summary>
+    /// <summary>Starts a block with a HEADERS frame that lacks END_HEADERS.</summary>
     public void Begin(FrameHeader first, bool dependsOnItself, ReadOnlySpan<byte> fragment, Http2Limits limits)
     {
         Stream = first.Stream;
@@ -31,7 +31,7 @@ public sealed class FieldBlock
         _ = Add(fragment, limits);
     }
 
-    /// <summary>False where the block is longer than any head can be, or comes in crumbs.</summary>
+    /// <summary>Appends a fragment. Returns false if the block is too long, or comes in too many frames.</summary>
     public bool Add(ReadOnlySpan<byte> fragment, Http2Limits limits)
     {
         if (++_frames > limits.Continuations || fragment.Length > limits.Block - _length)
@@ -52,7 +52,7 @@ public sealed class FieldBlock
         return true;
     }
 
-    /// <summary>It was read.</summary>
+    /// <summary>Releases the block after it has been decoded.</summary>
     public void End()
     {
         Return();

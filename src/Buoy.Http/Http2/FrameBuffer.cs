@@ -14,7 +14,7 @@ public sealed class FrameBuffer(SpareBuffers? spare = null) : ByteQueue(spare)
         Add(room.Length);
     }
 
-    /// <summary>RST_STREAM, WINDOW_UPDATE: a frame that is one number.</summary>
+    /// <summary>Writes a frame whose payload is one number, as in RST_STREAM and WINDOW_UPDATE.</summary>
     public void Write(FrameType type, int stream, int number)
     {
         Span<byte> payload = stackalloc byte[4];

@@ -1,8 +1,9 @@
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// How many frames a peer may still send that make work and bring none: resets, pings, settings, empty ones. Time and
-/// answers that it takes allow for more; who goes on is a flood.
+/// Counts how many more overhead frames a peer may send: resets, pings, settings and empty frames, which cost work but
+/// carry no request. The budget refills with time and with the responses that the peer receives. A peer that exceeds it
+/// is flooding.
 /// </summary>
 public struct FrameFloodBudget(Http2Limits limits, long now)
 {
@@ -11,13 +12,16 @@ public struct FrameFloodBudget(Http2Limits limits, long now)
 
     public readonly bool IsExceeded => _left < 0;
 
-    /// <summary>The peer may return sent bytes to both windows in steps of any size: that is flow control.</summary>
+    /// <summary>
+    /// Allows WINDOW_UPDATE frames for sent bytes. The peer may return them to both windows in steps of any size, and
+    /// that is ordinary flow control.
+    /// </summary>
     public void ExpectUpdates(int sentBytes) => _dueUpdates += 2L * sentBytes;
 
     /// <summary>A WINDOW_UPDATE came. False if no sent byte accounts for it.</summary>
     public bool TakeUpdate() => _dueUpdates > 0 && _dueUpdates-- > 0;
 
-    /// <summary>One came. False where that is too many.</summary>
+    /// <summary>Counts one overhead frame. Returns false if the budget is exceeded.</summary>
     public bool Take(Http2Limits limits, long now)
     {
         if (_left > 0)
@@ -32,6 +36,9 @@ public struct FrameFloodBudget(Http2Limits limits, long now)
         return _left >= 0;
     }
 
-    /// <summary>The peer got something that it had asked for. Some respond to that with a ping or a reset.</summary>
+    /// <summary>
+    /// Refills the budget when the peer is sent something it asked for. Some peers respond to that with a ping or a
+    /// reset.
+    /// </summary>
     public void Earn(Http2Limits limits) => _left = Math.Min(limits.Idle, _left + 4);
 }

@@ -22,10 +22,10 @@ public enum FrameFlags : byte
 {
     None = 0,
 
-    /// <summary>Of DATA and HEADERS: the last of its side.</summary>
+    /// <summary>In DATA and HEADERS: this is the sender's last frame on the stream.</summary>
     EndStream = 1,
 
-    /// <summary>Of SETTINGS and PING.</summary>
+    /// <summary>In SETTINGS and PING: this is an acknowledgement.</summary>
     Ack = 1,
 
     /// <summary>The field block is complete.</summary>
@@ -86,7 +86,10 @@ public readonly record struct FrameHeader(int Length, FrameType Type, FrameFlags
 
     public bool Has(FrameFlags flag) => (Flags & flag) != 0;
 
-    /// <summary>Takes the padding off the payload of DATA or HEADERS. False where it has no room for that.</summary>
+    /// <summary>
+    /// Removes the padding from the payload of DATA or HEADERS. Returns false if the payload is too short for its
+    /// padding.
+    /// </summary>
     public bool TakePadding(ref ReadOnlySpan<byte> payload, out ErrorCode error)
     {
         error = !Has(FrameFlags.Padded) ? ErrorCode.NoError

@@ -14,7 +14,8 @@ public enum FieldBlockKind : byte
 
 /// <summary>
 /// Checks the fields of a block (RFC 9113, 8.2 and 8.3) and stores them as a <see cref="PackedHeaders"/>. It adds no
-/// field about the body: that is the stream's <see cref="Framing"/>. One for all connections of a shard.
+/// field about the body's length, because the stream's <see cref="Framing"/> covers that. All connections of a shard
+/// share one.
 /// </summary>
 public sealed class HeaderValidator(int limit)
 {
@@ -32,8 +33,8 @@ public sealed class HeaderValidator(int limit)
     }
 
     /// <summary>
-    /// Of a head. Fields are written behind as many bytes, the start and the host before them once they are
-    /// known.
+    /// The maximum size of the headers. Fields are written from this offset on, so that the start line and Host can be
+    /// put before them once they are known.
     /// </summary>
     private readonly int _limit = limit;
 
@@ -62,16 +63,16 @@ public sealed class HeaderValidator(int limit)
     private bool _regular;
     private FieldBlockKind _kind;
 
-    /// <summary>Fields came that did not fit.</summary>
+    /// <summary>Whether some fields did not fit.</summary>
     public bool IsTooLong { get; private set; }
 
-    /// <summary>A rule of the protocol is broken: the stream is refused.</summary>
+    /// <summary>Whether the block breaks a rule of the protocol, so that the stream must be refused.</summary>
     public bool IsMalformed { get; private set; }
 
-    /// <summary>An answer's status.</summary>
+    /// <summary>The status of a response.</summary>
     public int Status { get; private set; }
 
-    /// <summary>What Content-Length says, -1 = there is none.</summary>
+    /// <summary>The value of Content-Length, or -1 if there is none.</summary>
     public long Length { get; private set; }
 
     public bool IsHead => _pseudo.AsSpan(_method).SequenceEqual("HEAD"u8);
@@ -81,13 +82,16 @@ public sealed class HeaderValidator(int limit)
     /// <summary>The scheme is https.</summary>
     public bool IsSecure => _pseudo.AsSpan(_scheme).SequenceEqual("https"u8);
 
-    /// <summary>RFC 8441: another protocol is asked for, such as WebSocket.</summary>
+    /// <summary>Whether the request asks for another protocol, such as WebSocket (RFC 8441).</summary>
     public bool IsUpgrade { get; private set; }
 
-    /// <summary>What a server must respond to the WebSocket key that was made here; null = none was.</summary>
+    /// <summary>
+    /// The Sec-WebSocket-Accept value that a server must return for the key generated here, or null if none was
+    /// generated.
+    /// </summary>
     public byte[]? WebSocketAccept { get; private set; }
 
-    /// <summary>A connection to a host is asked for (RFC 9113, 8.5).</summary>
+    /// <summary>Whether the request is a plain CONNECT to a host (RFC 9113, 8.5).</summary>
     private bool IsTunnel => IsConnect && !IsUpgrade;
 
     public void Begin(FieldBlockKind kind)
@@ -109,7 +113,7 @@ public sealed class HeaderValidator(int limit)
             return;
         }
 
-        // RFC 9113, 8.2.1: what would end a line.
+        // A value must not contain NUL, CR or LF, which would end a line in HTTP/1 (RFC 9113, 8.2.1).
         if (value.ContainsAny((byte)0, (byte)'\r', (byte)'\n'))
         {
             IsMalformed = true;
@@ -190,7 +194,7 @@ public sealed class HeaderValidator(int limit)
                 _hostLength = Keep(value, _host, 0);
                 return;
             case 6 when name.SequenceEqual("cookie"u8) && _kind == FieldBlockKind.Request:
-                // RFC 9113, 8.2.3.
+                // Several cookie fields are joined into one (RFC 9113, 8.2.3).
                 _cookiesLength = _cookiesLength == 0 ? Keep(value, _cookies, 0)
                     : Keep(value, _cookies, Keep("; "u8, _cookies, _cookiesLength));
                 return;
@@ -259,14 +263,14 @@ public sealed class HeaderValidator(int limit)
         _at += text.Length;
     }
 
-    /// <summary>Their records.</summary>
+    /// <summary>The packed records of a block of trailers.</summary>
     public ReadOnlySpan<byte> Trailers => _packed.AsSpan(_limit, _at - _limit);
 
     /// <summary>
-    /// The block is over: the request, its target with scheme and host; empty where it is malformed or too
-    /// long.
+    /// Ends the block and returns the packed request, whose target includes scheme and host. Returns an empty span if
+    /// the request is malformed or too long.
     /// </summary>
-    /// <param name="key">Makes the key of a WebSocket.</param>
+    /// <param name="key">The seed from which a WebSocket key is generated.</param>
     public ReadOnlySpan<byte> Finish(ulong key)
     {
         if (IsMalformed || !IsComplete())
@@ -280,7 +284,9 @@ public sealed class HeaderValidator(int limit)
         return start < 0 ? default : _packed.AsSpan(start, _at - start);
     }
 
-    /// <summary>The block is over: the response; empty where it is malformed or too long.</summary>
+    /// <summary>
+    /// Ends the block and returns the packed response, or an empty span if it is malformed or too long.
+    /// </summary>
     /// <param name="upgraded">The stream, if the response switches it to the protocol that it asked for.</param>
     public ReadOnlySpan<byte> FinishResponse(Http2Stream? upgraded)
     {
@@ -314,7 +320,9 @@ public sealed class HeaderValidator(int limit)
         return all;
     }
 
-    /// <summary>RFC 9113, 8.3.1 and 8.5; RFC 8441, 4.</summary>
+    /// <summary>
+    /// Whether the request has the required pseudo-fields, with valid values (RFC 9113, 8.3.1 and 8.5; RFC 8441, 4).
+    /// </summary>
     private bool IsComplete()
     {
         var method = _pseudo.AsSpan(_method);
@@ -352,7 +360,10 @@ public sealed class HeaderValidator(int limit)
                 && (path[0] == '/' || (path.SequenceEqual("*"u8) && method.SequenceEqual("OPTIONS"u8)))));
     }
 
-    /// <summary>A name with an optional version. Not HTTP: requests in such a tunnel would pass no rule.</summary>
+    /// <summary>
+    /// Whether a protocol is a name with an optional version. HTTP itself is refused, because requests in such a tunnel
+    /// would bypass all rules.
+    /// </summary>
     internal static bool MayUpgradeTo(ReadOnlySpan<byte> protocol)
     {
         int slash = protocol.IndexOf((byte)'/');
@@ -382,7 +393,10 @@ public sealed class HeaderValidator(int limit)
         }
     }
 
-    /// <summary>Writes the start and the host directly before the fields. Where they begin; -1 = no room.</summary>
+    /// <summary>
+    /// Writes the start line and Host directly before the fields. Returns the offset at which they begin, or -1 if they
+    /// do not fit.
+    /// </summary>
     private int Front()
     {
         var host = (_seen & Pseudo.Authority) != 0 ? _pseudo.AsSpan(_authority) : Host;

@@ -8,13 +8,13 @@ public enum HpackResult : byte
     /// <summary>The block is over.</summary>
     End,
 
-    /// <summary>No decoder can go on behind it: the connection is lost (RFC 9113, 4.3).</summary>
+    /// <summary>The block cannot be decoded, which is a connection error (RFC 9113, 4.3).</summary>
     Broken,
 }
 
 /// <summary>
-/// Reads field blocks of one peer (RFC 7541). Strings that are not in the block as they are, are made in the scratch
-/// memory that the caller lends, so that a connection holds nothing but its table.
+/// Decodes the field blocks of one peer (RFC 7541). Strings that cannot be used as they are in the block are built in
+/// the caller's scratch memory, so that a connection holds nothing but its table.
 /// </summary>
 public sealed class HpackDecoder
 {
@@ -23,7 +23,9 @@ public sealed class HpackDecoder
 
     private readonly HpackTable _table = new();
 
-    /// <summary>A field of the block was read: the table may not change its size any more (4.2).</summary>
+    /// <summary>
+    /// Whether a field of the block has been read. After that the table may not change its size (RFC 7541, 4.2).
+    /// </summary>
     private bool _begun;
 
     public HpackTable Table => _table;
@@ -32,8 +34,8 @@ public sealed class HpackDecoder
     public void Begin() => _begun = false;
 
     /// <summary>
-    /// The next field; its texts are good until the next call. <paramref name="scratch"/> must have room for all
-    /// strings of the block: one and five eighths of its length, and a table.
+    /// Reads the next field. Its name and value are valid until the next call. <paramref name="scratch"/> must have
+    /// room for all strings of the block: one and five eighths of its length, plus the size of a table.
     /// </summary>
     public HpackResult Next(
         scoped ref ReadOnlySpan<byte> block, Span<byte> scratch, out ReadOnlySpan<byte> name,
@@ -65,7 +67,7 @@ public sealed class HpackDecoder
                 return HpackResult.Broken;
             }
 
-            // A new size of the table: at the beginning only, and never above what we allow.
+            // A table size update is valid only at the start of a block, and never above the limit.
             if (_begun || !Number(ref block, 5, out int size) || size > HpackTable.SizeLimit)
             {
                 return HpackResult.Broken;
@@ -100,7 +102,7 @@ public sealed class HpackDecoder
         }
         else if (added && number > HpackTable.StaticCount)
         {
-            // Its own entry may have to go for the new one.
+            // Copy the name, because adding the new entry may evict the one that it comes from.
             name.CopyTo(scratch);
             name = scratch[..name.Length];
             scratch = scratch[name.Length..];
@@ -119,7 +121,7 @@ public sealed class HpackDecoder
         return true;
     }
 
-    /// <summary>RFC 7541, 5.1.</summary>
+    /// <summary>Reads an integer with a prefix of this many bits (RFC 7541, 5.1).</summary>
     internal static bool Number(scoped ref ReadOnlySpan<byte> block, int bits, out int number)
     {
         int max = (1 << bits) - 1;
@@ -153,7 +155,7 @@ public sealed class HpackDecoder
         return true;
     }
 
-    /// <summary>RFC 7541, 5.2. QPACK also has lengths of fewer bits.</summary>
+    /// <summary>Reads a string literal (RFC 7541, 5.2). QPACK also uses length prefixes of fewer than 7 bits.</summary>
     internal static bool Text(
         scoped ref ReadOnlySpan<byte> block, scoped ref Span<byte> scratch, out ReadOnlySpan<byte> text, int bits = 7)
     {

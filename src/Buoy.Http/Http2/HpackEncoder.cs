@@ -1,8 +1,8 @@
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// Writes field blocks (RFC 7541) without a table of its own: names that everybody knows by their number, all else as
-/// it is. A few bytes more than others send, and nothing to keep per connection.
+/// Writes field blocks (RFC 7541) without a dynamic table. Names from the static table are sent as their index, and
+/// everything else literally. That costs a few more bytes than other encoders send, but needs no state per connection.
 /// </summary>
 public static class HpackEncoder
 {
@@ -10,17 +10,17 @@ public static class HpackEncoder
     public const int Authority = 1, Path = 4;
     private const int Method = 2, Status = 8;
 
-    /// <summary>Whole fields of that table.</summary>
+    /// <summary>The complete encodings of fields in the static table.</summary>
     public const byte Http = 0x86, Https = 0x87;
     private const byte Get = 0x82, Post = 0x83;
 
-    /// <summary>Bytes that a field takes at most beside its text.</summary>
+    /// <summary>The most bytes that an encoded field takes in addition to its name and value.</summary>
     public const int Overhead = 13;
 
-    /// <summary>The peer's decoder is to forget its table (RFC 7541, 4.2): the whole of what tells that.</summary>
+    /// <summary>The one-byte instruction that sets the size of the peer's dynamic table to 0 (RFC 7541, 4.2).</summary>
     public const byte NoTable = 0x20;
 
-    /// <summary>:status; gives the bytes written.</summary>
+    /// <summary>Writes :status, and returns the number of bytes written.</summary>
     public static int WriteStatus(Span<byte> into, ReadOnlySpan<byte> digits)
     {
         int known = digits switch
@@ -44,21 +44,21 @@ public static class HpackEncoder
         return 1 + WriteText(into[1..], digits);
     }
 
-    /// <summary>:method; gives the bytes written.</summary>
+    /// <summary>Writes :method, and returns the number of bytes written.</summary>
     public static int WriteMethod(Span<byte> into, ReadOnlySpan<byte> method)
     {
         into[0] = method.SequenceEqual("GET"u8) ? Get : method.SequenceEqual("POST"u8) ? Post : default;
         return into[0] != 0 ? 1 : Write(into, Method, method);
     }
 
-    /// <summary>A field whose name is in the static table; gives the bytes written.</summary>
+    /// <summary>Writes a field whose name is in the static table, and returns the number of bytes written.</summary>
     public static int Write(Span<byte> into, int name, ReadOnlySpan<byte> value)
     {
         int at = WriteNumber(into, 4, name);
         return at + WriteText(into[at..], value);
     }
 
-    /// <summary>A field; its name must be lower-case. Gives the bytes written.</summary>
+    /// <summary>Writes a field, whose name must be lower-case, and returns the number of bytes written.</summary>
     public static int Write(Span<byte> into, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
         int number = HpackTable.Find(name);

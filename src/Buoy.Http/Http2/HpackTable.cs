@@ -1,15 +1,15 @@
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// Fields by number: those that every connection knows (RFC 7541, appendix A), and those that one peer added (2.3.2).
-/// The text of the latter lies in one block in the order in which they came, and grows with use.
+/// HPACK's index of fields: the static table (RFC 7541, appendix A), and one peer's dynamic table (2.3.2). The text of
+/// the dynamic entries is kept in order of arrival in one array, which grows with use.
 /// </summary>
 public sealed class HpackTable
 {
-    /// <summary>What a field counts beside its text (RFC 7541, 4.1).</summary>
+    /// <summary>The bytes that an entry counts for in addition to its name and value (RFC 7541, 4.1).</summary>
     public const int Overhead = 32;
 
-    /// <summary>Largest table: what peers are told, and the protocol's own first value.</summary>
+    /// <summary>The largest table that a peer may use. It is also the protocol's initial value.</summary>
     public const int SizeLimit = 4096;
     private const int MinBytes = 256;
     private const int MinEntries = 8;
@@ -25,12 +25,14 @@ public sealed class HpackTable
         + "server|;set-cookie|;strict-transport-security|;transfer-encoding|;user-agent|;vary|;via|;www-authenticate|")
         .Split(';').Select(f => (Ascii(f[..f.IndexOf('|')]), Ascii(f[(f.IndexOf('|') + 1)..])))];
 
-    /// <summary>Numbers of static fields by a hash of their name: the first of each name, open addressing.</summary>
+    /// <summary>
+    /// A hash table with open addressing, which maps each name to the index of its first static entry.
+    /// </summary>
     private static readonly byte[] Names = Hashed();
 
     private byte[] _bytes = [];
 
-    /// <summary>Where text begins in <see cref="_bytes"/>, and where the next comes.</summary>
+    /// <summary>The range of <see cref="_bytes"/> that is in use.</summary>
     private int _start;
     private int _end;
 
@@ -46,7 +48,7 @@ public sealed class HpackTable
 
     public int MaxSize { get; private set; } = SizeLimit;
 
-    /// <summary>The number of the first static field of a name, 0 = there is none.</summary>
+    /// <summary>Returns the index of the first static entry with this name, or 0 if there is none.</summary>
     public static int Find(ReadOnlySpan<byte> name)
     {
         for (int at = Hash(name); Names[at] != 0; at = (at + 1) & 127)
@@ -61,7 +63,8 @@ public sealed class HpackTable
     }
 
     /// <summary>
-    /// A field by its number, from 1. What it gives is good until a field is added. False: there is none.
+    /// Gets a field by its index, which starts at 1. The spans are valid until a field is added. Returns false if there
+    /// is no such index.
     /// </summary>
     public bool Get(int number, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
     {
@@ -84,7 +87,7 @@ public sealed class HpackTable
             return false;
         }
 
-        // The newest come last: numbers in use are mostly small.
+        // Search backwards from the newest entry, because the indexes in use are mostly small.
         int end = _end;
         int mask = _entries.Length - 1;
         int at = _oldest + _count - 1;
@@ -100,8 +103,8 @@ public sealed class HpackTable
     }
 
     /// <summary>
-    /// Adds a field; what does not fit any more goes. Neither text may lie in the table itself. A field larger than the
-    /// table empties it (RFC 7541, 4.4).
+    /// Adds a field, and evicts the oldest ones to make room. The name and value must not point into the table itself.
+    /// A field larger than the table empties it (RFC 7541, 4.4).
     /// </summary>
     public void Add(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {

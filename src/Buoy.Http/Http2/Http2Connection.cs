@@ -3,20 +3,22 @@ using System.Buffers.Binary;
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// One side of an HTTP/2 connection (RFC 9113) without its socket: bytes of the peer and the time go in
-/// (<see cref="Next"/>), what they mean for streams and the frames to send (<see cref="Output"/>) come out. An error of
-/// a stream resets it, one of the connection ends it; <see cref="Fail"/> and <see cref="Refuse"/> are the only places
-/// for either.
+/// One side of an HTTP/2 connection (RFC 9113), without its socket. <see cref="Next"/> takes the peer's bytes and the
+/// time, and returns events for the streams; the frames to send collect in <see cref="Output"/>. All connection errors
+/// go through <see cref="Fail"/>, which closes the connection, and all stream errors through <see cref="Refuse"/>,
+/// which resets the stream.
 /// </summary>
 public sealed class Http2Connection
 {
     /// <summary>What a client begins with (RFC 9113, 3.4).</summary>
     public static ReadOnlySpan<byte> Preface => "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8;
 
-    /// <summary>Largest frame that either side may send: nobody asks for more.</summary>
+    /// <summary>The largest frame payload that either side sends. A larger one is never negotiated.</summary>
     public const int MaxFrame = 16384;
 
-    /// <summary>Goes with the first GOAWAY: its answer shows that the peer has read that.</summary>
+    /// <summary>
+    /// The PING that is sent with the first GOAWAY. Its acknowledgement shows that the peer has read the GOAWAY.
+    /// </summary>
     private static ReadOnlySpan<byte> FarewellPing => "farewell"u8;
 
     private readonly Http2Scratch _tools;
@@ -24,7 +26,7 @@ public sealed class Http2Connection
     private readonly Func<Http2Stream> _newStream;
     private readonly ulong _seed;
 
-    /// <summary>We opened the connection, and open its streams.</summary>
+    /// <summary>Whether this side is the client, which opened the connection and opens its streams.</summary>
     private readonly bool _client;
     private readonly HpackDecoder _decoder = new();
     private readonly FieldBlock _block = new();
@@ -33,21 +35,21 @@ public sealed class Http2Connection
     private FrameFloodBudget _idle;
     private PeerSettings _peer = new();
 
-    /// <summary>Bytes of the preface that are awaited.</summary>
+    /// <summary>The number of bytes of the preface that are still to come.</summary>
     private int _preface = Preface.Length;
     private bool _settled;
 
     /// <summary>When the frame that is being read came, ms.</summary>
     private long _now;
 
-    /// <summary>From which number on the peer may open no more.</summary>
+    /// <summary>The lowest stream id that the peer may no longer open, after the final GOAWAY.</summary>
     private int _end = int.MaxValue;
 
-    /// <param name="tools">Of the shard.</param>
+    /// <param name="tools">The buffers and limits that the shard's connections share.</param>
     /// <param name="newStream">Makes the streams that the peer opens.</param>
-    /// <param name="seed">What is to look random is made of it.</param>
-    /// <param name="now">ms.</param>
-    /// <param name="client">We are the client.</param>
+    /// <param name="seed">The seed for values that should look random, such as WebSocket keys.</param>
+    /// <param name="now">The current time in ms.</param>
+    /// <param name="client">Whether this side is the client.</param>
     public Http2Connection(Http2Scratch tools, Func<Http2Stream> newStream, ulong seed, long now, bool client = false)
     {
         _client = client;
@@ -75,48 +77,55 @@ public sealed class Http2Connection
     /// <summary>Frames to send.</summary>
     public FrameBuffer Output { get; }
 
-    /// <summary>Those that are not closed.</summary>
+    /// <summary>The streams that are not closed.</summary>
     public List<Http2Stream> Streams => _streams.Open;
 
-    /// <summary>Nothing is read any more: the peer was told, and the connection is to be closed.</summary>
+    /// <summary>
+    /// Whether the last GOAWAY has been written. Nothing more is read, and the connection is to be closed.
+    /// </summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>Streams that were ever opened.</summary>
+    /// <summary>The number of streams that have ever been opened.</summary>
     public int Opened { get; private set; }
 
-    /// <summary>DATA that the connection's window still takes.</summary>
+    /// <summary>The bytes of DATA that the connection's flow-control window still allows to be sent.</summary>
     public long SendWindow { get; private set; } = ReceiveWindows.First;
 
     public Http2Counts Counts;
 
-    /// <summary>The connection ends once its streams did.</summary>
+    /// <summary>Whether a graceful shutdown has begun. The connection closes once its streams have finished.</summary>
     public bool IsLeaving { get; private set; }
 
-    /// <summary>The peer opens no more streams: it said so, or has read that it may not.</summary>
+    /// <summary>
+    /// Whether no more streams will be opened: the peer has sent GOAWAY, or has read this side's GOAWAY.
+    /// </summary>
     public bool HasLeft => _peerLeaves || _end != int.MaxValue;
 
     private bool _peerLeaves;
 
-    /// <summary>The last of our streams that the peer answers, once it leaves.</summary>
+    /// <summary>The id of the last stream that the peer will process, from its GOAWAY.</summary>
     public int LastServed { get; private set; } = int.MaxValue;
 
     /// <summary>The peer's settings are known.</summary>
     public bool IsSettled => _settled;
 
-    /// <summary>A server takes WebSockets and other upgrades (RFC 8441, 3).</summary>
+    /// <summary>Whether the server accepts WebSockets and other upgrades (RFC 8441, 3).</summary>
     public bool TakesUpgrades => _peer.TakesUpgrades;
 
-    /// <summary>Streams that the peer may have open.</summary>
+    /// <summary>The number of streams that the peer may have open at once.</summary>
     public int MaxStreams => _limits.Streams;
 
-    /// <summary>May we open another stream? Only the server's settings say whether it takes a second one.</summary>
+    /// <summary>
+    /// Whether another stream may be opened. That needs the server's settings, which say whether it accepts a second
+    /// one.
+    /// </summary>
     public bool CanOpenStream =>
         _settled && !IsOver && !HasLeft && Streams.Count < Math.Min(_peer.Streams, _limits.Streams)
         && _streams.Highest < int.MaxValue - 2;
 
     /// <summary>
-    /// Takes whole frames off the input until one means something to a stream. What is left then is to be given again,
-    /// with what comes behind it.
+    /// Consumes whole frames from the input until one produces an event. The caller must pass the remaining input
+    /// again, followed by any new bytes.
     /// </summary>
     public Http2Event Next(ref ReadOnlySpan<byte> input, long now)
     {
@@ -186,7 +195,7 @@ public sealed class Http2Connection
                 Counts.Settings++;
                 return TakeSettings(frame, payload);
             case FrameType.PushPromise:
-                return Fail(ErrorCode.ProtocolError); // only servers push, and not to us (8.4)
+                return Fail(ErrorCode.ProtocolError); // clients never push, and push is disabled for servers (8.4)
             case FrameType.Ping:
                 return TakePing(frame, payload);
             case FrameType.GoAway:
@@ -197,25 +206,28 @@ public sealed class Http2Connection
             case FrameType.Continuation:
                 return TakeContinuation(frame, payload);
             default:
-                return Spare(); // unknown ones are no error (5.5)
+                return Spare(); // unknown frame types are ignored (5.5)
         }
     }
 
-    /// <summary>The operator has chosen the servers, so only clients have an allowance.</summary>
+    /// <summary>
+    /// Charges an overhead frame to the flood budget, and returns false if that is exceeded. Servers are not limited,
+    /// because the operator has chosen them.
+    /// </summary>
     private bool AllowsSpare() => _client || _idle.Take(_limits, _now);
 
     private bool AllowsUpdate() => _idle.TakeUpdate() || AllowsSpare();
 
-    /// <summary>The peer has sent too many frames that bring nothing.</summary>
+    /// <summary>Whether the peer has exceeded its <see cref="FrameFloodBudget"/>.</summary>
     public bool IsFlooded => _idle.IsExceeded;
 
-    /// <summary>A frame that brings nothing.</summary>
+    /// <summary>Counts a frame that produces no event, and fails the connection if the peer is flooding.</summary>
     private Http2Event Spare() => AllowsSpare() ? default : Fail(ErrorCode.EnhanceYourCalm);
 
-    /// <summary>It brings nothing unless it means this.</summary>
+    /// <summary>Returns the event. If there is none, the frame counts as overhead.</summary>
     private Http2Event Unless(Http2Event met) => met.Kind == Http2EventKind.None ? Spare() : met;
 
-    /// <summary>The peer broke a rule that concerns all streams (RFC 9113, 5.4.1).</summary>
+    /// <summary>Handles a connection error (RFC 9113, 5.4.1).</summary>
     private Http2Event Fail(ErrorCode code)
     {
         Counts.ConnectionErrors++;
@@ -223,7 +235,7 @@ public sealed class Http2Connection
         return new Http2Event(Http2EventKind.Failed, code: code);
     }
 
-    /// <summary>It broke one that concerns a stream (RFC 9113, 5.4.2), which may be closed already.</summary>
+    /// <summary>Handles a stream error (RFC 9113, 5.4.2). The stream may be closed already.</summary>
     private Http2Event Refuse(int id, Http2Stream? stream, ErrorCode code)
     {
         Counts.StreamErrors++;
@@ -249,7 +261,8 @@ public sealed class Http2Connection
     // Streams.
 
     /// <summary>
-    /// A frame on a stream that is not open; <paramref name="mayBeLate"/>: such frames come when it was closed.
+    /// Handles a frame on a stream that is not open. <paramref name="mayBeLate"/> is true for types of frames that may
+    /// still arrive after a stream was closed.
     /// </summary>
     private Http2Event OnClosed(FrameHeader frame, bool mayBeLate)
     {
@@ -292,7 +305,7 @@ public sealed class Http2Connection
     {
         if ((frame.Stream & 1) == 0)
         {
-            return Fail(ErrorCode.ProtocolError); // 0, or a server's number (5.1.1)
+            return Fail(ErrorCode.ProtocolError); // the id is 0, or an even one, which only servers use (5.1.1)
         }
 
         if (!frame.TakePadding(ref payload, out var error))
@@ -343,7 +356,10 @@ public sealed class Http2Connection
         return met;
     }
 
-    /// <summary>A whole block. It is decoded whatever becomes of it, since the peer's table moved on (4.3).</summary>
+    /// <summary>
+    /// Handles a complete field block. It is decoded even if it is then discarded, to keep the HPACK table in step with
+    /// the peer's (4.3).
+    /// </summary>
     private Http2Event TakeBlock(FrameHeader frame, ReadOnlySpan<byte> block, bool dependsOnItself)
     {
         int id = frame.Stream;
@@ -357,7 +373,8 @@ public sealed class Http2Connection
         int room = _limits.Unpacked;
         while ((result = _decoder.Next(ref block, _tools.Scratch, out var name, out var value)) == HpackResult.Field)
         {
-            // One byte can stand for a whole table's worth, again and again.
+            // Limit the decoded size, because each byte of the block can expand to an entry as large as the whole
+            // table.
             room -= name.Length + value.Length;
             if (room < 0)
             {
@@ -384,7 +401,7 @@ public sealed class Http2Connection
 
         if (id >= _end)
         {
-            return Spare(); // it was told that nobody looks at it (6.8)
+            return Spare(); // the GOAWAY has told the peer that this stream will be ignored (6.8)
         }
 
         _streams.Use(id);
@@ -436,7 +453,7 @@ public sealed class Http2Connection
         return Refuse(id, null, code);
     }
 
-    /// <summary>RFC 9113, 8.1 and 8.3.2.</summary>
+    /// <summary>Handles the headers of a response (RFC 9113, 8.1 and 8.3.2).</summary>
     private Http2Event TakeResponse(FrameHeader frame, Http2Stream stream)
     {
         bool ended = frame.Has(FrameFlags.EndStream);
@@ -470,7 +487,9 @@ public sealed class Http2Connection
         return new Http2Event(Http2EventKind.BadAnswer, stream);
     }
 
-    /// <summary>RFC 9113, 8.1: a second block ends the stream, and holds no pseudo-fields.</summary>
+    /// <summary>
+    /// Handles a stream's second field block, which must end the stream and hold no pseudo-fields (RFC 9113, 8.1).
+    /// </summary>
     private Http2Event TakeTrailers(FrameHeader frame, Http2Stream stream)
     {
         if (stream.RemoteEnded)
@@ -526,7 +545,7 @@ public sealed class Http2Connection
         stream.Untaken += frame.Length;
         if (_client && !stream.HasResponse)
         {
-            return RefuseResponse(stream); // 8.1: a head comes first
+            return RefuseResponse(stream); // the headers must come first (8.1)
         }
 
         if (stream.Promised >= 0)
@@ -540,7 +559,7 @@ public sealed class Http2Connection
 
         stream.RemoteEnded = ended;
         RemoveEnded(stream);
-        _windows.Take(stream, frame.Length - payload.Length); // padding has been taken by then
+        _windows.Take(stream, frame.Length - payload.Length); // padding counts as consumed at once
         if (payload.IsEmpty && !ended && !AllowsSpare())
         {
             return Fail(ErrorCode.EnhanceYourCalm);
@@ -549,7 +568,9 @@ public sealed class Http2Connection
         return new Http2Event(Http2EventKind.Data, stream, payload, ended);
     }
 
-    /// <summary>Bytes of a stream's body are on their way to its server.</summary>
+    /// <summary>
+    /// Marks bytes of a stream's body as forwarded, so that they can be returned to the receive windows.
+    /// </summary>
     public void Take(Http2Stream stream, int bytes)
     {
         if (!IsOver)
@@ -768,7 +789,7 @@ public sealed class Http2Connection
 
         foreach (var stream in Streams)
         {
-            // It may become negative (6.9.2).
+            // The window may become negative (6.9.2).
             stream.SendWindow += _peer.Window - before;
             if (stream.SendWindow > int.MaxValue)
             {
@@ -784,7 +805,7 @@ public sealed class Http2Connection
         return default;
     }
 
-    // What streams say.
+    // Sending on streams.
 
     /// <summary>Opens a stream to the server; <see cref="CanOpenStream"/> says whether that is possible.</summary>
     public void Open(Http2Stream stream)
@@ -799,10 +820,13 @@ public sealed class Http2Connection
 
     public bool IsClient => _client;
 
-    /// <summary>Bytes of a body that may go out now on a stream.</summary>
+    /// <summary>Returns how many bytes of body the flow-control windows allow to be sent on a stream now.</summary>
     public int SpaceFor(Http2Stream stream) => (int)Math.Max(0, Math.Min(stream.SendWindow, SendWindow));
 
-    /// <summary>What stands before the fields of a block; gives the bytes written, one at most.</summary>
+    /// <summary>
+    /// Writes the table size update that must start a block, if one is due. Returns the number of bytes written, 0 or
+    /// 1.
+    /// </summary>
     public int BeginBlock(Span<byte> into)
     {
         if (!_peer.AwaitsTableSize)
@@ -815,7 +839,7 @@ public sealed class Http2Connection
         return 1;
     }
 
-    /// <summary>HEADERS with a field block, in as many frames as it takes.</summary>
+    /// <summary>Sends a field block as HEADERS, and as many CONTINUATION frames as it needs.</summary>
     public void SendBlock(Http2Stream stream, ReadOnlySpan<byte> block, bool ended)
     {
         var type = FrameType.Headers;
@@ -835,7 +859,7 @@ public sealed class Http2Connection
         }
     }
 
-    /// <summary>DATA; as much as <see cref="SpaceFor"/> says at most.</summary>
+    /// <summary>Sends DATA frames. The data must be no longer than <see cref="SpaceFor"/> allows.</summary>
     public void SendData(Http2Stream stream, ReadOnlySpan<byte> data, bool ended)
     {
         stream.SendWindow -= data.Length;
@@ -865,8 +889,8 @@ public sealed class Http2Connection
     }
 
     /// <summary>
-    /// Nobody serves a stream any more. Where it is not closed it is reset: after our whole response with NO_ERROR,
-    /// which says that the rest of the request is of no use (RFC 9113, 8.1).
+    /// Abandons a stream, and resets it if it is not closed. If the whole response was sent, the reset has NO_ERROR,
+    /// which tells the client that the rest of the request is not needed (RFC 9113, 8.1).
     /// </summary>
     public void Leave(Http2Stream stream, ErrorCode code)
     {
@@ -890,11 +914,11 @@ public sealed class Http2Connection
         Remove(stream, byPeer: false);
     }
 
-    // The end.
+    // Shutdown.
 
     /// <summary>
-    /// The connection is to end without hurting a request: the peer is told to open no more streams. What it opens
-    /// before it has read that is served, and then it is told which was the last (RFC 9113, 6.8).
+    /// Starts a graceful shutdown with a GOAWAY that tells the peer to open no more streams. Streams that it opens
+    /// before it has read that are still served. A second GOAWAY then names the last one (RFC 9113, 6.8).
     /// </summary>
     public void BeginLeaving()
     {
@@ -906,7 +930,7 @@ public sealed class Http2Connection
         }
     }
 
-    /// <summary>Nothing more is read; the peer is told why, and up to which stream it was.</summary>
+    /// <summary>Stops reading, and sends a GOAWAY with the error code and the highest stream id.</summary>
     public void Close(ErrorCode code)
     {
         if (!IsOver)

@@ -1,6 +1,6 @@
 namespace Buoy.Http.Http2;
 
-/// <summary>What the statistics tell of a connection's frames.</summary>
+/// <summary>A connection's counters of frames and errors, for the statistics.</summary>
 public struct Http2Counts
 {
     public int Headers;

@@ -2,44 +2,50 @@ namespace Buoy.Http.Http2;
 
 public enum Http2EventKind : byte
 {
-    /// <summary>What is left of the input is no whole frame.</summary>
+    /// <summary>There is no event: the rest of the input is less than a whole frame.</summary>
     None,
 
-    /// <summary>A stream began. The bytes are its request's headers, packed; none = they are too long.</summary>
+    /// <summary>
+    /// The peer has opened a stream. The bytes are its request's packed headers, or empty if those are too long.
+    /// </summary>
     Request,
 
-    /// <summary>An answer to a stream that we opened, or an interim one, likewise.</summary>
+    /// <summary>
+    /// A final or interim response has arrived on a stream that this side opened. The bytes are its packed headers.
+    /// </summary>
     Answer,
 
-    /// <summary>What came of a server is none. The stream is over.</summary>
+    /// <summary>The server's response is malformed, and the stream has been reset.</summary>
     BadAnswer,
 
     /// <summary>
-    /// The peer opens no more streams, and those above <see cref="Http2Connection.LastServed"/> are lost.
+    /// The peer has sent GOAWAY. It will not process streams above <see cref="Http2Connection.LastServed"/>.
     /// </summary>
     Leaving,
 
-    /// <summary>A request came that is none; it was refused, and there is no stream of it.</summary>
+    /// <summary>A malformed request was refused, and no stream was created for it.</summary>
     Refused,
 
-    /// <summary>A part of its body.</summary>
+    /// <summary>The bytes are a part of a stream's body.</summary>
     Data,
 
-    /// <summary>Its body is over, and packed fields follow.</summary>
+    /// <summary>A stream's body has ended, and the bytes are its packed trailers.</summary>
     Trailers,
 
-    /// <summary>It is over, by the peer's will or through its fault.</summary>
+    /// <summary>A stream was reset, by the peer or because of the peer's error.</summary>
     Reset,
 
-    /// <summary>The peer takes more: of this stream, or of all (null), as after a server's first settings.</summary>
+    /// <summary>
+    /// More may be sent on this stream, or on all streams if the stream is null, as after a server's first SETTINGS.
+    /// </summary>
     Room,
 
-    /// <summary>The connection is lost; the peer was told why.</summary>
+    /// <summary>A connection error has occurred, and a GOAWAY with the reason has been written.</summary>
     Failed,
 }
 
 /// <summary>
-/// What a frame means to whoever serves the connection. Its bytes are good until the next one is asked for.
+/// What a frame means to the code that serves the connection. Its bytes are valid until the next event is read.
 /// </summary>
 public readonly ref struct Http2Event(
     Http2EventKind kind, Http2Stream? stream = null, ReadOnlySpan<byte> bytes = default, bool ended = false,
@@ -49,7 +55,7 @@ public readonly ref struct Http2Event(
     public readonly Http2Stream? Stream = stream;
     public readonly ReadOnlySpan<byte> Bytes = bytes;
 
-    /// <summary>Nothing more comes of the stream.</summary>
+    /// <summary>Whether the peer has ended the stream.</summary>
     public readonly bool Ended = ended;
 
     /// <summary>The reason that the peer gave for a reset.</summary>

@@ -1,6 +1,8 @@
 namespace Buoy.Http.Http2;
 
-/// <summary>What connections need only while they read a frame: one for all of a shard.</summary>
+/// <summary>
+/// The buffers that a connection needs only while it reads a frame. All connections of a shard share them.
+/// </summary>
 public sealed class Http2Scratch(Http2Limits limits)
 {
     public Http2Limits Limits { get; } = limits;
@@ -9,6 +11,6 @@ public sealed class Http2Scratch(Http2Limits limits)
 
     public HeaderValidator Head { get; } = new(limits.Head);
 
-    /// <summary>Room for the strings of a field: packed ones grow by five eighths at most.</summary>
+    /// <summary>Space for a field's decoded strings. A Huffman-coded string grows by at most five eighths.</summary>
     public byte[] Scratch { get; } = new byte[(limits.Block * 13 / 8) + HpackTable.SizeLimit];
 }

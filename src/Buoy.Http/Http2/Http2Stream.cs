@@ -1,12 +1,13 @@
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// One stream of an HTTP/2 connection (RFC 9113, 5) while it is not closed; whoever serves it derives from it.
+/// The state of one stream of an HTTP/2 connection (RFC 9113, 5). The class that serves a stream derives from it.
 /// </summary>
 public class Http2Stream
 {
     /// <summary>
-    /// A reset after so many ms is a client that gave up, and no flood: the limit on streams bounds their rate.
+    /// A reset that comes at least this many ms after the request is a client giving up, and not a flood: the limit on
+    /// streams bounds the rate of such resets.
     /// </summary>
     public const long RapidResetMs = 10;
 
@@ -15,61 +16,68 @@ public class Http2Stream
     /// <summary>When the client opened it, in ms.</summary>
     public long OpenedAt { get; set; }
 
-    /// <summary>Bytes of a body that its peer takes now. Negative where the peer made its windows smaller.</summary>
+    /// <summary>The bytes of body that may be sent now. It is negative if the peer has shrunk its windows.</summary>
     public long SendWindow { get; set; }
 
     /// <summary>Bytes of a body that the peer may still send.</summary>
     public int ReceiveWindow { get; set; }
 
-    /// <summary>Largest <see cref="ReceiveWindow"/>; grows for who keeps it full.</summary>
+    /// <summary>
+    /// The full size of <see cref="ReceiveWindow"/>. It grows while the server keeps up with a fast upload.
+    /// </summary>
     public int Window { get; set; }
 
-    /// <summary>Bytes that were taken and are not yet told to the peer.</summary>
+    /// <summary>The bytes that have been forwarded, but not yet returned to the peer in a WINDOW_UPDATE.</summary>
     public int Taken { get; set; }
 
-    /// <summary>Bytes that came and were not taken.</summary>
+    /// <summary>The bytes that have been received but not yet forwarded.</summary>
     public int Untaken { get; set; }
 
-    /// <summary>Since the last WINDOW_UPDATE there was a moment at which the server had taken all that came.</summary>
+    /// <summary>Whether all received bytes had been forwarded at some moment since the last WINDOW_UPDATE.</summary>
     public bool HasCaughtUp { get; set; }
 
-    /// <summary>Bytes that Content-Length still promises, -1 = it says nothing.</summary>
+    /// <summary>The bytes that are still to come according to Content-Length, or -1 if the length is unknown.</summary>
     public long Promised { get; set; } = -1;
 
     /// <summary>The peer sent its last frame: half-closed (remote).</summary>
     public bool RemoteEnded { get; set; }
 
-    /// <summary>We sent ours: half-closed (local).</summary>
+    /// <summary>This side has sent its last frame: half-closed (local).</summary>
     public bool LocalEnded { get; set; }
 
-    /// <summary>The request was HEAD: its answer has no body.</summary>
+    /// <summary>Whether the request was HEAD, so that the response has no body.</summary>
     public bool IsHead { get; set; }
 
-    /// <summary>The request was CONNECT: what follows an answer of 2xx are bytes.</summary>
+    /// <summary>Whether the request was CONNECT, so that a 2xx response turns the stream into a tunnel.</summary>
     public bool IsConnect { get; set; }
 
-    /// <summary>It asked for another protocol: HTTP/1.1 has an upgrade for that, HTTP/2 a CONNECT (RFC 8441).</summary>
+    /// <summary>
+    /// Whether the request asks for another protocol. HTTP/1.1 does that with Upgrade, and HTTP/2 with CONNECT (RFC
+    /// 8441).
+    /// </summary>
     public bool IsUpgrade { get; set; }
 
     /// <summary>The protocol that we asked a server for.</summary>
     public byte[]? Upgrade { get; set; }
 
-    /// <summary>Sec-WebSocket-Accept for the key of its request's HTTP/1.1 side; null = there is none.</summary>
+    /// <summary>
+    /// The Sec-WebSocket-Accept value for the request's key on the HTTP/1.1 side, or null if there is no key.
+    /// </summary>
     public byte[]? WebSocketAccept { get; set; }
 
     /// <summary>The request's scheme is https.</summary>
     public bool IsSecure { get; set; }
 
-    /// <summary>We opened it, and its answer's head came.</summary>
+    /// <summary>Whether the headers of the final response have arrived, on a stream that this side opened.</summary>
     public bool HasResponse { get; set; }
 
-    /// <summary>Neither side has more to say.</summary>
+    /// <summary>Whether both sides have ended the stream, or it was reset.</summary>
     public bool IsClosed { get; set; }
 
-    /// <summary>It wanted to send and there was no room.</summary>
+    /// <summary>Whether the stream has data to send and is waiting for space.</summary>
     public bool Waits { get; set; }
 
-    /// <summary>Ready for another.</summary>
+    /// <summary>Resets the object, so that it can be reused for another stream.</summary>
     protected void Forget()
     {
         Id = 0;

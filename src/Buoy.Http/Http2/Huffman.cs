@@ -1,14 +1,15 @@
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// The code of strings in field blocks (RFC 7541, appendix B). It is canonical: the codes follow from their lengths.
+/// The Huffman code for strings in field blocks (RFC 7541, appendix B). It is canonical: the codes follow from their
+/// lengths.
 /// </summary>
 public static class Huffman
 {
     private const int EndOfString = 256;
     private const int Leaf = 0x8000;
 
-    /// <summary>Bits of the code of each byte, and of the mark that ends a string.</summary>
+    /// <summary>The length in bits of each byte's code, and last that of the end-of-string symbol (EOS).</summary>
     private static ReadOnlySpan<byte> Lengths =>
     [
         13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28,
@@ -23,8 +24,9 @@ public static class Huffman
     ];
 
     /// <summary>
-    /// 256 entries for each eight bits of a code. With <see cref="Leaf"/>: bits of it that belong to the code, then the
-    /// byte. Without: where the next eight bits are looked up; 0 = the mark, which no string may hold.
+    /// The decoding tables, which have 256 entries for each eight bits of a code. An entry with <see cref="Leaf"/>
+    /// holds how many of those bits belong to the code, and the decoded byte. Any other entry is the number of the
+    /// table for the next eight bits, or 0 for EOS, which no string may contain.
     /// </summary>
     private static readonly ushort[] Steps = Build();
 
@@ -78,7 +80,8 @@ public static class Huffman
     }
 
     /// <summary>
-    /// Decodes a string. Its length; -1 where it is none or does not fit. Eight bytes hold twelve and a bit at most.
+    /// Decodes a string, and returns its length, or -1 if it is invalid or does not fit. Eight bytes decode to fewer
+    /// than thirteen.
     /// </summary>
     public static int Decode(ReadOnlySpan<byte> data, Span<byte> into)
     {
@@ -117,7 +120,7 @@ public static class Huffman
             }
         }
 
-        // Fewer than eight bits are left: codes, then the first bits of the mark.
+        // Fewer than eight bits are left. They may hold short codes, and then padding, which is the first bits of EOS.
         while (have > 0)
         {
             int step = steps[at + (byte)((bits << (8 - have)) | (0xffu >> have))];
@@ -146,7 +149,7 @@ public static class Huffman
         return -1;
     }
 
-    /// <summary>Bits of a byte's code, and the code: what an encoder needs.</summary>
+    /// <summary>Returns a byte's code and its length in bits, for an encoder.</summary>
     public static (int Length, uint Code) CodeOf(byte symbol) => (Lengths[symbol], AllCodes[symbol]);
 
     private static readonly uint[] AllCodes = Codes();

@@ -13,7 +13,10 @@ public interface IFrameWriter
     /// <summary>Bytes of a body that may be sent now.</summary>
     int Space { get; }
 
-    /// <summary>Writes what stands before the fields. Like the next two, it returns the bytes written.</summary>
+    /// <summary>
+    /// Writes what must precede the fields of a block. Like the next two methods, it returns the number of bytes
+    /// written.
+    /// </summary>
     int BeginBlock(Span<byte> into);
 
     static abstract int WriteStatus(Span<byte> into, ReadOnlySpan<byte> digits);

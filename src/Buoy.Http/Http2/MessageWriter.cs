@@ -3,10 +3,10 @@ using System.Buffers.Text;
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// Turns a message into frames: a response, or a request to a server. Headers come whole (<see cref="StoredHeaders"/>);
-/// bodies in any pieces, of which it takes what the peer's windows have room for. A body from HTTP/1.1 ends as its
-/// fields say; one from another stream is plain bytes, and its end and trailers are given apart
-/// (<see cref="EndAfter"/>).
+/// Turns a response, or a request to a server, into frames. The headers must be passed whole
+/// (<see cref="StoredHeaders"/>). The body may come in any pieces, and is consumed as far as the peer's windows allow.
+/// A body from HTTP/1.1 ends where its headers say. A body from another stream is plain bytes, whose end and trailers
+/// are passed separately (<see cref="EndAfter"/>).
 /// </summary>
 public struct MessageWriter
 {
@@ -14,16 +14,16 @@ public struct MessageWriter
     {
         Head,
 
-        /// <summary>As many bytes as Content-Length said.</summary>
+        /// <summary>A body whose length is given by Content-Length.</summary>
         Length,
         ChunkSize,
         ChunkData,
 
-        /// <summary>The line end behind a chunk.</summary>
+        /// <summary>The CR LF after a chunk's data.</summary>
         ChunkEnd,
         Trailers,
 
-        /// <summary>Bytes until their end is given.</summary>
+        /// <summary>A body that lasts until the caller signals its end.</summary>
         Rest,
         Done,
     }
@@ -31,19 +31,21 @@ public struct MessageWriter
     private Part _part;
     private long _left;
 
-    /// <summary>Trailers as far as they came, or a chunk's size.</summary>
+    /// <summary>Collects the trailers, or a chunk's size line.</summary>
     private ByteQueue? _line;
 
-    /// <summary>Bytes still to be taken before the end; 0 = no end was given.</summary>
+    /// <summary>
+    /// The bytes still to be consumed before the end that <see cref="EndAfter"/> announced, or 0 if none was announced.
+    /// </summary>
     private int _untilEnd;
 
-    /// <summary>The body is plain bytes, whatever the fields say.</summary>
+    /// <summary>Whether the body is plain bytes, regardless of Content-Length and Transfer-Encoding.</summary>
     public bool IsPlain { get; set; }
 
-    /// <summary>More than interim answers was written.</summary>
+    /// <summary>Whether anything other than interim responses has been written.</summary>
     public readonly bool IsBegun => _part != Part.Head;
 
-    /// <summary>Ready for another message.</summary>
+    /// <summary>Resets the writer for another message.</summary>
     public void Clear()
     {
         _line?.Clear();
@@ -51,12 +53,15 @@ public struct MessageWriter
     }
 
     /// <summary>
-    /// Takes bytes; gives how many, less than there are where there is no room for more; -1 where they are no answer.
+    /// Consumes bytes of the message, and returns how many. That is fewer than were passed if there is no space for
+    /// more, and -1 if they are not a valid message.
     /// </summary>
-    /// <param name="frames">Where frames go.</param>
-    /// <param name="data">Of the answer.</param>
-    /// <param name="max">Bytes of a body that may be written, besides what windows allow.</param>
-    /// <param name="scratch">For field blocks: twice the longest head.</param>
+    /// <param name="frames">Receives the frames.</param>
+    /// <param name="data">The next bytes of the message.</param>
+    /// <param name="max">
+    /// A further limit on the bytes of body to write, in addition to the flow-control windows.
+    /// </param>
+    /// <param name="scratch">Space for encoding field blocks, twice as large as the longest headers.</param>
     public int Take<T>(T frames, ReadOnlySpan<byte> data, int max, byte[] scratch)
         where T : struct, IFrameWriter
     {
@@ -86,7 +91,7 @@ public struct MessageWriter
                     TakeBody(frames, data[..taken]);
                     break;
                 case Part.Done:
-                    return all; // whoever wrote it says more than it had announced
+                    return all; // bytes beyond the announced end are discarded
                 default:
                     taken = TakeLine(frames, data, scratch);
                     break;
@@ -116,10 +121,13 @@ public struct MessageWriter
         _part = last ? Part.Done : _part == Part.ChunkData && _left == 0 ? Part.ChunkEnd : _part;
     }
 
-    /// <summary>Does the frame with so many bytes end the stream? Not if trailers follow.</summary>
+    /// <summary>Whether a frame with this many bytes ends the stream. It does not if trailers follow.</summary>
     private readonly bool EndsWith(int bytes) => _untilEnd == bytes && _line is not { Length: > 0 };
 
-    /// <summary>A plain body ends after so many more bytes were taken, those of its headers included.</summary>
+    /// <summary>
+    /// Announces that a plain body ends after this many more bytes have been consumed, including any bytes of the
+    /// headers.
+    /// </summary>
     /// <param name="trailers">Packed fields.</param>
     public void EndAfter<T>(T frames, int bytes, ReadOnlySpan<byte> trailers, byte[] scratch)
         where T : struct, IFrameWriter
@@ -136,7 +144,9 @@ public struct MessageWriter
         }
     }
 
-    /// <summary>Nothing more comes: that ends a body whose end no field tells. Others stay unfinished.</summary>
+    /// <summary>
+    /// Signals the end of the input. That ends a body without a stated length; any other body stays unfinished.
+    /// </summary>
     public void End<T>(T frames, byte[] scratch)
         where T : struct, IFrameWriter
     {
@@ -162,7 +172,8 @@ public struct MessageWriter
             if (!protocol.IsEmpty && !connection.TakesUpgrades
                 && (!connection.IsSettled || protocol.SequenceEqual("websocket"u8)))
             {
-                // The server's settings say whether it takes any. Other upgrades are offers, and can be left out.
+                // Wait for the server's settings, which say whether it accepts upgrades. If it does not, a WebSocket
+                // fails. Other upgrades are only offers, and are left out.
                 return connection.IsSettled ? -1 : 0;
             }
 
@@ -197,7 +208,8 @@ public struct MessageWriter
     /// <summary>RFC 9113, 8.3.1: a request's method, target and Host become pseudo-fields.</summary>
     private void TakeRequest(Http2Connection connection, Http2Stream stream, in StoredHeaders head, byte[] scratch)
     {
-        // Numbers are used in the order in which requests go out (5.1.1).
+        // The stream gets its id only here, because ids must rise in the order in which requests are sent (RFC 9113,
+        // 5.1.1).
         connection.Open(stream);
         var method = head.First;
         var target = head.Second;
@@ -243,7 +255,9 @@ public struct MessageWriter
         connection.SendBlock(stream, scratch.AsSpan(0, at), empty);
     }
 
-    /// <summary>Of the protocols that a request offers, the one to ask for in HTTP/2; empty = none.</summary>
+    /// <summary>
+    /// Chooses which of a request's offered protocols to ask for in HTTP/2. Returns an empty span if none fits.
+    /// </summary>
     private static ReadOnlySpan<byte> UpgradeOf(ReadOnlySpan<byte> offered)
     {
         if (HttpHead.Contains(offered, "websocket"u8))
@@ -256,8 +270,8 @@ public struct MessageWriter
     }
 
     /// <summary>
-    /// Fields of a head or of trailers, but for those that are about an HTTP/1.1 connection (RFC 9113, 8.2.2). What
-    /// they say of the body is noted.
+    /// Encodes headers or trailers, except the connection-specific fields of HTTP/1.1 (RFC 9113, 8.2.2). It also notes
+    /// how the fields frame the body.
     /// </summary>
     private int WriteFields<T>(FieldReader fields, Span<byte> into, ReadOnlySpan<byte> without)
         where T : struct, IFrameWriter
@@ -281,7 +295,7 @@ public struct MessageWriter
             }
             else if (value is [<= (byte)' ', ..] or [.., <= (byte)' '])
             {
-                // A rule may write blanks there, for which a peer may refuse the message (RFC 9113, 8.2.1).
+                // A rule may write blanks around a value, for which a peer may refuse the message (RFC 9113, 8.2.1).
                 value = HttpHead.Trim(value);
             }
 
@@ -313,7 +327,8 @@ public struct MessageWriter
     }
 
     /// <summary>
-    /// What stands between chunks, and behind the last one. It is of our own making: CR LF, no extensions.
+    /// Consumes the lines between chunks, and the trailers after the last one. The balancer has written them itself, so
+    /// they end in CR LF and have no extensions.
     /// </summary>
     private int TakeLine<T>(T frames, ReadOnlySpan<byte> data, byte[] scratch)
         where T : struct, IFrameWriter

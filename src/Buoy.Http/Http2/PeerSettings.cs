@@ -2,22 +2,24 @@ using System.Buffers.Binary;
 
 namespace Buoy.Http.Http2;
 
-/// <summary>What the other side of a connection has said in SETTINGS (RFC 9113, 6.5.2).</summary>
+/// <summary>The values of the peer's SETTINGS frames (RFC 9113, 6.5.2).</summary>
 public struct PeerSettings()
 {
-    /// <summary>Window that it gives a new stream.</summary>
+    /// <summary>The initial send window of a new stream.</summary>
     public int Window { get; private set; } = ReceiveWindows.First;
 
-    /// <summary>Streams that may be open there.</summary>
+    /// <summary>The number of concurrent streams that the peer allows.</summary>
     public int Streams { get; private set; } = int.MaxValue;
 
-    /// <summary>RFC 8441, 3.</summary>
+    /// <summary>Whether the peer accepts the extended CONNECT (RFC 8441, 3).</summary>
     public bool TakesUpgrades { get; private set; }
 
-    /// <summary>Its decoder is to be told that we use no table, before the next field.</summary>
+    /// <summary>
+    /// Whether the next field block must begin by telling the peer's decoder that no dynamic table is used.
+    /// </summary>
     public bool AwaitsTableSize { get; set; }
 
-    /// <summary>The payload of a frame, six bytes for each setting.</summary>
+    /// <summary>Applies the payload of a SETTINGS frame, which has six bytes for each setting.</summary>
     public ErrorCode Take(ReadOnlySpan<byte> payload, bool isServer)
     {
         for (; !payload.IsEmpty; payload = payload[6..])

@@ -1,13 +1,15 @@
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// What the peer may send of bodies (RFC 9113, 5.2 and 6.9): a window for each stream, and one for all of them that is
-/// large enough to hold every stream's first. So a server that takes nothing stops its own upload only. A stream whose
-/// server takes all that comes gets a larger window, out of a part that they share.
+/// Flow control for received bodies (RFC 9113, 5.2 and 6.9). Each stream has a window, and the connection's window is
+/// large enough for every stream's initial one. So a server that reads nothing stalls only its own upload. A stream
+/// whose server keeps up gets a larger window, out of a reserve that all streams share.
 /// </summary>
 public sealed class ReceiveWindows
 {
-    /// <summary>Of a connection, and of its streams, before anybody said anything.</summary>
+    /// <summary>
+    /// The protocol's initial window for a connection and for its streams, before any SETTINGS or WINDOW_UPDATE.
+    /// </summary>
     public const int First = 65535;
 
     private readonly Http2Limits _limits;
@@ -16,13 +18,15 @@ public sealed class ReceiveWindows
     private int _left;
     private bool _announced;
 
-    /// <summary>Taken, and not yet told.</summary>
+    /// <summary>The bytes that have been consumed, but not yet returned to the peer in a WINDOW_UPDATE.</summary>
     private int _taken;
 
-    /// <summary>Of <see cref="Http2Limits.SharedWindow"/>: what no stream has.</summary>
+    /// <summary>The part of <see cref="Http2Limits.SharedWindow"/> that no stream is using.</summary>
     private int _spare;
 
-    /// <summary>What the peer may send on a new stream: until it has read our settings, the protocol's own.</summary>
+    /// <summary>
+    /// The window of a new stream. It is the protocol's default until the peer has acknowledged the settings.
+    /// </summary>
     private int _firstOfStream = First;
 
     public ReceiveWindows(Http2Limits limits, FrameBuffer output)
@@ -40,7 +44,7 @@ public sealed class ReceiveWindows
         stream.Window = _limits.StreamWindow;
     }
 
-    /// <summary>The peer has read our settings.</summary>
+    /// <summary>Called when the peer has acknowledged this side's settings.</summary>
     public void Settle(List<Http2Stream> streams)
     {
         foreach (var stream in streams)
@@ -51,12 +55,13 @@ public sealed class ReceiveWindows
         _firstOfStream = _limits.StreamWindow;
     }
 
-    /// <summary>DATA came. False where the connection's window had no room for it.</summary>
+    /// <summary>Counts a received DATA frame. Returns false if it exceeds the connection's window.</summary>
     public bool Arrive(int bytes)
     {
         if (!_announced && _whole > First)
         {
-            // Not sooner: most connections carry no upload, and some tools expect only SETTINGS at the start.
+            // The window is enlarged only at the first DATA: most connections carry no upload, and some tools expect
+            // only SETTINGS at the start.
             _announced = true;
             _output.Write(FrameType.WindowUpdate, 0, _whole - First);
         }
@@ -65,7 +70,7 @@ public sealed class ReceiveWindows
         return _left >= 0;
     }
 
-    /// <summary>Bytes of a stream's body are on their way to its server: the peer may send as many more.</summary>
+    /// <summary>Marks bytes of a stream's body as forwarded, so that the peer may send as many more.</summary>
     public void Take(Http2Stream stream, int bytes)
     {
         stream.Untaken -= bytes;
@@ -75,7 +80,8 @@ public sealed class ReceiveWindows
             return;
         }
 
-        // Over a long way a whole window comes at once. The server catches up at its end, not when an update is due.
+        // On a path with a long round trip, a whole window arrives in one burst. The server catches up at the end of
+        // the burst and not when an update is due, so that is remembered.
         stream.HasCaughtUp |= stream.Untaken == 0;
         stream.Taken += bytes;
         if (stream.Taken < stream.Window / 2)
@@ -94,7 +100,7 @@ public sealed class ReceiveWindows
         stream.Taken = 0;
     }
 
-    /// <summary>Likewise bytes that are of no stream any more.</summary>
+    /// <summary>Returns consumed bytes to the connection's window only, such as those of a closed stream.</summary>
     public void Take(int bytes)
     {
         _taken += bytes;
@@ -104,7 +110,9 @@ public sealed class ReceiveWindows
         }
     }
 
-    /// <summary>Updates the connection's window now. An update cannot be empty, so it may advance one byte.</summary>
+    /// <summary>
+    /// Updates the connection's window at once. An update cannot be empty, so it may grant one byte in advance.
+    /// </summary>
     public void Update()
     {
         int bytes = Math.Max(1, _taken);

@@ -1,10 +1,10 @@
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// A connection to a server on which one request after the other is asked, as health checks do: they write and read
-/// HTTP/1.1, the server speaks HTTP/2. A body without a length ends with <see cref="IsOver"/>.
+/// An HTTP/2 connection to a server that carries one request at a time, as health checks need. The caller writes and
+/// reads HTTP/1.1. A body without a length ends when <see cref="IsOver"/> is set.
 /// </summary>
-/// <param name="tools">Of the thread.</param>
+/// <param name="tools">The calling thread's shared buffers.</param>
 /// <param name="secure">The connection is encrypted.</param>
 public sealed class SerialHttp2Client(Http2Scratch tools, bool secure) : ITranslatedExchange
 {
@@ -12,10 +12,10 @@ public sealed class SerialHttp2Client(Http2Scratch tools, bool secure) : ITransl
     private readonly ByteQueue _came = new();
     private byte[] _unread = [];
 
-    /// <summary>Nothing more comes of the answer: it is whole, or was refused.</summary>
+    /// <summary>Whether the response is complete or has failed, so that no more of it will come.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>A whole request becomes frames.</summary>
+    /// <summary>Converts a whole request into frames.</summary>
     public byte[] Send(ReadOnlySpan<byte> request)
     {
         var writer = default(MessageWriter);
@@ -25,9 +25,11 @@ public sealed class SerialHttp2Client(Http2Scratch tools, bool secure) : ITransl
         return TakeOutput();
     }
 
-    /// <summary>Frames came: what they say of the answer.</summary>
-    /// <param name="frames">Any part of them.</param>
-    /// <param name="reply">What the server is to be told.</param>
+    /// <summary>
+    /// Takes bytes from the server, and returns the part of the response that they contain, as HTTP/1.1.
+    /// </summary>
+    /// <param name="frames">The received bytes, which may end in the middle of a frame.</param>
+    /// <param name="reply">The bytes to send back to the server.</param>
     public byte[] Receive(ReadOnlySpan<byte> frames, out byte[] reply)
     {
         byte[] all = [.. _unread, .. frames];

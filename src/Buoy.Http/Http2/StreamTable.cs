@@ -1,15 +1,15 @@
 namespace Buoy.Http.Http2;
 
-/// <summary>How a stream came to its end, as far as frames that still come on it matter (RFC 9113, 5.1).</summary>
+/// <summary>Why a stream is not open. That decides how frames that arrive on it are treated (RFC 9113, 5.1).</summary>
 public enum StreamCloseState : byte
 {
-    /// <summary>It is still to come.</summary>
+    /// <summary>It has not been opened yet.</summary>
     Idle,
 
     /// <summary>Both sides ended it: nothing may follow.</summary>
     Ended,
 
-    /// <summary>It was never used, and never will be: a higher one was.</summary>
+    /// <summary>Its id was never used, and never can be, because a higher one was.</summary>
     Skipped,
 
     /// <summary>We reset it; the peer may not know that yet.</summary>
@@ -20,14 +20,15 @@ public enum StreamCloseState : byte
 }
 
 /// <summary>
-/// The streams that a client opened: those that are not closed, and what is to be known of the others. Of resets the
-/// last are kept, more than a client may have open, so that what it still sends on one that we reset is told apart.
+/// The streams that a client has opened: the open ones, and what must be known about the closed ones. It remembers the
+/// most recent resets, more than a client may have streams open, to recognize late frames on a stream that this side
+/// reset.
 /// </summary>
 public sealed class StreamTable
 {
     private const int ResetsKept = 128;
 
-    /// <summary>Numbers, with the highest bit set where the peer did it.</summary>
+    /// <summary>The ids of recently reset streams. The highest bit is set if the peer reset the stream.</summary>
     private uint[] _resets = [];
     private int _nextReset;
 
@@ -38,12 +39,15 @@ public sealed class StreamTable
 
     public List<Http2Stream> Open { get; } = [];
 
-    /// <summary>The last number that was used.</summary>
+    /// <summary>The highest stream id that has been used.</summary>
     public int Highest { get; private set; }
 
     public Http2Stream? Find(int id) => IndexOf(id) is >= 0 and var at ? Open[at] : null;
 
-    /// <summary>They are in the order of their numbers. Most frames are for a new stream, or for the oldest.</summary>
+    /// <summary>
+    /// Searches the open streams, which are sorted by id. It tries the oldest first, because most frames are for that
+    /// one or for a new stream.
+    /// </summary>
     private int IndexOf(int id)
     {
         int low = 0, high = id > Highest ? -1 : Open.Count - 1;
@@ -61,7 +65,7 @@ public sealed class StreamTable
         return -1;
     }
 
-    /// <summary>A number above all others is used: those below can be used no more.</summary>
+    /// <summary>Records a new highest id. Lower ids can no longer be used.</summary>
     public void Use(int id)
     {
         if (id > Highest + 2)
@@ -73,8 +77,10 @@ public sealed class StreamTable
         Highest = id;
     }
 
-    /// <param name="stream">It is closed.</param>
-    /// <param name="resetByPeer">Who reset it; null = nobody, both sides had ended.</param>
+    /// <param name="stream">The stream to close.</param>
+    /// <param name="resetByPeer">
+    /// True if the peer reset it, false if this side did, and null if both sides ended it normally.
+    /// </param>
     public void Close(Http2Stream stream, bool? resetByPeer)
     {
         stream.IsClosed = true;
@@ -97,7 +103,9 @@ public sealed class StreamTable
         _nextReset = _nextReset + 1 == 2 * ResetsKept ? ResetsKept : _nextReset + 1;
     }
 
-    /// <summary>The peer resets a stream as well that we had reset: nothing more can be on its way.</summary>
+    /// <summary>
+    /// Called when the peer also resets a stream that this side had reset. No more frames for it can then be in flight.
+    /// </summary>
     public void NotePeersReset(int id)
     {
         int at = Array.IndexOf(_resets, (uint)id);
@@ -107,7 +115,7 @@ public sealed class StreamTable
         }
     }
 
-    /// <summary>Of a stream that is not open.</summary>
+    /// <summary>Returns the state of a stream that is not open.</summary>
     public StreamCloseState PastOf(int id)
     {
         if (id > Highest || (id & 1) == 0)

@@ -9,7 +9,7 @@ public sealed class ControlStreams
     /// <summary>Three are needed. The others are for types that clients send to see that they are ignored.</summary>
     public const int MaxStreams = 16;
 
-    /// <summary>In a GOAWAY: open no more requests, but all that are on their way are served.</summary>
+    /// <summary>The stream id for a GOAWAY that forbids new requests, but lets all those in flight be served.</summary>
     public const long AnyRequest = (1L << 62) - 4;
 
     private const int Control = 0, Push = 1, Encoder = 2, Decoder = 3, MaxSettings = 64;
@@ -22,7 +22,7 @@ public sealed class ControlStreams
     private bool _hasSettings, _inCancellation;
     private long _pushLimit, _goAway = long.MaxValue;
 
-    /// <summary>The stream's type, and SETTINGS. Returns the bytes written.</summary>
+    /// <summary>Writes the start of the control stream: its type, and SETTINGS. Returns the bytes written.</summary>
     public static int WriteOpening(Span<byte> into, int longestSection)
     {
         const byte MaxFieldSectionSize = 6;
@@ -39,8 +39,8 @@ public sealed class ControlStreams
     }
 
     /// <summary>Takes a stream's next bytes. Any error ends the connection.</summary>
-    /// <param name="last">The stream ends with them, or was reset.</param>
-    /// <param name="idle">Counts what made work and carried nothing.</param>
+    /// <param name="last">Whether the stream ends with these bytes, or was reset.</param>
+    /// <param name="idle">Is incremented for input that costs work but carries no request.</param>
     public Http3Error Read(long stream, ReadOnlySpan<byte> input, bool last, ref int idle)
     {
         var state = _streams.GetValueOrDefault(stream);
@@ -66,7 +66,7 @@ public sealed class ControlStreams
         {
             Control => ReadControl(input, ref idle),
 
-            // It may only set the table's capacity to 0.
+            // The encoder stream may only set the table's capacity to 0.
             Encoder when input.ContainsAnyExcept((byte)0x20) => Http3Error.EncoderStream,
             Decoder => ReadDecoder(input),
             _ => Http3Error.None,
@@ -80,7 +80,10 @@ public sealed class ControlStreams
         return error;
     }
 
-    /// <summary>We insert nothing, so nothing can be acknowledged. Only cancellations remain (RFC 9204, 4.4).</summary>
+    /// <summary>
+    /// Checks the QPACK decoder stream. This side inserts no table entries, so the only valid instruction is a stream
+    /// cancellation (RFC 9204, 4.4).
+    /// </summary>
     private Http3Error ReadDecoder(ReadOnlySpan<byte> input)
     {
         foreach (byte next in input)
@@ -142,7 +145,7 @@ public sealed class ControlStreams
         var names = new HashSet<long>();
         for (int i = 0; i < _numbers.Count; i += 2)
         {
-            // Those of HTTP/2 are forbidden (RFC 9114, 7.2.4.1).
+            // The settings that only HTTP/2 has are forbidden (RFC 9114, 7.2.4.1), and so are duplicates.
             if (_numbers[i] is 0 or (>= 2 and <= 5) || !names.Add(_numbers[i]))
             {
                 return Http3Error.Settings;

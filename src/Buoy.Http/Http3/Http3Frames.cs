@@ -3,7 +3,7 @@ namespace Buoy.Http.Http3;
 /// <summary>RFC 9114, 8.1, and RFC 9204, 6.</summary>
 public enum Http3Error
 {
-    /// <summary>No code of the protocol: all is well.</summary>
+    /// <summary>Success. Unlike the others, this is not a code of the protocol.</summary>
     None = 0,
     NoError = 0x100,
     Internal = 0x102,
@@ -31,10 +31,12 @@ public static class Http3Frames
 {
     public const int Data = 0, Headers = 1, CancelPush = 3, Settings = 4, GoAway = 7, MaxPushId = 13;
 
-    /// <summary>Of a type below 64 and any length.</summary>
+    /// <summary>The longest frame header, for a type below 64 and any length.</summary>
     public const int MaxHeader = 9;
 
-    /// <summary>Other types are skipped. These include the ones that only HTTP/2 has, which are errors.</summary>
+    /// <summary>
+    /// Whether a frame type must not be skipped. That includes the types that only HTTP/2 has, which are errors.
+    /// </summary>
     public static bool IsKnown(long type) => type is <= 9 or MaxPushId;
 
     /// <summary>Returns the bytes written.</summary>
@@ -53,7 +55,7 @@ public struct VarInt
 
     public readonly bool IsPartial => _missing > 0;
 
-    /// <summary>False if the input ends first. The next call then continues.</summary>
+    /// <summary>Reads the integer. Returns false if the input ends first; the next call then continues.</summary>
     public bool Read(scoped ref ReadOnlySpan<byte> input, out long value)
     {
         while (!input.IsEmpty)
@@ -97,11 +99,11 @@ public struct FrameReader
     /// <summary>Bytes of the frame that are still to come.</summary>
     public long Left { get; private set; }
 
-    /// <summary>The stream may end here.</summary>
+    /// <summary>Whether no frame is partly read, so that the stream may end here.</summary>
     public readonly bool IsBetweenFrames => Left == 0 && !_hasType && !_number.IsPartial;
 
-    /// <summary>Takes the next piece of a payload. False if the input is used up.</summary>
-    /// <param name="begins">It is the frame's first piece. Only that one can be empty.</param>
+    /// <summary>Reads the next piece of a payload. Returns false if the input is used up.</summary>
+    /// <param name="begins">Whether it is the frame's first piece. Only that one can be empty.</param>
     public bool Next(scoped ref ReadOnlySpan<byte> input, out ReadOnlySpan<byte> piece, out bool begins)
     {
         piece = default;

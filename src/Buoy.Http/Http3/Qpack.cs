@@ -58,7 +58,7 @@ public static class Qpack
         return (byte)((name.Length * 31) + (name[0] * 7) + name[^1]);
     }
 
-    /// <summary>Takes a section's prefix. False if it is cut short or needs a dynamic table.</summary>
+    /// <summary>Reads a section's prefix. Returns false if it is truncated or needs a dynamic table.</summary>
     public static bool ReadPrefix(ref ReadOnlySpan<byte> section)
     {
         if (section is not [0, < 0x80, ..])
@@ -70,7 +70,9 @@ public static class Qpack
         return HpackDecoder.Number(ref section, 7, out _);
     }
 
-    /// <summary>Takes the next field of a section that is not empty. False if it cannot be decoded.</summary>
+    /// <summary>
+    /// Reads the next field of a section, which must not be empty. Returns false if the field cannot be decoded.
+    /// </summary>
     /// <param name="scratch">For Huffman-coded strings: thirteen eighths of the section's length.</param>
     public static bool Read(
         scoped ref ReadOnlySpan<byte> section, Span<byte> scratch, out ReadOnlySpan<byte> name,

@@ -12,10 +12,10 @@ public sealed class RequestReader(Http2Scratch tools)
     private FrameReader _frames;
     private bool _hasTrailers;
 
-    /// <summary>Bytes that Content-Length still promises; -1 = there is none.</summary>
+    /// <summary>The bytes that are still to come according to Content-Length, or -1 if the length is unknown.</summary>
     private long _promised;
 
-    /// <summary>The packed headers, then the body. The owner removes what it has passed on.</summary>
+    /// <summary>The packed headers, followed by the body. The caller removes what it has forwarded.</summary>
     public ByteQueue Message { get; } = new(tools.Spare);
 
     public ByteQueue Trailers { get; } = new(tools.Spare);
@@ -25,10 +25,10 @@ public sealed class RequestReader(Http2Scratch tools)
     /// <summary>The headers do not fit the buffer. The rest of the stream is discarded.</summary>
     public bool IsTooLong { get; private set; }
 
-    /// <summary>The request is whole.</summary>
+    /// <summary>Whether the whole request has been received.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>Of the body so far.</summary>
+    /// <summary>The number of body bytes received so far.</summary>
     public long BodyLength { get; private set; }
 
     public bool IsHead { get; private set; }
@@ -37,11 +37,11 @@ public sealed class RequestReader(Http2Scratch tools)
 
     public bool IsSecure { get; private set; }
 
-    /// <summary>These end only their stream. All others end the connection.</summary>
+    /// <summary>Whether an error resets only its stream. All other errors close the connection.</summary>
     public static bool IsOfStream(Http3Error error) => error is Http3Error.Message or Http3Error.RequestIncomplete;
 
     /// <summary>Takes the stream's next bytes. It must not be called again after an error.</summary>
-    /// <param name="last">The stream ends with them.</param>
+    /// <param name="last">Whether the stream ends with these bytes.</param>
     /// <param name="idle">Counts the frames that carried nothing.</param>
     public Http3Error Read(ReadOnlySpan<byte> input, bool last, ref int idle)
     {
@@ -170,14 +170,17 @@ public sealed class RequestReader(Http2Scratch tools)
         return Http3Error.None;
     }
 
-    /// <summary>Long headers get a response. For trailers it is too late.</summary>
+    /// <summary>
+    /// Handles a section that is too long. Headers get an error response; for trailers it is too late, so the stream is
+    /// reset.
+    /// </summary>
     private Http3Error RefuseLong()
     {
         IsTooLong = !HasHeaders;
         return IsTooLong ? Http3Error.None : Http3Error.Message;
     }
 
-    /// <summary>Ready for another stream.</summary>
+    /// <summary>Resets the reader for another stream.</summary>
     public void Clear()
     {
         _section.Clear();

@@ -1,6 +1,6 @@
 namespace Buoy.Linux.Corosync;
 
-/// <summary>libcfg: what is asked of the real Corosync itself (corosync-cfgtool(8)).</summary>
+/// <summary>Administrative requests to a running Corosync, through libcfg (corosync-cfgtool(8)).</summary>
 public static unsafe class CfgSession
 {
     /// <summary>corosync-cfgtool -R: every corosync of the cluster reads its corosync.conf again.</summary>

@@ -14,7 +14,7 @@ public sealed unsafe class CmapSession : IDisposable
 
     private CmapSession(ulong handle) => _handle = handle;
 
-    /// <summary>Connects to a map: the configuration's, or the statistics'.</summary>
+    /// <summary>Connects to the configuration map, or to the statistics map.</summary>
     public static CmapSession? TryOpen(bool statistics, out CorosyncStatus status)
     {
         if (s_functions.Fault is { } fault)
@@ -28,7 +28,7 @@ public sealed unsafe class CmapSession : IDisposable
         return status == CorosyncStatus.Ok ? new CmapSession(handle) : null;
     }
 
-    /// <summary>A value as text, whatever its type; null where the key is absent.</summary>
+    /// <summary>Returns a value as text, whatever its type, or null if the key is absent.</summary>
     public string? Get(string key)
     {
         byte* name = stackalloc byte[MaxName];

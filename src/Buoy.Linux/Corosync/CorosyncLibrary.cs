@@ -3,24 +3,25 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux.Corosync;
 
 /// <summary>
-/// A shared library of Corosync, looked for when it is first needed: the program starts, and says what is missing,
-/// where Corosync is not installed.
+/// A shared library of Corosync, which is loaded when it is first needed. So the program still starts if Corosync is
+/// not installed, and can say what is missing.
 /// </summary>
 internal sealed class CorosyncLibrary(string name)
 {
     private bool _isOld;
     private readonly Lazy<nint> _handle = new(() => NativeLibrary.TryLoad(name, out nint h) ? h : 0);
 
-    /// <summary>True where it could be loaded.</summary>
+    /// <summary>Whether the library could be loaded.</summary>
     public bool Present => _handle.Value != 0;
 
     /// <summary>
-    /// "libquorum.so.5 has no quorum_initialize": the newest thing that a library too old for us lacks.
+    /// Describes the last function that was missing from a library that is too old, such as "libquorum.so.5 has no
+    /// quorum_initialize".
     /// </summary>
     public static string? MissingSymbol { get; private set; }
 
     /// <summary>
-    /// Address of a function; 0 in a library that is missing, or too old for us: <see cref="Fault"/> tells.
+    /// The address of a function, or 0 if the library is missing or too old. <see cref="Fault"/> says which.
     /// </summary>
     public nint this[string function]
     {
@@ -38,7 +39,9 @@ internal sealed class CorosyncLibrary(string name)
         }
     }
 
-    /// <summary>Why the library cannot be used; null: it can. To be asked when all functions were looked up.</summary>
+    /// <summary>
+    /// Why the library cannot be used, or null if it can. Read it after all functions have been looked up.
+    /// </summary>
     public CorosyncStatus? Fault
     {
         get

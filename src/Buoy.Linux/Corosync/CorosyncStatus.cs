@@ -3,13 +3,15 @@ namespace Buoy.Linux.Corosync;
 /// <summary>cs_error_t of the Corosync libraries; the names as their tools print them.</summary>
 public enum CorosyncStatus
 {
-    /// <summary>Done.</summary>
+    /// <summary>The call succeeded.</summary>
     Ok = 1,
 
     /// <summary>No connection, or it broke: corosync does not run.</summary>
     Library = 2,
 
-    /// <summary>Not now: flow control, or a configuration change under way.</summary>
+    /// <summary>
+    /// The call must be retried later, because of flow control or a configuration change in progress.
+    /// </summary>
     TryAgain = 6,
 
     /// <summary>A parameter is wrong.</summary>
@@ -30,17 +32,17 @@ public enum CorosyncStatus
     /// <summary>corosync has no such service.</summary>
     NotSupported = 19,
 
-    /// <summary>The shared library is not installed (a code of ours).</summary>
+    /// <summary>The shared library is not installed. This code is Buoy's own.</summary>
     NoLibrary = -1,
 
-    /// <summary>The shared library lacks a function that is needed (a code of ours).</summary>
+    /// <summary>The shared library lacks a function that is needed. This code is Buoy's own.</summary>
     OldLibrary = -2,
 }
 
-/// <summary>Words for people.</summary>
+/// <summary>Error messages for <see cref="CorosyncStatus"/>.</summary>
 public static class CorosyncStatusText
 {
-    /// <summary>What the status means, without a dot.</summary>
+    /// <summary>Describes a status, without a final period.</summary>
     public static string Of(CorosyncStatus status) => status switch
     {
         CorosyncStatus.NoLibrary =>

@@ -19,18 +19,20 @@ public struct CpgAddress
     public uint Reason;
 }
 
-/// <summary>What a group session tells; called only inside <see cref="CpgSession.Dispatch"/>.</summary>
+/// <summary>
+/// Receives the events of a <see cref="CpgSession"/>. It is called only inside <see cref="CpgSession.Dispatch"/>.
+/// </summary>
 public interface ICpgSink
 {
     /// <summary>
-    /// A message, in agreed order with the changes. The memory is the receiver's only during the call.
+    /// Delivers a message, in agreed order with the membership changes. The span is valid only during the call.
     /// </summary>
     void OnDeliver(uint nodeId, uint processId, ReadOnlySpan<byte> message);
 
     /// <summary>The group's members changed.</summary>
     void OnGroup(ReadOnlySpan<CpgAddress> members, ReadOnlySpan<CpgAddress> left, ReadOnlySpan<CpgAddress> joined);
 
-    /// <summary>A new ring of corosync daemons, told after the group changes that it brought.</summary>
+    /// <summary>Called for a new ring of corosync daemons, after the group changes that it caused.</summary>
     void OnRing(uint rep, ulong seq, ReadOnlySpan<uint> members);
 }
 
@@ -45,7 +47,9 @@ public sealed unsafe class CpgSession : IDisposable
     private const int RingAtStart = 1;
     private static readonly Functions s_functions = new();
 
-    /// <summary>Callbacks come on the thread that dispatches, and only meanwhile.</summary>
+    /// <summary>
+    /// The sink of the session that this thread is dispatching. Callbacks come only on that thread, and only meanwhile.
+    /// </summary>
     [ThreadStatic]
     private static ICpgSink? s_dispatching;
 
@@ -82,7 +86,7 @@ public sealed unsafe class CpgSession : IDisposable
         return status == CorosyncStatus.Ok ? new CpgSession(handle, sink) : null;
     }
 
-    /// <summary>Descriptor that is readable when <see cref="Dispatch"/> has something to tell.</summary>
+    /// <summary>A descriptor that is readable when <see cref="Dispatch"/> has events to deliver.</summary>
     public int Fd
     {
         get
@@ -97,7 +101,7 @@ public sealed unsafe class CpgSession : IDisposable
         }
     }
 
-    /// <summary>Id of this node; 0 where corosync does not tell.</summary>
+    /// <summary>The id of this node, or 0 if corosync does not report it.</summary>
     public uint LocalNodeId
     {
         get
@@ -112,7 +116,7 @@ public sealed unsafe class CpgSession : IDisposable
         }
     }
 
-    /// <summary>Joins a group; the change that names this process follows through the sink.</summary>
+    /// <summary>Joins a group. The sink then gets a group change that includes this process.</summary>
     public CorosyncStatus Join(string group)
     {
         byte* name = stackalloc byte[NameSize];
@@ -128,7 +132,7 @@ public sealed unsafe class CpgSession : IDisposable
         return (CorosyncStatus)s_functions.Leave(_handle, name);
     }
 
-    /// <summary>Sends head and body as one message, in agreed order. TryAgain: flow control.</summary>
+    /// <summary>Sends head and body as one message, in agreed order. Returns TryAgain under flow control.</summary>
     public CorosyncStatus Multicast(ReadOnlySpan<byte> head, ReadOnlySpan<byte> body)
     {
         fixed (byte* h = head)
@@ -142,7 +146,8 @@ public sealed unsafe class CpgSession : IDisposable
     }
 
     /// <summary>
-    /// Tells the sink what waits; an exception of the sink is thrown here, after the library returned.
+    /// Delivers all pending events to the sink. An exception from the sink is rethrown here, after the library has
+    /// returned.
     /// </summary>
     public CorosyncStatus Dispatch()
     {

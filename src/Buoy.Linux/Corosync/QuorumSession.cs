@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux.Corosync;
 
-/// <summary>libquorum: the verdict and the ring it belongs to (quorum_overview(3)).</summary>
+/// <summary>Tracks through libquorum whether the node is quorate, and in which ring (quorum_overview(3)).</summary>
 public sealed unsafe class QuorumSession : IDisposable
 {
     private const uint DispatchAll = 2;
@@ -16,7 +16,9 @@ public sealed unsafe class QuorumSession : IDisposable
 
     private QuorumSession(ulong handle) => _handle = handle;
 
-    /// <summary>Connects and asks to be told; the present state comes with the first <see cref="Dispatch"/>.</summary>
+    /// <summary>
+    /// Connects and subscribes to changes. The current state comes with the first <see cref="Dispatch"/>.
+    /// </summary>
     public static QuorumSession? TryOpen(out CorosyncStatus status)
     {
         if (s_functions.Fault is { } fault)
@@ -45,16 +47,18 @@ public sealed unsafe class QuorumSession : IDisposable
         return session;
     }
 
-    /// <summary>False: corosync.conf names no quorum provider, and corosync calls every node quorate.</summary>
+    /// <summary>
+    /// False if corosync.conf names no quorum provider, in which case corosync considers every node quorate.
+    /// </summary>
     public bool HasProvider { get; private init; }
 
-    /// <summary>The newest verdict.</summary>
+    /// <summary>Whether the node was quorate in the latest notification.</summary>
     public bool Quorate { get; private set; }
 
-    /// <summary>Ring of the newest verdict; 0 before the first one.</summary>
+    /// <summary>The ring's sequence number in the latest notification, or 0 before the first one.</summary>
     public ulong RingSeq { get; private set; }
 
-    /// <summary>Descriptor that is readable when <see cref="Dispatch"/> has something to tell.</summary>
+    /// <summary>A descriptor that is readable when <see cref="Dispatch"/> has notifications to read.</summary>
     public int Fd
     {
         get
@@ -69,7 +73,7 @@ public sealed unsafe class QuorumSession : IDisposable
         }
     }
 
-    /// <summary>Takes what waits into <see cref="Quorate"/> and <see cref="RingSeq"/>.</summary>
+    /// <summary>Reads pending notifications into <see cref="Quorate"/> and <see cref="RingSeq"/>.</summary>
     public CorosyncStatus Dispatch()
     {
         s_dispatching = this;
@@ -107,7 +111,7 @@ public sealed unsafe class QuorumSession : IDisposable
     {
         private static CorosyncLibrary L => CorosyncLibrary.Quorum;
 
-        // Not quorum_model_initialize, which came with Corosync 3.1.0 and tells no more that is needed here.
+        // quorum_model_initialize is not used: it needs Corosync 3.1.0, and adds nothing that is needed here.
         public readonly delegate* unmanaged<ulong*, nint*, uint*, int> Initialize =
             (delegate* unmanaged<ulong*, nint*, uint*, int>)Get("quorum_initialize");
 

@@ -7,7 +7,7 @@ public sealed record VoteQuorumInfo(
     uint NodeId, int Votes, int ExpectedVotes, int HighestExpected, int TotalVotes, int Quorum,
         IReadOnlyList<string> Flags);
 
-/// <summary>libvotequorum: votes as numbers, and setting them (votequorum_overview(3)).</summary>
+/// <summary>Reads and sets the numbers of votes through libvotequorum (votequorum_overview(3)).</summary>
 public sealed unsafe class VoteQuorumSession : IDisposable
 {
     private static readonly string[] s_flags =
@@ -21,7 +21,7 @@ public sealed unsafe class VoteQuorumSession : IDisposable
 
     private VoteQuorumSession(ulong handle) => _handle = handle;
 
-    /// <summary>Connects; NotSupported or Library where votequorum is not the provider.</summary>
+    /// <summary>Connects. The status is NotSupported or Library if votequorum is not the quorum provider.</summary>
     public static VoteQuorumSession? TryOpen(out CorosyncStatus status)
     {
         if (s_functions.Fault is { } fault)
@@ -37,7 +37,9 @@ public sealed unsafe class VoteQuorumSession : IDisposable
         return status == CorosyncStatus.Ok ? new VoteQuorumSession(handle) : null;
     }
 
-    /// <summary>Votes of a node (0 = this one) and the verdict's numbers; null where it is not known.</summary>
+    /// <summary>
+    /// Returns a node's votes and the quorum's numbers, or null if they are not known. Node 0 means this node.
+    /// </summary>
     public VoteQuorumInfo? Info(uint node)
     {
         // struct votequorum_info: nine unsigned ints and char[255].

@@ -16,13 +16,16 @@ public static class AtomicFile
         Write(path, file => file.Write(Encoding.UTF8.GetBytes(text)), mode, flush);
 
     /// <param name="fill">Writes the content.</param>
-    /// <param name="mode">Holds from the first byte on, less the umask. Null: the default of new files.</param>
+    /// <param name="mode">
+    /// The file's mode, less the umask, which applies from its creation on. Null gives the default for new files.
+    /// </param>
     /// <param name="flush">
-    /// The content is on the disk before the rename. The rename itself needs <see cref="DirectorySync"/>.
+    /// Whether to sync the content to the disk before the rename. The rename itself needs <see cref="DirectorySync"/>.
     /// </param>
     public static void Write(string path, Action<FileStream> fill, UnixFileMode? mode = null, bool flush = false)
     {
-        // A leftover would keep its mode, and a link in its place would be followed.
+        // Delete a leftover temporary file first: it would keep its old mode, and a link in its place would be
+        // followed.
         string next = path + ".new";
         File.Delete(next);
         var create = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };

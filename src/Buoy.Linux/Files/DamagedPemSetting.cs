@@ -6,6 +6,6 @@ public static class DamagedPemSetting
     /// <summary>An environment variable, and its values.</summary>
     public const string Variable = "BUOY_DAMAGED_PEM", Refuse = "refuse", Accept = "accept";
 
-    /// <summary>It ends a refusal that has no other reason.</summary>
+    /// <summary>Is appended to a refusal whose only reason is a damaged PEM file.</summary>
     public const string Advice = "Repair that first. Only a start takes a damaged PEM file, without its damaged part.";
 }

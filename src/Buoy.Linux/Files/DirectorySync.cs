@@ -2,14 +2,18 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>fsync(2) of a folder: makes renames in it durable, which the class library cannot.</summary>
+/// <summary>
+/// Calls fsync(2) on a directory to make renames in it durable, which .NET's class library cannot do.
+/// </summary>
 public static partial class DirectorySync
 {
-    // Without O_DIRECTORY, whose value differs between processors: on arm64 x86's is O_DIRECT, which no folder takes.
+    // O_DIRECTORY is left out because its value differs between processors: the x86 value means O_DIRECT on arm64,
+    // which fails on a directory.
     private const int CloseOnExec = 0x80000;
 
-    /// <summary>Returns when the folder's entries are on the disk; throws <see cref="LinuxException"/> where that
-    /// fails.</summary>
+    /// <summary>
+    /// Returns once the directory's entries are on the disk. Throws <see cref="LinuxException"/> on failure.
+    /// </summary>
     public static void Sync(string directory)
     {
         int fd = open(directory, CloseOnExec);

@@ -5,7 +5,9 @@ namespace Buoy.Linux;
 /// <summary>Runs writes in order on a thread of its own, so that a disk that hangs cannot stop a loop.</summary>
 public sealed class DiskQueue : IDisposable
 {
-    /// <summary>A sound disk takes a small file within this time, and no timer of a failover minds it.</summary>
+    /// <summary>
+    /// A healthy disk writes a small file within this time, and waiting this long disturbs no timer of a failover.
+    /// </summary>
     public const int ShortMs = 50;
 
     private const int MaxWaiting = 10_000, EndMs = 2000;
@@ -25,9 +27,11 @@ public sealed class DiskQueue : IDisposable
         _thread.Start();
     }
 
-    /// <summary>False: too many writes wait, and this one is dropped.</summary>
-    /// <param name="failed">Gets the reason, on the queue's thread.</param>
-    /// <param name="waitMs">The caller waits so long for the end, unless an earlier write has not ended either.</param>
+    /// <summary>Queues a write. Returns false if too many are waiting, in which case this one is dropped.</summary>
+    /// <param name="failed">Receives the reason of a failure, on the queue's thread.</param>
+    /// <param name="waitMs">
+    /// How long to wait for the write to finish. There is no wait if an earlier write has not finished yet.
+    /// </param>
     public bool Run(Action write, Action<string> failed, int waitMs = 0)
     {
         var ended = new TaskCompletionSource();

@@ -7,7 +7,7 @@ public static partial class Disks
 {
     private const int Writable = 2, ReadOnlyFileSystem = 30;
 
-    /// <summary>The path exists, on a file system that is read-only, as after an I/O error.</summary>
+    /// <summary>Whether the path exists on a file system that is read-only, as after an I/O error.</summary>
     public static bool IsReadOnly(string path) =>
         access(path, Writable) < 0 && Marshal.GetLastPInvokeError() == ReadOnlyFileSystem;
 

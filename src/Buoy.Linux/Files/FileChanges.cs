@@ -1,25 +1,27 @@
 namespace Buoy.Linux;
 
-/// <summary>Tells what changes in folders (inotify(7)), on the loop's thread.</summary>
+/// <summary>Reports changes in directories (inotify(7)), on the loop's thread.</summary>
 public sealed class FileChanges : IDisposable
 {
     private readonly EventLoop _loop;
     private readonly Action<string> _changed;
     private readonly Inotify? _inotify;
 
-    /// <summary>In place of inotify, whose instances or watches other programs may have used up.</summary>
+    /// <summary>The fallback if other programs have used up inotify's instances or watches.</summary>
     private DirectoryPoll? _poll;
 
-    /// <param name="loop">Where changes are told.</param>
-    /// <param name="changed"> Gets the path of what was written, made, renamed or removed; the folder's own path when
-    /// it is gone itself; an empty text when changes were lost. </param>
+    /// <param name="loop">The loop on which changes are reported.</param>
+    /// <param name="changed">
+    /// Receives the path of a file that was written, created, renamed or removed. It gets the directory's own path if
+    /// that is gone, and an empty string if changes were lost.
+    /// </param>
     public FileChanges(EventLoop loop, Action<string> changed) =>
         (_loop, _changed, _inotify) = (loop, changed, Inotify.Join(loop, this));
 
-    /// <summary>By the id of their watch.</summary>
+    /// <summary>The watched directories, by the id of their watch.</summary>
     internal Dictionary<int, string> Directories { get; } = [];
 
-    /// <summary>Watches a folder; a second time changes nothing. False: there is none.</summary>
+    /// <summary>Watches a directory, if it is not watched already. Returns false if it does not exist.</summary>
     public bool Add(string directory)
     {
         if (_inotify?.Watch(directory) is >= 0 and var id)

@@ -10,19 +10,25 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     private const int WorkingDirectory = -100, EmptyPath = 0x1000, NoFollow = 0x100, WantInode = 0x100,
         WantBasics = 0x7ff;
 
-    /// <summary>struct statx in numbers of 64 bits: its size, stx_ino, and stx_dev_major with stx_dev_minor.</summary>
+    /// <summary>
+    /// The size of struct statx in 64-bit words, and the word indexes of stx_ino and of stx_dev_major with
+    /// stx_dev_minor.
+    /// </summary>
     private const int Size = 32, InodeAt = 4, DeviceAt = 17;
 
-    /// <summary>stx_size and stx_ctime.</summary>
+    /// <summary>The word indexes of stx_size and stx_ctime.</summary>
     private const int SizeAt = 5, ChangedAt = 12;
 
-    /// <summary>Null: there is no such file.</summary>
+    /// <summary>Returns null if there is no such file.</summary>
     public static FileIdentity? Of(string path) => Ask(WorkingDirectory, path, 0);
 
-    /// <summary>Null: the descriptor is not open.</summary>
+    /// <summary>Returns null if the descriptor is not open.</summary>
     public static FileIdentity? Of(int fd) => Ask(fd, "", EmptyPath);
 
-    /// <summary>Changes with a file's content or mode, and with the entries of a directory. 0: there is none.</summary>
+    /// <summary>
+    /// Returns a number that changes with a file's content or mode, or a directory's entries. It is 0 if the path does
+    /// not exist.
+    /// </summary>
     public static ulong VersionOf(string path)
     {
         ulong* reply = stackalloc ulong[Size];
@@ -34,7 +40,7 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
         return ChangeTime(reply) + (reply[InodeAt] << 32) + (reply[SizeAt] << 16);
     }
 
-    /// <summary>Of a link's target. 0 also for a pipe, a device and a missing file.</summary>
+    /// <summary>Returns a file's size, following links. It is 0 for a pipe, a device and a missing file.</summary>
     public static ulong SizeOf(string path)
     {
         ulong* reply = stackalloc ulong[Size];
@@ -47,8 +53,8 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     }
 
     /// <summary>
-    /// The ctime of a file or of a link itself, in nanoseconds since 1970. Unlike the mtime, it is new after mv and
-    /// cp -p. 0: there is no such file.
+    /// Returns the ctime of a file or of a link itself, in nanoseconds since 1970, or 0 if there is no such file.
+    /// Unlike the mtime, it is updated by mv and cp -p.
     /// </summary>
     public static long ChangeTimeOf(string path) => ChangeTimeOf(path, ofTarget: false);
 
@@ -63,7 +69,10 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
         return (long)ChangeTime(reply);
     }
 
-    /// <summary>Of a link's target. The class library takes a pipe, a socket and a device for files too.</summary>
+    /// <summary>
+    /// Whether a path is a regular file, following links. .NET's File.Exists is also true for a pipe, a socket and a
+    /// device.
+    /// </summary>
     public static bool IsRegular(string path)
     {
         const int ModeAt = 14, TypeBits = 0xf000, Regular = 0x8000;
@@ -72,7 +81,7 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
             && (((ushort*)reply)[ModeAt] & TypeBits) == Regular;
     }
 
-    /// <summary>stx_uid and stx_gid. Null: there is no such file.</summary>
+    /// <summary>Returns stx_uid and stx_gid, or null if there is no such file.</summary>
     public static (uint User, uint Group)? OwnerOf(string path)
     {
         const int WantOwner = 0x18, UserAt = 5, GroupAt = 6;

@@ -5,7 +5,9 @@ namespace Buoy.Linux;
 /// <summary>Paths, each with a number that changes when the file or directory there does.</summary>
 public sealed class FileList
 {
-    /// <summary>Formats 2 and 3 each add entries with one of these marks. Older releases skip them.</summary>
+    /// <summary>
+    /// Formats 2 and 3 each added a kind of entry that has one of these prefixes. Older releases skip such entries.
+    /// </summary>
     private const char ChecksumPrefix = '#', VariablePrefix = '$';
 
     private readonly SortedDictionary<string, ulong> _versions = new(StringComparer.Ordinal);
@@ -13,13 +15,18 @@ public sealed class FileList
 
     public IReadOnlyCollection<string> Paths => _versions.Keys;
 
-    /// <summary>Paths by the names that runtime commands have for them. They are not written.</summary>
+    /// <summary>
+    /// The paths by the names that runtime commands use for them. <see cref="Write"/> does not store these.
+    /// </summary>
     public Dictionary<string, string> Names { get; } = [];
 
     /// <summary>The environment variables that were used, with <see cref="DigestOfValue"/>.</summary>
     public Dictionary<string, ulong> Variables { get; } = [];
 
-    /// <summary>It is short, because the value may be a password. 0: the variable is not set.</summary>
+    /// <summary>
+    /// Returns a digest of a variable's value, or 0 if it is not set. The digest is short because the value may be a
+    /// password.
+    /// </summary>
     public static ulong DigestOfValue(string? value)
     {
         if (value is null)
@@ -30,13 +37,15 @@ public sealed class FileList
         return 1 + value.Aggregate(1UL, static (sum, c) => ((sum * 40503) + c) % 1_000_003);
     }
 
-    /// <summary>None has been changed, made or removed since it was added.</summary>
+    /// <summary>Whether no file has been changed, created or removed since its path was added.</summary>
     public bool IsCurrent => _versions.All(static v => FileIdentity.VersionOf(v.Key) == v.Value);
 
-    /// <summary>The same for one of its paths.</summary>
+    /// <summary>Whether one of the list's paths is unchanged since it was added.</summary>
     public bool IsCurrentAt(string path) => FileIdentity.VersionOf(path) == _versions[path];
 
-    /// <summary>Null: there is none.</summary>
+    /// <summary>
+    /// Reads a list that <see cref="Write"/> has stored. Returns null if the file is missing or unreadable.
+    /// </summary>
     public static FileList? Read(string path)
     {
         try
@@ -59,7 +68,7 @@ public sealed class FileList
         }
     }
 
-    /// <summary>Before the file is read: a change while it is read must show.</summary>
+    /// <summary>Adds a path. Call it before reading the file, so that a change during the read is noticed.</summary>
     public void Add(string path)
     {
         if (!_versions.ContainsKey(path))
@@ -72,7 +81,9 @@ public sealed class FileList
 
     public void Remove(string path) => _ = _versions.Remove(path) && _checksums.Remove(path);
 
-    /// <summary>The same for the same contents of the chosen files, on any node.</summary>
+    /// <summary>
+    /// Returns a digest of the chosen files' contents. Equal contents give the same digest on any node.
+    /// </summary>
     public ulong Digest(Func<string, bool> counts) => _checksums.Where(c => c.Value != 0 && counts(c.Key))
         .OrderBy(static c => c.Key, StringComparer.Ordinal)
         .Aggregate(0UL, static (sum, c) => unchecked((sum * 31) + c.Value));
@@ -80,7 +91,8 @@ public sealed class FileList
     public bool IsSame(FileList? other) => other is not null && _versions.SequenceEqual(other._versions);
 
     /// <summary>
-    /// The files with another content, those of both lists first. Without checksums, a touched file counts too.
+    /// Returns the files whose content differs, with those that are in both lists first. If a list has no checksums, a
+    /// file that was only touched counts too.
     /// </summary>
     public List<string> ChangedSince(FileList earlier, bool countsTouched = false)
     {
@@ -98,7 +110,9 @@ public sealed class FileList
     private static string Entry(KeyValuePair<string, ulong> file) =>
         string.Create(CultureInfo.InvariantCulture, $"{file.Value} {file.Key}\0");
 
-    /// <summary>FNV-1a, because SHA-256 would load OpenSSL into each balancer. 0: there is nothing to read.</summary>
+    /// <summary>
+    /// Returns a file's FNV-1a hash, or 0 if there is nothing to read. SHA-256 would load OpenSSL into each balancer.
+    /// </summary>
     private static ulong Checksum(string path)
     {
         const ulong Basis = 0xcbf29ce484222325, Prime = 0x100000001b3;

@@ -1,8 +1,8 @@
 namespace Buoy.Linux;
 
 /// <summary>
-/// Mode and owner of a file or directory. Accounts go by name, since their numbers differ between machines; one without
-/// a name goes by its number. Links are followed. Throws <see cref="IOException"/>.
+/// The mode and owner of a file or directory. Users and groups are kept by name, since their ids differ between
+/// machines; one without a name is kept by its id. Links are followed. Throws <see cref="IOException"/>.
 /// </summary>
 public sealed record FilePermissions(UnixFileMode Mode, string User, string Group)
 {
@@ -31,7 +31,7 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
         throw new IOException($"cannot read the owner of {path}");
     }
 
-    /// <summary>With this process as the owner.</summary>
+    /// <summary>Returns permissions with this mode, and this process's user and group as the owner.</summary>
     public static FilePermissions Own(UnixFileMode mode) => Of("/proc/self") with { Mode = mode };
 
     /// <summary>This process stands in for an account that this machine lacks. Its group gains no access.</summary>
@@ -60,7 +60,10 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
 
     private int? GroupId() => GroupIds.Of(Group);
 
-    /// <summary>Each look-up reads the account files, and thousands of certificates have the same owner.</summary>
+    /// <summary>
+    /// Briefly caches the last lookup. Each one reads the account files, and thousands of certificates may have the
+    /// same owner.
+    /// </summary>
     private sealed class LookupCache<TKey, TValue>(Func<TKey, TValue> lookUp)
         where TKey : IEquatable<TKey>
     {

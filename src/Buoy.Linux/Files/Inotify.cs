@@ -38,7 +38,9 @@ internal sealed unsafe partial class Inotify
         return shared;
     }
 
-    /// <summary>The watch's id, the same for all users of a directory; negative after a failure.</summary>
+    /// <summary>
+    /// Returns the watch's id, which is the same for all users of a directory, or a negative number on failure.
+    /// </summary>
     public int Watch(string directory) => inotify_add_watch(_fd, directory, Mask);
 
     public void Leave(FileChanges user)

@@ -28,7 +28,9 @@ public static class InputFile
         throw new IOException($"{path} is too large, expected at most {maxMebibytes} MiB");
     }
 
-    /// <summary>The runtime would report a directory as denied access.</summary>
+    /// <summary>
+    /// Opens a file. A directory gets its own error message, because .NET would report it as denied access.
+    /// </summary>
     public static StreamReader Open(string path)
     {
         if (Directory.Exists(path))

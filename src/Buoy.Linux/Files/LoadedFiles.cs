@@ -6,15 +6,16 @@ public sealed class LoadedFiles
     private readonly Dictionary<string, (ulong Checksum, long ChangedAt)> _files = [];
     private readonly string _directory = "/";
 
-    /// <summary>Of a process that no cluster has started.</summary>
+    /// <summary>Creates an empty set, for a process that was not started by the cluster.</summary>
     public LoadedFiles()
     {
     }
 
-    /// <param name="configuration">The files and directories behind <c>-f</c>.</param>
+    /// <param name="configuration">The files and directories that were given with <c>-f</c>.</param>
     public LoadedFiles(FileList list, IEnumerable<string> configuration)
     {
-        // After the clock was set back, a file of the future would beat every new command.
+        // Times are capped at the present. After the clock was set back, a file would otherwise seem newer than every
+        // new runtime command.
         long now = (DateTimeOffset.UtcNow - DateTimeOffset.UnixEpoch).Ticks * 100;
         _directory = Environment.CurrentDirectory;
         foreach (string path in list.Paths)
@@ -35,10 +36,12 @@ public sealed class LoadedFiles
             list.Paths.Where(IsNamed).Select(path => _files[path].ChangedAt).DefaultIfEmpty().Max());
     }
 
-    /// <summary>Of all configuration files together. Times are nanoseconds since 1970.</summary>
+    /// <summary>
+    /// The combined checksum and latest change of all configuration files. The time is in nanoseconds since 1970.
+    /// </summary>
     public (ulong Checksum, long ChangedAt) Configuration { get; }
 
-    /// <summary>Zeros: no such file was loaded.</summary>
+    /// <summary>Returns a file's checksum and time, or zeros if no such file was loaded.</summary>
     public (ulong Checksum, long ChangedAt) Find(string path) =>
         path.Contains('\0') ? default : _files.GetValueOrDefault(FullPath(path));
 

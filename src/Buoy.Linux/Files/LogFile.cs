@@ -4,9 +4,9 @@ using System.Text;
 namespace Buoy.Linux;
 
 /// <summary>
-/// A log file as logrotate(8) wants it: each line goes to the end of what the file has then (O_APPEND, which the class
-/// library does not use), so that one that was copied and cut to nothing begins anew; and one that was renamed or
-/// removed is left, for a new one of the same name, without anybody having to say so.
+/// A log file that works with logrotate(8). Each line is written at the file's current end (O_APPEND, which .NET's
+/// class library does not use), so a file that was copied and truncated starts again from the top. If the file was
+/// renamed or removed, a new one of the same name is opened, without any signal.
 /// </summary>
 public sealed unsafe partial class LogFile : IDisposable
 {
@@ -18,7 +18,7 @@ public sealed unsafe partial class LogFile : IDisposable
     private FileIdentity _file;
 
     /// <summary>
-    /// Opens it, and makes it and its folder where they are missing. Throws what <see cref="WriteLine"/> does.
+    /// Opens the file, and creates it and its directory if they are missing. It throws as <see cref="WriteLine"/> does.
     /// </summary>
     public LogFile(string path)
     {
@@ -27,8 +27,8 @@ public sealed unsafe partial class LogFile : IDisposable
     }
 
     /// <summary>
-    /// Writes a line. Throws <see cref="LinuxException"/>, or IOException and UnauthorizedAccessException for the
-    /// folder.
+    /// Writes a line. Throws <see cref="LinuxException"/>, or IOException or UnauthorizedAccessException if the
+    /// directory cannot be created.
     /// </summary>
     public void WriteLine(string line)
     {

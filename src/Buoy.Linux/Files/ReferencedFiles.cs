@@ -1,16 +1,19 @@
 namespace Buoy.Linux;
 
 /// <summary>
-/// Reads the files that a configuration names, and notes each one, also those that it only looked for. So the list is
-/// exact, whatever keyword named a file. With a staging directory it shows files that are not installed yet in place of
-/// the real ones. Outside <see cref="Record"/> these are plain file operations.
+/// Reads the files that a configuration names, and records each one, including those that were only checked for. So the
+/// list is exact, whichever keyword named a file. With a staging directory, files that are not installed yet are read
+/// in place of the real ones. Outside <see cref="Record"/> these are plain file operations.
 /// </summary>
 public static class ReferencedFiles
 {
-    /// <summary>A balancer's variables: where it writes its <see cref="FileList"/>; the staging directory.</summary>
+    /// <summary>
+    /// A balancer's environment variables: the path at which it writes its <see cref="FileList"/>, and the staging
+    /// directory.
+    /// </summary>
     public const string ListVariable = "BUOY_FILE_LIST", StagingVariable = "BUOY_STAGING";
 
-    /// <summary>Ends the name of a staged file that says: this one will not be there.</summary>
+    /// <summary>The suffix of a staged marker file, which means that the file of that name will not exist.</summary>
     public const string Absent = ".buoy-absent";
 
     [ThreadStatic]
@@ -19,7 +22,7 @@ public static class ReferencedFiles
     [ThreadStatic]
     private static string? _staging;
 
-    /// <param name="staging">A tree with the same paths as the root; null: none.</param>
+    /// <param name="staging">A directory tree with the same paths as the root, or null for none.</param>
     public static T Record<T>(FileList into, string? staging, Func<T> load)
     {
         _list = into;

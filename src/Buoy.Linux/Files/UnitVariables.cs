@@ -7,7 +7,10 @@ public static partial class UnitVariables
 {
     public const string BalancerFile = "/etc/default/haproxy";
 
-    /// <summary>Those of haproxy.service. haproxy.cfg may use them, also in rules that deny.</summary>
+    /// <summary>
+    /// Returns the environment variables of haproxy.service. haproxy.cfg may use them, even in rules that deny
+    /// requests.
+    /// </summary>
     public static Dictionary<string, string> OfBalancer() => OfUnit(
         from unit in (string[])["haproxy", "buoy-balancer"]
         let directory = $"/etc/systemd/system/{unit}.service.d"
@@ -16,8 +19,10 @@ public static partial class UnitVariables
         select Text(file),
         [BalancerFile, "/etc/sysconfig/haproxy"]);
 
-    /// <param name="dropIns">Their texts. What a file sets wins over their <c>Environment</c>.</param>
-    /// <param name="files">Those that the unit itself names.</param>
+    /// <param name="dropIns">
+    /// The texts of the unit's drop-ins. A variable from an environment file overrides their <c>Environment</c>.
+    /// </param>
+    /// <param name="files">The environment files that the unit itself names.</param>
     public static Dictionary<string, string> OfUnit(IEnumerable<string> dropIns, List<string> files)
     {
         Dictionary<string, string> direct = [];
@@ -48,7 +53,10 @@ public static partial class UnitVariables
         return Read([.. files]).UnionBy(direct, static v => v.Key).ToDictionary();
     }
 
-    /// <summary>The last assignment counts. A file that is missing, or only for root, has none.</summary>
+    /// <summary>
+    /// Reads environment files, in which the last assignment wins. A file that is missing or unreadable counts as
+    /// empty.
+    /// </summary>
     public static Dictionary<string, string> Read(string[] files) => Enumerable.Reverse(files)
         .SelectMany(static file => Parse(Text(file))).DistinctBy(static v => v.Key).ToDictionary();
 
@@ -76,7 +84,7 @@ public static partial class UnitVariables
         return all;
     }
 
-    /// <param name="part">It has its opening quote, but not the closing one.</param>
+    /// <param name="part">A quoted part with its opening quote, but without the closing one.</param>
     private static string Unquote(string part) => part[0] == '"' ? QuotedEscape().Replace(part[1..], "$1") : part[1..];
 
     /// <summary>Quoted parts may follow each other. One that is not closed takes the rest of the file.</summary>

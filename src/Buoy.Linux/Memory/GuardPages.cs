@@ -4,18 +4,23 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// Memory for tests. Each block ends at a protected page, so one byte too many ends the process. A freed block is
-/// overwritten or unmapped.
+/// An allocator for tests. Each block ends at a protected page, so an overrun by one byte crashes the process. A freed
+/// block is overwritten or unmapped.
 /// </summary>
 public static unsafe partial class GuardPages
 {
-    /// <summary>Fills freed memory. Eight of them are no valid pointer, and four are a negative length.</summary>
+    /// <summary>
+    /// The byte that fills freed memory. Eight of them make an invalid pointer, and four a negative length.
+    /// </summary>
     public const byte Freed = 0xDD;
 
     /// <summary>Each block takes two of the 65,530 mappings that Linux allows by default.</summary>
     private const int MaxBlocks = 20_000;
 
-    /// <summary>Freed blocks of one page are used again, oldest first: fuzzers would wait for the kernel.</summary>
+    /// <summary>
+    /// Freed one-page blocks are reused, oldest first, once there are more than this many. Otherwise fuzzers would
+    /// spend their time in mmap.
+    /// </summary>
     private const int Quarantine = 256;
 
     private const int ReadWrite = 3, PrivateAnonymous = 0x22, CacheLine = 64;
@@ -99,7 +104,7 @@ public static unsafe partial class GuardPages
         throw new InsufficientMemoryException();
     }
 
-    /// <summary>At their full size from the start, because tests count what a request allocates.</summary>
+    /// <summary>The collections start at their full capacity, because tests count what a request allocates.</summary>
     private static class BlockRegistry
     {
         public static readonly Dictionary<nint, nuint> Sizes = new(MaxBlocks);

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Buoy.Linux;
 
 /// <summary>
-/// One received message of any netlink protocol (netlink(7)), and the reading of attributes. No length is trusted: one
-/// that does not fit ends the reading.
+/// One received message of any netlink protocol (netlink(7)), with methods that read attributes. No length is trusted:
+/// reading stops at one that does not fit.
 /// </summary>
 public readonly ref struct NetlinkFrame
 {
@@ -26,10 +26,10 @@ public readonly ref struct NetlinkFrame
 
     public ReadOnlySpan<byte> Body => _bytes[HeaderBytes..];
 
-    /// <summary>It belongs to a dump during which something changed.</summary>
+    /// <summary>Whether the message belongs to a dump during which something changed.</summary>
     public bool IsInterrupted => (BinaryPrimitives.ReadUInt16LittleEndian(_bytes[6..]) & DumpInterrupted) != 0;
 
-    /// <summary>The errno(3) of an acknowledgement, 0 for success. Null: it is another message.</summary>
+    /// <summary>The errno(3) of an acknowledgement, which is 0 for success, or null for any other message.</summary>
     public int? Errno
     {
         get
@@ -43,7 +43,10 @@ public readonly ref struct NetlinkFrame
         }
     }
 
-    /// <summary>Takes the next message off a datagram. False leaves <paramref name="rest"/> as it is.</summary>
+    /// <summary>
+    /// Takes the next message off a datagram. If there is none, it returns false and leaves <paramref name="rest"/>
+    /// unchanged.
+    /// </summary>
     public static bool Next(scoped ref ReadOnlySpan<byte> rest, out NetlinkFrame frame)
     {
         int length = rest.Length < HeaderBytes ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest);
@@ -75,7 +78,7 @@ public readonly ref struct NetlinkFrame
         return true;
     }
 
-    /// <summary>The value of the first attribute of a type. Empty: there is none.</summary>
+    /// <summary>Returns the value of the first attribute of a type, or an empty span if there is none.</summary>
     public static ReadOnlySpan<byte> Attribute(ReadOnlySpan<byte> attributes, ushort type)
     {
         while (NextAttribute(ref attributes, out ushort found, out var value))

@@ -24,8 +24,8 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     public int Fd { get; private set; }
 
     /// <summary>
-    /// Opens a socket. With <paramref name="groups"/> it is non-blocking and hears the kernel's notices; without, it is
-    /// for requests, and a receive waits at most one second.
+    /// Opens a socket. With <paramref name="groups"/> it is non-blocking and receives the kernel's notifications.
+    /// Without them it is for requests, and a receive waits at most one second.
     /// </summary>
     public static NetlinkSocket Open(uint groups = 0) => OpenAs(Route, groups);
 
@@ -36,7 +36,7 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     public static NetlinkSocket OpenNetfilter() => OpenAs(Netfilter, 0);
 
     /// <summary>
-    /// Opens a socket that tells of this namespace's sockets (NETLINK_SOCK_DIAG, sock_diag(7)); a receive waits at most
+    /// Opens a socket for listing this namespace's sockets (NETLINK_SOCK_DIAG, sock_diag(7)); a receive waits at most
     /// one second. Throws <see cref="LinuxException"/>.
     /// </summary>
     public static NetlinkSocket OpenSocketDiagnosis() => OpenAs(SocketDiagnosis, 0);
@@ -44,15 +44,21 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     /// <summary>Opens one for IPsec (NETLINK_XFRM), as <see cref="Open"/> does for routes.</summary>
     public static NetlinkSocket OpenIpsec(uint groups = 0) => OpenAs(Xfrm, groups);
 
-    /// <summary>Gets the notices about interfaces and addresses. Those of thousands of containers can wait.</summary>
+    /// <summary>
+    /// Opens a socket for notifications about interfaces and addresses. Its buffer holds those of thousands of
+    /// containers.
+    /// </summary>
     public static NetlinkSocket OpenLinkNotices() => OpenAs(Route, GroupInterfaces).Keeping(SoRcvBufForce, 32 << 20);
 
-    /// <summary>Its <see cref="Discard"/> tells whether a route may have changed. It keeps hardly a notice.</summary>
+    /// <summary>
+    /// Opens a socket whose <see cref="Discard"/> shows whether a route may have changed. Its buffer is as small as
+    /// possible.
+    /// </summary>
     public static NetlinkSocket OpenChangeFlag() => OpenAs(Route, GroupInterfaces | GroupRoutes).Keeping(SoRcvBuf, 1);
 
     /// <summary>
-    /// Opens a non-blocking socket that hears when a route of the table "local" or 198 was removed, and of no other
-    /// route. Throws <see cref="LinuxException"/>.
+    /// Opens a non-blocking socket that is notified only when a route is removed from the table "local" or 198. Throws
+    /// <see cref="LinuxException"/>.
     /// </summary>
     public static NetlinkSocket OpenLocalRouteNotices()
     {
@@ -128,8 +134,9 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     }
 
     /// <summary>
-    /// Receives one datagram (one or more messages). 0: nothing there (or nothing came for a second). -1: the kernel
-    /// dropped notices because we read too slowly; the caller must look at everything afresh.
+    /// Receives one datagram of one or more messages, and returns its length. Returns 0 if nothing is there, or nothing
+    /// came for a second. Returns -1 if the kernel dropped notifications because they were read too slowly; the caller
+    /// must then read all state again.
     /// </summary>
     public int Receive(Span<byte> buffer)
     {
@@ -161,7 +168,7 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
         }
     }
 
-    /// <summary>Drops all that waits. False: nothing did.</summary>
+    /// <summary>Drops all pending messages. Returns false if there were none.</summary>
     public bool Discard()
     {
         int count = 0;

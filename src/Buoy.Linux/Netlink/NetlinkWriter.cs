@@ -27,7 +27,7 @@ public sealed class NetlinkWriter
     /// <summary>What follows the header of the newest message. It is valid until something is added.</summary>
     public Span<byte> Body => Bytes[(_message + NetlinkFrame.HeaderBytes)..];
 
-    /// <summary>All that is written.</summary>
+    /// <summary>All bytes written so far.</summary>
     public Span<byte> Bytes => CollectionsMarshal.AsSpan(_bytes);
 
     /// <summary>Gives the messages of a finished batch new sequence numbers, counting on from the given one.</summary>

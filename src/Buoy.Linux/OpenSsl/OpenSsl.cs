@@ -6,21 +6,26 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// The functions of OpenSSL 3 that the room Buoy.Tls is made of. Both libraries are loaded by the first call, so that
-/// the program runs without them until a configuration asks for TLS.
+/// The functions of OpenSSL 3 that the project Buoy.Tls is built on. Both libraries are loaded by the first call, so
+/// that the program runs without them until a configuration asks for TLS.
 /// </summary>
 internal static unsafe partial class OpenSsl
 {
     /// <summary>The files, which the distributions' packages install under these names.</summary>
     public const string Ssl = "libssl.so.3", Crypto = "libcrypto.so.3";
 
-    /// <summary>SSL_get_error: more records are needed; an orderly end.</summary>
+    /// <summary>
+    /// Results of SSL_get_error: more input is needed, and the peer has closed the TLS connection cleanly.
+    /// </summary>
     public const int ErrorWantRead = 2, ErrorZeroReturn = 6;
 
-    /// <summary>SSL_CTX_ctrl and SSL_ctrl: bounds of the protocol version.</summary>
+    /// <summary>Commands of SSL_CTX_ctrl and SSL_ctrl that set the lowest and highest protocol version.</summary>
     public const int SetMinVersion = 123, SetMaxVersion = 124;
 
-    /// <summary>SSL_CTX_ctrl: behaviour, session cache, ticket keys (they are 80 bytes), groups, chain.</summary>
+    /// <summary>
+    /// Commands of SSL_CTX_ctrl that set the mode, the session cache, the ticket keys (80 bytes), the groups and the
+    /// chain.
+    /// </summary>
     public const int SetMode = 33, SetCacheSize = 42, SetCacheMode = 44, SetTicketKeys = 59, SetGroups = 92,
         SetChain = 88;
 
@@ -30,22 +35,25 @@ internal static unsafe partial class OpenSsl
     /// <summary>SSL_CTX_callback_ctrl: the callbacks for server names, and for the certificate's status.</summary>
     public const int SetServerNameCallback = 53, SetStatusCallback = 63;
 
-    /// <summary>SSL_ctrl: the answer to who asks for the status.</summary>
+    /// <summary>The command of SSL_ctrl that sets the OCSP response to staple.</summary>
     public const int SetOcspResponse = 71;
 
-    /// <summary>SSL_ctrl: the name that the server is asked for.</summary>
+    /// <summary>The command of SSL_ctrl that sets the server name to send (SNI).</summary>
     public const int SetServerName = 55;
 
     /// <summary>X509_V_ERR_HOSTNAME_MISMATCH.</summary>
     public const long HostNameMismatch = 62;
 
-    /// <summary>OPENSSL_init_ssl: no clean-up at exit, where other threads may still be in a handshake.</summary>
+    /// <summary>
+    /// An option of OPENSSL_init_ssl that turns off the clean-up at exit, when other threads may still be in a
+    /// handshake.
+    /// </summary>
     public const ulong InitNoAtExit = 0x80000;
 
     [LibraryImport(Ssl)]
     public static partial int OPENSSL_init_ssl(ulong options, nint settings);
 
-    /// <param name="what">6 = the version alone.</param>
+    /// <param name="what">Selects the text. With 6 it is only the version number.</param>
     [LibraryImport(Crypto)]
     public static partial byte* OpenSSL_version(int what);
 

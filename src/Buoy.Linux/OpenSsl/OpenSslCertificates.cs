@@ -2,10 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>The functions of OpenSSL 3 on certificates and keys; as <see cref="OpenSsl"/>.</summary>
+/// <summary>The functions of OpenSSL 3 for certificates and keys, loaded like those of <see cref="OpenSsl"/>.</summary>
 internal static unsafe partial class OpenSslCertificates
 {
-    /// <summary>The names of <see cref="EVP_PKEY_is_a"/>, and kinds of names in a certificate.</summary>
+    /// <summary>The names of key types, as <see cref="EVP_PKEY_is_a"/> takes them.</summary>
     public const string Rsa = "RSA", Ec = "EC", Dh = "DH", Dsa = "DSA";
 
     [LibraryImport(OpenSsl.Crypto)]

@@ -2,10 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>The functions of OpenSSL 3 that ask for a certificate's status, and check the answer.</summary>
+/// <summary>The functions of OpenSSL 3 that build an OCSP request and verify the response.</summary>
 internal static unsafe partial class OpenSslOcsp
 {
-    /// <summary>OCSP_TRUSTOTHER and OCSP_NOEXPLICIT: the issuer signs, or one whom it named for that.</summary>
+    /// <summary>
+    /// OCSP_TRUSTOTHER and OCSP_NOEXPLICIT: the response must be signed by the issuer, or by a responder that it has
+    /// delegated to.
+    /// </summary>
     public const nuint OfIssuer = 0x200 | 0x20;
 
     /// <summary>X509_V_FLAG_PARTIAL_CHAIN: the issuer need not be a root.</summary>

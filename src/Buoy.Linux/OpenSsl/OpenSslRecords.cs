@@ -3,24 +3,26 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// The functions of OpenSSL 3 for connections whose bytes the caller moves, and for the server's side; as
-/// <see cref="OpenSsl"/>. Calls that may call back leave the runtime's managed mode; small ones need not.
+/// The functions of OpenSSL 3 for connections whose I/O the caller does itself, and for the server side, loaded like
+/// those of <see cref="OpenSsl"/>. Calls that may call back need a GC transition; short ones skip it.
 /// </summary>
 internal static unsafe partial class OpenSslRecords
 {
-    /// <summary>BIO_set_flags: nothing there, ask again for reading.</summary>
+    /// <summary>
+    /// Flags for BIO_set_flags: the read must be retried because no data is there, and the mask of all retry flags.
+    /// </summary>
     public const int RetryRead = 1 | 8, RetryAny = 15;
 
-    /// <summary>The types of a BIO of one's own: BIO_TYPE_SOURCE_SINK and a free number.</summary>
+    /// <summary>The type of a custom BIO: BIO_TYPE_SOURCE_SINK and an unused number.</summary>
     public const int OwnType = 0x400 | 100;
 
     /// <summary>BIO_ctrl: flush.</summary>
     public const int Flush = 11;
 
-    /// <summary>What a callback for the hello says: go on; end with the alert.</summary>
+    /// <summary>The results of a ClientHello callback: continue the handshake, or abort it with an alert.</summary>
     public const int HelloGoesOn = 1, HelloEnds = 0;
 
-    /// <summary>TLSEXT_TYPE_server_name, and others of a hello.</summary>
+    /// <summary>The types of the ClientHello extensions server_name and signature_algorithms.</summary>
     public const uint ServerNameExtension = 0, SignaturesExtension = 13;
 
     [LibraryImport(OpenSsl.Ssl)]

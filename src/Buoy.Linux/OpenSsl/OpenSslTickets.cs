@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>The functions of OpenSSL 3 that seal session tickets; as <see cref="OpenSsl"/>.</summary>
+/// <summary>
+/// The functions of OpenSSL 3 that encrypt and authenticate session tickets, loaded like those of
+/// <see cref="OpenSsl"/>.
+/// </summary>
 internal static unsafe partial class OpenSslTickets
 {
     [LibraryImport(OpenSsl.Ssl)]
@@ -31,7 +34,7 @@ internal static unsafe partial class OpenSslTickets
         public readonly nuint ReturnSize = 0;
     }
 
-    /// <summary>Makes a context for HMAC-SHA256 with a key.</summary>
+    /// <summary>Sets up a MAC context for HMAC-SHA256 with a key.</summary>
     public static bool SetHash(nint context, byte* key, int size)
     {
         const int Text = 4, Bytes = 5;

@@ -6,16 +6,16 @@ public static class CurrentProgram
     private static readonly string? Started = Environment.ProcessPath;
 
     /// <summary>
-    /// Its file, to start it again: an upgraded program at the same path is the one that runs then. Where the file is
-    /// gone, the program that runs.
+    /// The path by which to start this program again. After an upgrade in place, that starts the new program. If the
+    /// file is gone, it is /proc/self/exe, the running program.
     /// </summary>
     public static string Path => File.Exists(Started) ? Started : "/proc/self/exe";
 
     /// <summary>
-    /// Names the process as it was started. The kernel takes the name from the file that was executed, which a link or
-    /// another first argument does not change.
+    /// Sets the process's name to the one that it was started by. The kernel takes the name from the file that was
+    /// executed, which a link or another first argument does not change.
     /// </summary>
-    /// <param name="first">argv[0]; its last part counts.</param>
+    /// <param name="first">argv[0], of which only the file name is used.</param>
     public static void TakeName(string first)
     {
         try

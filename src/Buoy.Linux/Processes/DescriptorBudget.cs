@@ -4,16 +4,19 @@ namespace Buoy.Linux;
 
 /// <summary>
 /// A daemon's limit of open files, and the reserve that a failover needs. The kernel hands out the lowest free number,
-/// so nothing is counted: the highest numbers are the reserve, and optional work gives such a descriptor back.
+/// so nothing has to be counted: the highest numbers are the reserve, and optional work closes any descriptor in it.
 /// </summary>
 public static unsafe partial class DescriptorBudget
 {
     private const int OpenFiles = 7, MaxReserve = 4096;
 
-    /// <summary>The soft limit that children get; 0: ours.</summary>
+    /// <summary>The soft limit that children get, or 0 if they inherit this process's.</summary>
     private static ulong s_forChildren;
 
-    /// <summary>Descriptors that optional work may fill. Read each time, since prlimit(1) may change it.</summary>
+    /// <summary>
+    /// The number of descriptors that optional work may use. It is read each time, since prlimit(1) may change the
+    /// limit.
+    /// </summary>
     public static long Optional => Unreserved(1);
 
     /// <summary>Raises the soft limit to the hard one. If the kernel refuses, the reserve still holds.</summary>
@@ -34,7 +37,7 @@ public static unsafe partial class DescriptorBudget
         s_forChildren = (ulong)forChildren;
     }
 
-    /// <summary>This process could not open one more socket.</summary>
+    /// <summary>Whether this process has no descriptor left, even for one more socket.</summary>
     public static bool IsExhausted()
     {
         const int closeOnExec = 0x80000, systemLimit = 23, processLimit = 24;
@@ -47,15 +50,21 @@ public static unsafe partial class DescriptorBudget
         return Marshal.GetLastPInvokeError() is systemLimit or processLimit;
     }
 
-    /// <summary>Optional work must not keep it: a connection's hand-over, or a copy of a listener.</summary>
+    /// <summary>
+    /// Whether a descriptor is in the reserve. Optional work, such as a connection's hand-over or a copy of a listener,
+    /// must not keep it.
+    /// </summary>
     public static bool IsReserved(int fd) => fd >= Optional;
 
-    /// <summary>Not even a tool's connection may keep it. Tools get the first half of the reserve.</summary>
+    /// <summary>
+    /// Whether a descriptor is in the second half of the reserve, which not even a tool's connection may use.
+    /// </summary>
     public static bool IsEssential(int fd) => fd >= Unreserved(2);
 
     /// <summary>
-    /// Gives a child a lower soft limit: select(2) ends at 1024, and some programs close every possible number.
-    /// posix_spawn(3) cannot do that, and lowering our own limit around it would starve the other threads.
+    /// Gives a child a lower soft limit, because select(2) fails above 1024, and some programs close every possible
+    /// number. posix_spawn(3) cannot do that, and lowering this process's limit around the call would starve the other
+    /// threads.
     /// </summary>
     internal static void Restore(int pid)
     {

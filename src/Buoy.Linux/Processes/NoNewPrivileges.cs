@@ -5,7 +5,10 @@ namespace Buoy.Linux;
 /// <summary>no_new_privs of prctl(2): programs that this process starts gain nothing from a setuid bit.</summary>
 public static unsafe partial class NoNewPrivileges
 {
-    /// <summary>False if the kernel refuses it for the calling thread, from which later threads inherit it.</summary>
+    /// <summary>
+    /// Sets the flag. Returns false if the kernel refuses it for the calling thread, from which later threads inherit
+    /// it.
+    /// </summary>
     public static bool Set()
     {
         const int SetNoNewPrivs = 38, SetModeFilter = 1, AllThreads = 1, KeepSpeculation = 4;
@@ -14,8 +17,9 @@ public static unsafe partial class NoNewPrivileges
             return false;
         }
 
-        // The flag is a thread's, and only seccomp(2) copies it to those that the runtime has started already. The
-        // filter is "return ALLOW". A kernel without seccomp leaves those threads as they are: they start no programs.
+        // The flag is per thread, and only seccomp(2) copies it to the threads that the runtime has already started.
+        // The filter is "return ALLOW". A kernel without seccomp leaves those threads as they are, but they start no
+        // programs.
         ulong allow = 0x7fff0000_00000006;
         nint* program = stackalloc nint[] { 1, (nint)(&allow) };
         int seccomp = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 277 : 317;

@@ -4,12 +4,12 @@ namespace Buoy.Linux;
 
 /// <summary>How a process ended.</summary>
 /// <param name="Code">Exit status, or the signal's number.</param>
-/// <param name="Signalled">True: a signal ended it.</param>
+/// <param name="Signalled">Whether a signal killed it.</param>
 public readonly record struct ProcessExitStatus(int Code, bool Signalled);
 
 /// <summary>
-/// A process held by descriptor (pidfd_open(2)): readable once it has ended, and a signal can never reach another
-/// process that was given the same number. Not only for children.
+/// A handle to a process (pidfd_open(2)), which need not be a child. It becomes readable once the process has exited,
+/// and a signal sent through it can never reach another process that reuses the pid.
 /// </summary>
 public sealed unsafe partial class PidFd : IDisposable
 {
@@ -25,11 +25,10 @@ public sealed unsafe partial class PidFd : IDisposable
     /// <summary>The descriptor, for an event loop.</summary>
     public int Fd { get; private set; }
 
-    /// <summary>The process's number.</summary>
     public int Pid { get; }
 
     /// <summary>
-    /// Takes hold of a living (or ended and not yet reaped) process; null: there is none of that number.
+    /// Opens a process that is running, or has exited and not been reaped. Returns null if there is none with that pid.
     /// </summary>
     public static PidFd? Open(int pid)
     {
@@ -48,7 +47,7 @@ public sealed unsafe partial class PidFd : IDisposable
         throw new LinuxException("pidfd_open", errno);
     }
 
-    /// <summary>Sends a signal; false: the process has ended.</summary>
+    /// <summary>Sends a signal. Returns false if the process has exited.</summary>
     public bool Signal(int signal)
     {
         if (syscall(SysPidfdSendSignal, Fd, signal, 0, 0, 0) >= 0)
@@ -66,13 +65,14 @@ public sealed unsafe partial class PidFd : IDisposable
     }
 
     /// <summary>
-    /// Sends a signal to a whole process group that <see cref="SpawnedProcess"/> made; false: it is empty.
+    /// Sends a signal to the whole process group that <see cref="SpawnedProcess"/> created. Returns false if it is
+    /// empty.
     /// </summary>
     public bool SignalGroup(int signal) => kill(-Pid, signal) == 0;
 
     /// <summary>
-    /// Reaps the child if it has ended; null: it still runs. Of a process that is not our child only the end is known
-    /// (through the descriptor), not how: it then reads as exit status -1.
+    /// Reaps the child if it has exited, or returns null if it still runs. For a process that is not a child, the
+    /// descriptor shows only that it has exited and not how, so the exit status is given as -1.
     /// </summary>
     public ProcessExitStatus? TryReap()
     {
@@ -96,7 +96,9 @@ public sealed unsafe partial class PidFd : IDisposable
         return new ProcessExitStatus(info.Status, info.Code != CldExited);
     }
 
-    /// <summary>Waits until it has ended, no longer than <paramref name="milliseconds"/>; false: it lives.</summary>
+    /// <summary>
+    /// Waits at most <paramref name="milliseconds"/> for the process to exit. Returns false if it still runs.
+    /// </summary>
     public bool WaitForEnd(int milliseconds)
     {
         var end = new PollItem { Fd = Fd, Events = 1 };
@@ -105,7 +107,7 @@ public sealed unsafe partial class PidFd : IDisposable
         while ((n = poll(&end, 1, (int)Math.Max(0, until - Environment.TickCount64))) < 0
             && Marshal.GetLastPInvokeError() == Eintr)
         {
-            // A signal for us says nothing of it.
+            // A signal interrupted the wait, so wait again.
         }
 
         return n > 0;

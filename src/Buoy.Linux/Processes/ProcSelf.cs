@@ -4,8 +4,8 @@ using System.Text;
 namespace Buoy.Linux;
 
 /// <summary>
-/// /proc/self, also behind a chroot(2) that hides it: <see cref="Keep"/> opens it before. What it holds is text of the
-/// kernel's, told as null or an empty list where it cannot be read.
+/// Reads /proc/self, even after a chroot(2) has hidden it, if <see cref="Keep"/> was called before. What cannot be read
+/// is returned as null or an empty list.
 /// </summary>
 public static unsafe partial class ProcSelf
 {
@@ -14,7 +14,8 @@ public static unsafe partial class ProcSelf
     private static int _directory = -1;
 
     /// <summary>
-    /// Opens the folder for later. Not before the last fork: it is that of the process that opens it.
+    /// Opens the directory for later use. Call it only after the last fork, because it refers to the process that opens
+    /// it.
     /// </summary>
     public static void Keep()
     {
@@ -24,7 +25,7 @@ public static unsafe partial class ProcSelf
         }
     }
 
-    /// <summary>Names in a folder below it (<c>fd</c>, <c>task</c>), in the kernel's order.</summary>
+    /// <summary>Lists the names in a subdirectory such as <c>fd</c> or <c>task</c>, in the kernel's order.</summary>
     public static IReadOnlyList<string> List(string directory)
     {
         var names = new List<string>();
@@ -71,7 +72,7 @@ public static unsafe partial class ProcSelf
         return Encoding.UTF8.GetString([.. bytes]);
     }
 
-    /// <summary>Where a link leads.</summary>
+    /// <summary>Returns the target of a symbolic link.</summary>
     public static string? Link(string link)
     {
         byte* buffer = stackalloc byte[MaxLink];

@@ -35,10 +35,10 @@ public static unsafe partial class ProcessAccounts
         public int Id;
     }
 
-    /// <summary>getpwnam(3): the number of a user, null = there is none of that name.</summary>
+    /// <summary>Returns a user's id, or null if there is no user of that name (getpwnam(3)).</summary>
     public static int? FindUser(string name) => FindAccount(name)?.Id;
 
-    /// <summary>getpwnam(3): a user, null = there is none of that name.</summary>
+    /// <summary>Returns the user of that name, or null if there is none (getpwnam(3)).</summary>
     public static Account? FindAccount(string name)
     {
         lock (Gate)
@@ -47,7 +47,7 @@ public static unsafe partial class ProcessAccounts
         }
     }
 
-    /// <summary>getpwuid(3): a user, null = there is none of that number.</summary>
+    /// <summary>Returns the user with that id, or null if there is none (getpwuid(3)).</summary>
     public static Account? FindAccount(uint id)
     {
         lock (Gate)
@@ -56,7 +56,7 @@ public static unsafe partial class ProcessAccounts
         }
     }
 
-    /// <summary>getgrnam(3): the number of a group, null = there is none of that name.</summary>
+    /// <summary>Returns a group's id, or null if there is no group of that name (getgrnam(3)).</summary>
     public static int? FindGroup(string name)
     {
         lock (Gate)
@@ -66,7 +66,7 @@ public static unsafe partial class ProcessAccounts
         }
     }
 
-    /// <summary>getgrgid(3): the name of a group, null = there is none of that number.</summary>
+    /// <summary>Returns a group's name, or null if there is no group with that id (getgrgid(3)).</summary>
     public static string? GroupName(uint id)
     {
         lock (Gate)

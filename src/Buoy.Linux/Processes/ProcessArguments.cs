@@ -3,7 +3,7 @@ namespace Buoy.Linux;
 /// <summary>A process's command line, from /proc.</summary>
 public static class ProcessArguments
 {
-    /// <summary>The program's name and its arguments. Empty: the process has exited.</summary>
+    /// <summary>Returns the program's name and its arguments, or an empty array if the process has exited.</summary>
     public static string[] Of(int pid)
     {
         try

@@ -20,7 +20,8 @@ public static unsafe partial class ProcessCapabilities
         ProcessControl.SetUser(uid);
         _ = prctl(PrSetKeepCaps, 0, 0, 0, 0);
 
-        // Effective, permitted and inheritable: first of capabilities 0 to 31, then of the others.
+        // The six words are the effective, permitted and inheritable sets of capabilities 0 to 31, and then those of
+        // the rest.
         uint* header = stackalloc uint[] { Version3, 0 };
         uint* sets = stackalloc uint[] { 0, 0, 0, 0, 0, 0 };
         uint kept = capget(header, sets) == 0 ? sets[1] & wanted : 0;

@@ -4,7 +4,7 @@ using System.Text;
 namespace Buoy.Linux;
 
 /// <summary>
-/// What a daemon does with its own process. Failures are <see cref="LinuxException"/> unless a method says otherwise.
+/// Operations on the daemon's own process. Failures throw <see cref="LinuxException"/> unless a method says otherwise.
 /// </summary>
 public static unsafe partial class ProcessControl
 {
@@ -22,27 +22,27 @@ public static unsafe partial class ProcessControl
     private const short SpawnSetSignalMask = 0x08;
     private const short SpawnSetSession = 0x80;
 
-    /// <summary>posix_spawnattr_t, posix_spawn_file_actions_t and sigset_t of glibc all fit.</summary>
+    /// <summary>A size that is enough for glibc's posix_spawnattr_t, posix_spawn_file_actions_t and sigset_t.</summary>
     private const int Opaque = 512;
 
-    /// <summary>Confines the process to a directory and goes there.</summary>
+    /// <summary>Calls chroot(2), and changes to the new root directory.</summary>
     public static void ChangeRoot(string path)
     {
         Check(chroot(path), "chroot");
         Check(chdir("/"), "chdir");
     }
 
-    /// <summary>Group of all threads; supplementary groups are dropped.</summary>
+    /// <summary>Sets the group of all threads, and drops the supplementary groups.</summary>
     public static void SetGroup(int gid)
     {
         _ = setgroups(0, null);
         Check(setgid((uint)gid), "setgid");
     }
 
-    /// <summary>User of all threads (glibc's setuid tells every thread).</summary>
+    /// <summary>Sets the user of all threads; glibc's setuid applies it to every thread.</summary>
     public static void SetUser(int uid) => Check(setuid((uint)uid), "setuid");
 
-    /// <summary>A process that changed its user leaves core dumps again.</summary>
+    /// <summary>Enables core dumps again, which a change of user turns off.</summary>
     public static void SetDumpable()
     {
         const int PrSetDumpable = 4;
@@ -52,7 +52,7 @@ public static unsafe partial class ProcessControl
     /// <summary>The effective user.</summary>
     public static int EffectiveUser => (int)geteuid();
 
-    /// <summary>Largest number of open files this process may get to.</summary>
+    /// <summary>Returns the hard limit of open files.</summary>
     public static long OpenFilesHardLimit()
     {
         Limit l;
@@ -71,8 +71,8 @@ public static unsafe partial class ProcessControl
     }
 
     /// <summary>
-    /// Lifts the limit of locked memory: up to Linux 5.10 it bounds the maps of programs in the kernel. Without the
-    /// right to do so, the limit stays as it is, and whoever needs more of it is told then.
+    /// Removes the limit of locked memory, which up to Linux 5.10 also bounds BPF maps. Without the permission to do
+    /// so, the limit stays, and the error comes when more memory is needed.
     /// </summary>
     public static void RaiseMemlockLimit()
     {
@@ -80,10 +80,12 @@ public static unsafe partial class ProcessControl
         _ = setrlimit(Memlock, &l);
     }
 
-    /// <summary>Sends a signal; false when the process does not exist or is not ours.</summary>
+    /// <summary>Sends a signal. Returns false if the process does not exist or may not be signalled.</summary>
     public static bool Kill(int pid, int signal) => kill(pid, signal) == 0;
 
-    /// <summary>Ends this process by a signal, as if nothing had handled it: its parent sees that signal.</summary>
+    /// <summary>
+    /// Kills this process with a signal, as if no handler were installed, so that its parent sees that signal.
+    /// </summary>
     public static void DieBy(int signal)
     {
         _ = SignalHandler(signal, 0);
@@ -141,7 +143,7 @@ public static unsafe partial class ProcessControl
         }
     }
 
-    /// <summary>Reads one byte, waiting for it; -1 at the end.</summary>
+    /// <summary>Reads one byte, and blocks until it comes. Returns -1 at the end of the input.</summary>
     public static int ReadByte(int fd)
     {
         byte value;
@@ -160,13 +162,13 @@ public static unsafe partial class ProcessControl
 
     /// <summary>Makes standard output and standard error copies of a descriptor.</summary>
     public static void RedirectOutput(int fd) => _ = dup2(fd, 1) | dup2(fd, 2);
-    /// <summary>A descriptor of /dev/null: to be opened before chroot(2) puts it out of reach.</summary>
+    /// <summary>Opens /dev/null. Call it before chroot(2) puts that out of reach.</summary>
     public static int OpenNull() => Check(open("/dev/null", 2 | CloseOnExec), "open");
 
     /// <summary>
     /// Lets the three standard descriptors, and copies of them that a runtime may have made, point to /dev/null.
     /// </summary>
-    /// <param name="fd">What <see cref="OpenNull"/> returned; closed.</param>
+    /// <param name="fd">The descriptor from <see cref="OpenNull"/>, which this method closes.</param>
     public static void DetachStandardStreams(int fd)
     {
         const int Searched = 1024;
@@ -200,7 +202,9 @@ public static unsafe partial class ProcessControl
         int keep) =>
         Spawn(path, arguments, environment, [keep], ownSession: true);
 
-    /// <summary>As above, with several descriptors to keep, in a session of its own or in ours.</summary>
+    /// <summary>
+    /// Starts a program that keeps several descriptors, either in a session of its own or in this process's.
+    /// </summary>
     public static int Spawn(
         string path, IReadOnlyList<string> arguments, IReadOnlyList<string> environment, IReadOnlyList<int> keep,
         bool ownSession)
@@ -240,7 +244,9 @@ public static unsafe partial class ProcessControl
         }
     }
 
-    /// <summary>Becomes another program, looked for in PATH as execvp(3) does; returns only by an exception.</summary>
+    /// <summary>
+    /// Replaces this process by another program, searched for in PATH as execvp(3) does. It returns only by throwing.
+    /// </summary>
     public static void Execute(IReadOnlyList<string> command, IReadOnlyList<string> environment)
     {
         var argv = new Strings(command);
@@ -252,7 +258,7 @@ public static unsafe partial class ProcessControl
         throw new LinuxException("execvpe", errno);
     }
 
-    /// <summary>Waits for a child's end: its exit code, or 128 + the signal that ended it.</summary>
+    /// <summary>Waits for a child to exit. Returns its exit code, or 128 plus the signal that killed it.</summary>
     public static int WaitFor(int pid)
     {
         int status;
@@ -321,14 +327,14 @@ public static unsafe partial class ProcessControl
         public ulong Hard;
     }
 
-    /// <summary>What children are started with; null: as this process.</summary>
+    /// <summary>The nice value that children get, or null if this process has not changed its own.</summary>
     internal static int? OrdinaryNice { get; private set; }
 
     /// <summary>
-    /// The calling thread goes before ordinary ones (setpriority(2)), as Corosync does, so that a busy machine does not
-    /// look like a dead one. Programs that it starts are ordinary again. False: not allowed.
+    /// Raises the calling thread's priority (setpriority(2)), as Corosync does, so that a busy machine does not look
+    /// like a dead one. Programs that it starts get normal priority. Returns false if that is not allowed.
     /// </summary>
-    /// <param name="to">Nice value, -20 (first) to 19.</param>
+    /// <param name="to">The nice value, from -20 (highest priority) to 19.</param>
     public static bool GoFirst(int to = -15)
     {
         int nice = getpriority(0, 0);
@@ -343,9 +349,9 @@ public static unsafe partial class ProcessControl
     }
 
     /// <summary>
-    /// Where the kernel weighs sessions against each other (sched(7), autogroup), a nice value says something only
-    /// within one: the session has one of its own. A session that others lead is left as it is; what this process
-    /// starts gets a new one.
+    /// Sets the session's nice value too. If the kernel schedules sessions as groups (sched(7), autogroup), a thread's
+    /// nice value counts only within its session. A session that another process leads is left alone, and programs that
+    /// this process starts get a new one.
     /// </summary>
     private static void GoFirstAsSession(int to)
     {
@@ -361,14 +367,16 @@ public static unsafe partial class ProcessControl
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Sessions are not weighed, or not by this process.
+            // Autogroups are not in use, or this process may not change them.
         }
     }
 
-    /// <summary>The calling thread gives up what it has inherited from <see cref="GoFirst"/>.</summary>
+    /// <summary>
+    /// Returns the calling thread to normal priority, if it has inherited that of <see cref="GoFirst"/>.
+    /// </summary>
     public static void MakeThreadOrdinary() => MakeOrdinary(0);
 
-    /// <summary>A child that was just started is ordinary.</summary>
+    /// <summary>Gives a child that was just started normal priority.</summary>
     internal static void MakeOrdinary(int pid)
     {
         if (OrdinaryNice is { } nice)

@@ -13,10 +13,9 @@ public static unsafe partial class ProcessMemory
     private const nuint FirstRegions = 32 << 20;
 
     /// <summary>
-    /// Lets go of the pages of program and libraries (madvise(2), MADV_DONTNEED): a start runs through much code that
-    /// is never needed again, and all of it stays resident. What is needed comes back from the page cache when it is
-    /// touched. Only mappings that cannot be written and have no page of their own (smaps(5): Anonymous 0 kB) are
-    /// touched, so nothing can be lost.
+    /// Releases the resident pages of the program and its libraries (madvise(2), MADV_DONTNEED), because start-up runs
+    /// much code that is never needed again. A page that is needed comes back from the page cache. Only read-only
+    /// mappings without anonymous pages (smaps(5): Anonymous 0 kB) are released, so nothing can be lost.
     /// </summary>
     public static void ReleaseProgramPages()
     {
@@ -43,14 +42,15 @@ public static unsafe partial class ProcessMemory
     }
 
     /// <summary>
-    /// Asks for huge pages (madvise(2), MADV_HUGEPAGE) where the heap will grow next: a page of 2 MB costs one fault,
-    /// the small ones in it 512. For a process that fills its heap once and ends. Where the kernel has none, nothing
-    /// changes.
+    /// Asks for huge pages (madvise(2), MADV_HUGEPAGE) where the heap will grow next: a 2 MB page costs one fault
+    /// instead of 512. It is meant for a process that fills its heap once and exits. It has no effect if the kernel has
+    /// no huge pages.
     /// </summary>
     /// <param name="length">How far the heap may grow, bytes.</param>
     public static void GrowInHugePages(nuint length)
     {
-        // The heap has regions of 4 MB in one range, the first of them for each generation, and takes them in no order.
+        // The heap consists of 4 MB regions in one address range. Each generation starts with one, and further ones are
+        // taken in no fixed order, so the advice covers both sides of a new object.
         object latest = new();
         nuint around = *(nuint*)Unsafe.AsPointer(ref latest) & ~(HugePageSize - 1);
         length += FirstRegions;
