@@ -253,8 +253,10 @@ public struct BodyTracker
                 continue;
             }
 
-            if (!(_chunk >= Chunk.TrailerStart ? TrailerStep(data[i], ref to) : SizeStep(data[i], ref to, into))
-                || _overhead > Math.Max(MaxOverhead, bufferSize))
+            bool isValid = _chunk >= Chunk.TrailerStart
+                ? TrailerStep(data[i], ref to)
+                : SizeStep(data[i], ref to, into);
+            if (!isValid || _overhead > Math.Max(MaxOverhead, bufferSize))
             {
                 written = 0;
                 return -1;
@@ -285,8 +287,12 @@ public struct BodyTracker
                 _overhead++;
                 return true;
             case Chunk.Size:
-                // A zero before other digits says nothing.
-                to -= Left == 0 && to > into && to[-1] == '0' ? 1 : 0;
+                // Drop a leading zero.
+                if (Left == 0 && to > into && to[-1] == '0')
+                {
+                    to--;
+                }
+
                 *to++ = b;
                 _overhead++;
                 return Digit(b);
@@ -337,8 +343,9 @@ public struct BodyTracker
                     Write("\r\n"u8, ref to);
                 }
 
-                _framing--; // the text begins, or the end counts as one
-                _lineOpen = _dropped = false;
+                _framing--; // this byte is trailer text, or the one that stands for the end of the body
+                _dropped = false;
+                _lineOpen = false;
                 if (b is (byte)'\r' or (byte)'\n')
                 {
                     *to++ = (byte)'\r';

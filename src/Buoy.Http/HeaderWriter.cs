@@ -74,7 +74,11 @@ public unsafe ref struct HeaderWriter(byte* into, bool packed = false)
     {
         _field = _at;
         _nameLength = name.Length;
-        _at += _packed ? PackedHeaders.RecordSize : 0;
+        if (_packed)
+        {
+            _at += PackedHeaders.RecordSize;
+        }
+
         Raw(name);
         if (!_packed)
         {

@@ -3,7 +3,8 @@ using static Buoy.Http.RequestTarget;
 namespace Buoy.Http;
 
 /// <content>
-/// The field lines: their shape, and what those say that tell where the message ends and who keeps the connection.
+/// Parses the field lines, and interprets those that determine where the message ends and whether the connection stays
+/// open.
 /// </content>
 public sealed unsafe partial class HttpHead
 {
@@ -11,9 +12,17 @@ public sealed unsafe partial class HttpHead
     {
         Count = 0;
         ContentLength = -1;
-        _otherCoding = _badHost = false;
+        _badHost = false;
+        _otherCoding = false;
         ErrorStatus = 400;
-        Chunked = Close = KeepAlive = UpgradeToken = HasUpgrade = OtherTokens = IsWebSocket = IsEmpty = false;
+        IsEmpty = false;
+        IsWebSocket = false;
+        OtherTokens = false;
+        HasUpgrade = false;
+        UpgradeToken = false;
+        KeepAlive = false;
+        Close = false;
+        Chunked = false;
         AuthenticatesConnection = false;
     }
 
@@ -56,7 +65,11 @@ public sealed unsafe partial class HttpHead
                 }
 
                 data[end] = (byte)' ';
-                data[end - 1] = data[end - 1] == '\r' ? (byte)' ' : data[end - 1];
+                if (data[end - 1] == '\r')
+                {
+                    data[end - 1] = (byte)' ';
+                }
+
                 end = next + lf;
                 next = end + 1;
             }
@@ -208,7 +221,8 @@ public sealed unsafe partial class HttpHead
         foreach (var range in challenges.Split((byte)','))
         {
             var challenge = Trim(challenges[range]);
-            var scheme = challenge.IndexOfAny(" \t"u8) is >= 0 and var end ? challenge[..end] : challenge;
+            int end = challenge.IndexOfAny(" \t"u8);
+            var scheme = end >= 0 ? challenge[..end] : challenge;
             if (System.Text.Ascii.EqualsIgnoreCase(scheme, "NTLM"u8)
                 || System.Text.Ascii.EqualsIgnoreCase(scheme, "Negotiate"u8))
             {
@@ -239,16 +253,27 @@ public sealed unsafe partial class HttpHead
         return true;
     }
 
-    /// <summary>An offer needs both fields. A server might act on half of one, so that half is removed.</summary>
+    /// <summary>
+    /// Removes an incomplete upgrade offer. An offer needs both Upgrade and "Connection: upgrade", but a server might
+    /// act on just one of them.
+    /// </summary>
     private void DropOffer(byte* data)
     {
-        HasUpgrade = UpgradeToken = false;
+        UpgradeToken = false;
+        HasUpgrade = false;
         foreach (ref var f in Fields.AsSpan(0, Count))
         {
-            if (f.Known == KnownField.Upgrade || (f.Known == KnownField.Connection
-                && (f.ValueLength = TokenList.RemoveUpgrade(data + f.Value, f.ValueLength)) == 0))
+            if (f.Known == KnownField.Upgrade)
             {
                 f.Known = KnownField.Dropped;
+            }
+            else if (f.Known == KnownField.Connection)
+            {
+                f.ValueLength = TokenList.RemoveUpgrade(data + f.Value, f.ValueLength);
+                if (f.ValueLength == 0)
+                {
+                    f.Known = KnownField.Dropped;
+                }
             }
         }
     }
@@ -449,20 +474,27 @@ public sealed unsafe partial class HttpHead
             }
 
             var host = Value(data, Fields[i]);
-            if (plain < authority.Length
-                && System.Text.Ascii.EqualsIgnoreCase(host[..Math.Min(host.Length, plain)], authority[..plain])
+            bool hasDefaultPort = plain < authority.Length;
+            bool startsWithSameName = hasDefaultPort
+                && System.Text.Ascii.EqualsIgnoreCase(host[..Math.Min(host.Length, plain)], authority[..plain]);
+            if (startsWithSameName
                 && (host.Length == plain || System.Text.Ascii.EqualsIgnoreCase(host, authority)
                     || (!connect && IsOwnPort(host[plain..], connect, parts.Scheme))))
             {
-                // Written as the target has it, without the port.
+                // Rewrite Host as the target spells it, without the port.
                 authority[..plain].CopyTo(new Span<byte>(data + Fields[i].Value, plain));
                 Fields[i].ValueLength = plain;
             }
-            else if (!System.Text.Ascii.EqualsIgnoreCase(host, authority[..plain])
-                && !((connect ? host.EndsWith(
-                    (byte)':') : IsOwnPort(host[PortAt(host)..], connect, parts.Scheme))
-                    && System.Text.Ascii.EqualsIgnoreCase(host[..PortAt(host)], authority[..plain])))
+            else if (!System.Text.Ascii.EqualsIgnoreCase(host, authority[..plain]))
             {
+                bool isPortRedundant = connect
+                    ? host.EndsWith((byte)':')
+                    : IsOwnPort(host[PortAt(host)..], connect, parts.Scheme);
+                if (isPortRedundant && System.Text.Ascii.EqualsIgnoreCase(host[..PortAt(host)], authority[..plain]))
+                {
+                    continue;
+                }
+
                 if (Relaxed)
                 {
                     return ParseResult.Complete;
@@ -489,7 +521,8 @@ public sealed unsafe partial class HttpHead
         if (IsPacked)
         {
             Buffer.MemoryCopy(data + Target + at + count, data + Target + at, TargetLength, TargetLength - at - count);
-            ((PackedHeaders*)data)->SecondLength = TargetLength -= count;
+            TargetLength -= count;
+            ((PackedHeaders*)data)->SecondLength = TargetLength;
             return;
         }
 

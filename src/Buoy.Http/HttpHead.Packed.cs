@@ -33,7 +33,8 @@ public sealed unsafe partial class HttpHead
         }
 
         bool good = MethodLength == 3 && ReadStatus(data + Method);
-        Method = MethodLength = 0;
+        MethodLength = 0;
+        Method = 0;
         return good ? CheckResponse(data) : Bad("malformed status");
     }
 
@@ -83,10 +84,14 @@ public sealed unsafe partial class HttpHead
             at += name + value;
 
             // The peer's bytes were checked when they were decoded; a rule's were not.
-            if (Trusted && (EndsALine(Value(data, f))
-                || !(Relaxed ? !EndsALine(Name(data, f)) : IsToken(Name(data, f)))))
+            if (Trusted)
             {
-                return Bad("forbidden character in a field");
+                bool isForbidden = EndsALine(Value(data, f))
+                    || (Relaxed ? EndsALine(Name(data, f)) : !IsToken(Name(data, f)));
+                if (isForbidden)
+                {
+                    return Bad("forbidden character in a field");
+                }
             }
 
             if (!Understand(data, ref f))
@@ -110,9 +115,17 @@ public sealed unsafe partial class HttpHead
             return target.IsEmpty || !EndsALine(target);
         }
 
-        return MethodLength > 0 && !target.IsEmpty && (IsFromRules
-            ? IsToken(new(data + Method, MethodLength)) && !EndsALine(target)
-            : !target.ContainsAnyInRange((byte)0, (byte)' ') && !target.Contains((byte)0x7f));
+        if (MethodLength <= 0 || target.IsEmpty)
+        {
+            return false;
+        }
+
+        if (IsFromRules)
+        {
+            return IsToken(new(data + Method, MethodLength)) && !EndsALine(target);
+        }
+
+        return !target.ContainsAnyInRange((byte)0, (byte)' ') && !target.Contains((byte)0x7f);
     }
 
     private static bool EndsALine(ReadOnlySpan<byte> text) => text.ContainsAny((byte)0, (byte)'\r', (byte)'\n');

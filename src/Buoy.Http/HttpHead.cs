@@ -403,7 +403,8 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
             return result;
         }
 
-        if (end < 12 || !ReadVersion(data) || data[8] != ' ' || (end > 12 && data[12] != ' ') || !ReadStatus(data + 9))
+        bool hasVersion = end >= 12 && ReadVersion(data) && data[8] == ' ';
+        if (!hasVersion || (end > 12 && data[12] != ' ') || !ReadStatus(data + 9))
         {
             return Bad("malformed status line");
         }
@@ -464,13 +465,15 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         int method = target - 1 - MethodLength;
         if (method == start)
         {
-            data[target - 1] = data[version - 1] = (byte)' ';
+            data[version - 1] = (byte)' ';
+            data[target - 1] = (byte)' ';
             return;
         }
 
         Buffer.MemoryCopy(data + Target, data + target, TargetLength, TargetLength);
         Buffer.MemoryCopy(data + Method, data + method, MethodLength, MethodLength);
-        data[target - 1] = data[version - 1] = (byte)' ';
+        data[version - 1] = (byte)' ';
+        data[target - 1] = (byte)' ';
         new Span<byte>(data + start, method - start).Fill((byte)'\n');
         Method = method;
         Target = target;
@@ -480,9 +483,17 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     private bool ReadVersion(byte* p)
     {
         bool http = new ReadOnlySpan<byte>(p, 5).SequenceEqual("HTTP/"u8);
-        if ((!http
-            && (!Relaxed || p[4] != '/' || new ReadOnlySpan<byte>(p, 4).ContainsAnyExceptInRange((byte)'A', (byte)'Z')))
-            || p[6] != '.' || !char.IsAsciiDigit((char)p[5]) || !char.IsAsciiDigit((char)p[7]))
+        if (!http)
+        {
+            bool isAllowedProtocol = Relaxed && p[4] == '/'
+                && !new ReadOnlySpan<byte>(p, 4).ContainsAnyExceptInRange((byte)'A', (byte)'Z');
+            if (!isAllowedProtocol)
+            {
+                return false;
+            }
+        }
+
+        if (p[6] != '.' || !char.IsAsciiDigit((char)p[5]) || !char.IsAsciiDigit((char)p[7]))
         {
             return false;
         }
@@ -497,7 +508,8 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         Minor = p[5] > '1' || (p[5] == '1' && p[7] >= '1') ? 1 : 0;
         if (Minor == 1)
         {
-            p[5] = p[7] = (byte)'1';
+            p[7] = (byte)'1';
+            p[5] = (byte)'1';
         }
 
         return true;
@@ -585,8 +597,21 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         var shape = "HTTP/0.0 000"u8;
         for (int i = 0; i < Math.Min(length, shape.Length); i++)
         {
-            if (shape[i] == '0' ? !char.IsAsciiDigit((char)data[i])
-                : Relaxed && i < 4 ? !char.IsAsciiLetterUpper((char)data[i]) : data[i] != shape[i])
+            bool fits;
+            if (shape[i] == '0')
+            {
+                fits = char.IsAsciiDigit((char)data[i]);
+            }
+            else if (Relaxed && i < 4)
+            {
+                fits = char.IsAsciiLetterUpper((char)data[i]);
+            }
+            else
+            {
+                fits = data[i] == shape[i];
+            }
+
+            if (!fits)
             {
                 return false;
             }

@@ -21,10 +21,29 @@ internal static class RequestTarget
     private static SearchValues<byte> Set(string more) =>
         SearchValues.Create(System.Text.Encoding.ASCII.GetBytes(LettersAndDigits + more));
 
-    /// <summary>A name or address with an optional port, or nothing.</summary>
-    public static bool IsAuthority(ReadOnlySpan<byte> text) => !text.ContainsAnyExcept(HostBytes)
-        || (text[0] == '[' && text.IndexOf((byte)']') is > 0 and var end && !text[1..end].ContainsAnyExcept(HostBytes)
-            && text[(end + 1)..] is [] or [(byte)':', ..] && !text[(end + 1)..].ContainsAnyExcept(HostBytes));
+    /// <summary>Whether the text is a name or address with an optional port, or is empty.</summary>
+    public static bool IsAuthority(ReadOnlySpan<byte> text)
+    {
+        if (!text.ContainsAnyExcept(HostBytes))
+        {
+            return true;
+        }
+
+        // Otherwise it must be an IPv6 address in brackets.
+        if (text[0] != '[')
+        {
+            return false;
+        }
+
+        int end = text.IndexOf((byte)']');
+        if (end <= 0 || text[1..end].ContainsAnyExcept(HostBytes))
+        {
+            return false;
+        }
+
+        var port = text[(end + 1)..];
+        return port is [] or [(byte)':', ..] && !port.ContainsAnyExcept(HostBytes);
+    }
 
     /// <summary>Whether the target has a form that its method allows.</summary>
     public static bool FitsMethod(ReadOnlySpan<byte> target, ReadOnlySpan<byte> method)
@@ -35,16 +54,27 @@ internal static class RequestTarget
             return !parts.IsAbsolute && target[0] is not ((byte)'/' or (byte)'*');
         }
 
-        return target[0] == '/' || (target.SequenceEqual("*"u8) && !NeedsPath(method))
-            || (parts.IsAbsolute && char.IsAsciiLetter((char)target[0])
-                && !parts.Scheme.ContainsAnyExcept(SchemeBytes));
+        if (target[0] == '/' || (target.SequenceEqual("*"u8) && !NeedsPath(method)))
+        {
+            return true;
+        }
+
+        return parts.IsAbsolute && char.IsAsciiLetter((char)target[0]) && !parts.Scheme.ContainsAnyExcept(SchemeBytes);
     }
 
-    /// <summary>Other methods may have the target "*", such as OPTIONS and UPnP's M-SEARCH.</summary>
-    private static bool NeedsPath(ReadOnlySpan<byte> method) =>
-        method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("POST"u8)
-        || method.SequenceEqual("PUT"u8) || method.SequenceEqual("DELETE"u8) || method.SequenceEqual("TRACE"u8)
-        || method.SequenceEqual("PRI"u8);
+    /// <summary>
+    /// Whether a method forbids the target "*". Others, such as OPTIONS and UPnP's M-SEARCH, allow it.
+    /// </summary>
+    private static bool NeedsPath(ReadOnlySpan<byte> method)
+    {
+        bool isCommon = method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8)
+            || method.SequenceEqual("POST"u8);
+        return isCommon
+            || method.SequenceEqual("PUT"u8)
+            || method.SequenceEqual("DELETE"u8)
+            || method.SequenceEqual("TRACE"u8)
+            || method.SequenceEqual("PRI"u8);
+    }
 
     /// <summary>
     /// Returns the index of the colon before the port, or the authority's length if there is no port.
@@ -60,9 +90,21 @@ internal static class RequestTarget
         return colon;
     }
 
-    /// <summary>The port, with its colon, that the scheme has anyway; for CONNECT that of either scheme.</summary>
-    public static bool IsOwnPort(ReadOnlySpan<byte> port, bool connect, ReadOnlySpan<byte> scheme) =>
-        port.Length == 1
-        || (port.SequenceEqual(":80"u8) && (connect || System.Text.Ascii.EqualsIgnoreCase(scheme, "http"u8)))
-        || (port.SequenceEqual(":443"u8) && (connect || System.Text.Ascii.EqualsIgnoreCase(scheme, "https"u8)));
+    /// <summary>
+    /// Whether a port, given with its colon, is empty or the scheme's default. For CONNECT both 80 and 443 count.
+    /// </summary>
+    public static bool IsOwnPort(ReadOnlySpan<byte> port, bool connect, ReadOnlySpan<byte> scheme)
+    {
+        if (port.Length == 1)
+        {
+            return true;
+        }
+
+        if (port.SequenceEqual(":80"u8))
+        {
+            return connect || System.Text.Ascii.EqualsIgnoreCase(scheme, "http"u8);
+        }
+
+        return port.SequenceEqual(":443"u8) && (connect || System.Text.Ascii.EqualsIgnoreCase(scheme, "https"u8));
+    }
 }

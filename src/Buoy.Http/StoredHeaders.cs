@@ -41,14 +41,23 @@ public readonly ref struct StoredHeaders
 
         First = response ? Start.Slice(space + 1, 3) : Start[..space];
         Second = response ? Start[(space + 4)..].Trim(" \r\n"u8) : Start[(space + 1)..last];
-        for (int at = Start.Length; data[at..].IndexOf((byte)'\n') is >= 0 and var end; at += end + 1)
+        int at = Start.Length;
+        while (true)
         {
+            int end = data[at..].IndexOf((byte)'\n');
+            if (end < 0)
+            {
+                return;
+            }
+
             if (end == 0 || (end == 1 && data[at] == '\r'))
             {
                 _fields = data[Start.Length..at];
                 Length = at + end + 1;
                 return;
             }
+
+            at += end + 1;
         }
     }
 
@@ -106,11 +115,18 @@ public ref struct FieldReader(ReadOnlySpan<byte> fields, bool packed)
             }
         }
 
-        while (!IsPacked && _rest.IndexOf((byte)'\n') is > 0 and var end)
+        while (!IsPacked)
         {
+            int end = _rest.IndexOf((byte)'\n');
+            if (end <= 0)
+            {
+                break;
+            }
+
             var line = _rest[..end];
             _rest = _rest[(end + 1)..];
-            if (line.IndexOf((byte)':') is > 0 and var colon)
+            int colon = line.IndexOf((byte)':');
+            if (colon > 0)
             {
                 name = line[..colon];
                 value = line[(colon + 1)..].Trim(" \t\r"u8);
@@ -118,7 +134,8 @@ public ref struct FieldReader(ReadOnlySpan<byte> fields, bool packed)
             }
         }
 
-        name = value = default;
+        name = default;
+        value = default;
         return false;
     }
 }

@@ -12,9 +12,10 @@ public readonly ref struct TargetParts
         _target = target;
         if (target is not [(byte)'/', ..])
         {
-            AuthorityAt = target.IndexOf(Separator) is >= 0 and var scheme ? scheme + Separator.Length : 0;
-            AuthorityEnd = target[AuthorityAt..].IndexOfAny((byte)'/', (byte)'?') is >= 0 and var length
-                ? AuthorityAt + length : target.Length;
+            int schemeLength = target.IndexOf(Separator);
+            AuthorityAt = schemeLength >= 0 ? schemeLength + Separator.Length : 0;
+            int length = target[AuthorityAt..].IndexOfAny((byte)'/', (byte)'?');
+            AuthorityEnd = length >= 0 ? AuthorityAt + length : target.Length;
         }
     }
 

@@ -21,8 +21,10 @@ public static unsafe class TokenList
     /// </summary>
     internal static bool CarriesHttp(ReadOnlySpan<byte> protocol)
     {
-        var name = protocol.IndexOfAny("/; \t"u8) is >= 0 and var end ? protocol[..end] : protocol;
-        var family = name.IndexOf((byte)'-') is >= 0 and var draft ? name[..draft] : name;
+        int end = protocol.IndexOfAny("/; \t"u8);
+        var name = end >= 0 ? protocol[..end] : protocol;
+        int dash = name.IndexOf((byte)'-');
+        var family = dash >= 0 ? name[..dash] : name;
         return Ascii.EqualsIgnoreCase(family, "h2c"u8) || Ascii.EqualsIgnoreCase(family, "h2"u8)
             || Ascii.EqualsIgnoreCase(name, "http"u8) || Ascii.EqualsIgnoreCase(name, "tls"u8);
     }

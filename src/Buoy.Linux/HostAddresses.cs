@@ -18,7 +18,8 @@ public static unsafe partial class HostAddresses
     {
         var hints = new AddressInfo { SocketType = Datagram };
         AddressInfo* first;
-        if (getaddrinfo(name, null, &hints, &first) is not 0 and var error)
+        int error = getaddrinfo(name, null, &hints, &first);
+        if (error != 0)
         {
             throw new SocketException((int)SocketError.HostNotFound, Marshal.PtrToStringUTF8(gai_strerror(error)));
         }

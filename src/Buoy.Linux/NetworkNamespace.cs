@@ -39,7 +39,11 @@ public sealed partial class NetworkNamespace
         if (home < 0 || setns(_fd, NetworkKind) < 0)
         {
             int errno = Marshal.GetLastPInvokeError();
-            _ = home >= 0 ? close(home) : 0;
+            if (home >= 0)
+            {
+                _ = close(home);
+            }
+
             return -errno;
         }
 

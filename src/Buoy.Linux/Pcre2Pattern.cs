@@ -59,9 +59,10 @@ public sealed unsafe partial class Pcre2Pattern
     public static Pcre2Pattern? Compile(ReadOnlySpan<byte> pattern, bool ignoreCase, bool capture, out Pcre2Error error)
     {
         error = default;
+        uint caseOption = ignoreCase ? Caseless : 0;
+        uint captureOption = capture ? 0 : NoAutoCapture;
         nint code = pcre2_compile_8(
-            [.. pattern, 0], pattern.Length, (ignoreCase ? Caseless : 0) | (capture ? 0 : NoAutoCapture),
-            out int number, out nint offset, 0);
+            [.. pattern, 0], pattern.Length, caseOption | captureOption, out int number, out nint offset, 0);
         if (code != 0)
         {
             // pcre2_jit_match is faster but does not validate the text, which a leading option such as (*UTF) may

@@ -34,10 +34,12 @@ public static unsafe partial class PosixRegex
             for (int i = 0; i < matches.Length; i++)
             {
                 byte[] text = Encoding.UTF8.GetBytes(texts[i] + '\0');
-                if (regexec(compiled, text, Groups, offsets, 0) is not NoMatch and var code)
+                int code = regexec(compiled, text, Groups, offsets, 0);
+                if (code != NoMatch)
                 {
                     Check(code, compiled, pattern);
-                    string[] groups = matches[i] = new string[Groups];
+                    string[] groups = new string[Groups];
+                    matches[i] = groups;
                     for (int g = 0; g < Groups; g++)
                     {
                         int start = offsets[2 * g];
@@ -80,7 +82,8 @@ public static unsafe partial class PosixRegex
         for (int i = 0; i < pattern.Length; i++)
         {
             long copies = pattern[i] == '+' ? 2 : 1;
-            if (pattern[i] == '{' && pattern.IndexOf('}', i) is > 0 and var end)
+            int end = pattern[i] == '{' ? pattern.IndexOf('}', i) : -1;
+            if (end > 0)
             {
                 copies = pattern[(i + 1)..end].Split(',').Max(static n => ushort.TryParse(n, out ushort c) ? c : 2);
                 i = end;
@@ -97,7 +100,14 @@ public static unsafe partial class PosixRegex
             {
                 size = size + 1;
                 last = 1;
-                i = pattern[i] == '\\' ? i + 1 : pattern[i] == '[' ? Math.Max(i, pattern.IndexOf(']', i)) : i;
+                if (pattern[i] == '\\')
+                {
+                    i++;
+                }
+                else if (pattern[i] == '[')
+                {
+                    i = Math.Max(i, pattern.IndexOf(']', i));
+                }
             }
 
             size = size + (last * Math.Max(0, copies - 1));

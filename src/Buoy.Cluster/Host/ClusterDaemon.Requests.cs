@@ -36,7 +36,7 @@ public sealed partial class ClusterDaemon
                 _control.Respond(id, new ControlResponse(ControlStatus.Ok, history));
                 break;
             case ControlCommand.HoldServers when _sharing is not null && r.Body is [_, ..] servers
-                && r.Arguments.GetValueOrDefault("state") is ("ready" or "drain" or "maint") and var state:
+                && r.Arguments.GetValueOrDefault("state") is { } state && state is "ready" or "drain" or "maint":
                 _sharing.HoldServers(servers.Split('\n'), state, () => Answer(null));
                 break;
             case ControlCommand.Drain:

@@ -504,8 +504,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 break;
             case LogRecord l:
                 Log.Controller(_log, l.Topic, l.Text);
-                if (l.Fault is var (part, message))
+                if (l.Fault is { } fault)
                 {
+                    var (part, message) = fault;
                     _faults.Count(part, message);
                 }
 

@@ -318,8 +318,9 @@ public sealed class ControlServer : IDisposable
                 });
             }
 
-            // A tool that has given up believes that its change is not made.
-            if (_waiting.Dequeue() is var (id, request) && _byRequest.ContainsKey(id))
+            // Skip the request of a client that has disconnected: that tool believes that its change was not made.
+            var (id, request) = _waiting.Dequeue();
+            if (_byRequest.ContainsKey(id))
             {
                 _onRequest(id, request);
             }

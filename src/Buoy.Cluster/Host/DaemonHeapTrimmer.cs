@@ -34,7 +34,8 @@ internal sealed class DaemonHeapTrimmer
     public DaemonHeapTrimmer(EventLoop loop)
     {
         _loop = loop;
-        _collectedAt = _returnedAt = GC.GetAllocatedBytesForCurrentThread();
+        _returnedAt = GC.GetAllocatedBytesForCurrentThread();
+        _collectedAt = _returnedAt;
         loop.AfterTurn = AfterTurn;
     }
 
@@ -77,7 +78,8 @@ internal sealed class DaemonHeapTrimmer
 
             _waits = false;
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-            _collectedAt = _returnedAt = GC.GetAllocatedBytesForCurrentThread();
+            _returnedAt = GC.GetAllocatedBytesForCurrentThread();
+            _collectedAt = _returnedAt;
             Returns++;
         });
     }

@@ -47,7 +47,8 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
     {
         get
         {
-            if (_controller.Version with { NumUpdates = 0 } is var version && version != _floating.Version)
+            var version = _controller.Version with { NumUpdates = 0 };
+            if (version != _floating.Version)
             {
                 _floating = (version,
                     [.. FloatingAddresses.Of(_controller.Cib).Select(static f => IPAddress.Parse($"{f.Address}"))]);
@@ -97,7 +98,13 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
 
         foreach (var paths in _paths)
         {
-            foreach (var path in takesOne ? paths.AsSpan((int)(_heartbeatCount % paths.Length), 1) : paths)
+            Span<UdpAddress> chosen = paths;
+            if (takesOne)
+            {
+                chosen = paths.AsSpan((int)(_heartbeatCount % paths.Length), 1);
+            }
+
+            foreach (var path in chosen)
             {
                 _link.Send(datagram, path);
             }

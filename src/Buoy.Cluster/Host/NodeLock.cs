@@ -30,8 +30,8 @@ internal sealed class NodeLock : IDisposable
     {
         try
         {
-            foreach (string directory in stateDirectory is null
-                ? (string[])[runDirectory] : [runDirectory, stateDirectory])
+            string[] directories = stateDirectory is null ? [runDirectory] : [runDirectory, stateDirectory];
+            foreach (string directory in directories)
             {
                 Make(directory, onlyOwner: directory == stateDirectory);
                 _files.Add(Lock(Path.Combine(directory, "cluster.lock"), runDirectory));

@@ -136,8 +136,7 @@ internal sealed class ProtectionLedger
     public IReadOnlyList<ProtectionGapReport> Impairments(Func<uint, string> name, long now) =>
     [
         .. from member in Members.Order()
-           let impairment = _notes.TryGetValue(member, out var note) ? note.Impairment
-               : IsAble(member) || now - _since[member] < GraceMs ? null : NoReport
+           let impairment = ImpairmentOf(member, now)
            where impairment is not null
            select new ProtectionGapReport(name(member), impairment),
     ];
@@ -171,6 +170,16 @@ internal sealed class ProtectionLedger
 
     private bool IsAble(uint node) => _figures.ContainsKey(node) && _notes.GetValueOrDefault(node)?.Impairment is null;
 
+    private string? ImpairmentOf(uint member, long now)
+    {
+        if (_notes.TryGetValue(member, out var note))
+        {
+            return note.Impairment;
+        }
+
+        return IsAble(member) || now - _since[member] < GraceMs ? null : NoReport;
+    }
+
     /// <summary>
     /// Returns each member's counts, without the records of members that could not continue connections anyway.
     /// </summary>
@@ -180,9 +189,7 @@ internal sealed class ProtectionLedger
     private IEnumerable<(Reason Reason, int Connections)> Explain(
         uint node, AddressCounts figure, int confirmed, bool isOff)
     {
-        yield return (Members.Count == 1 ? UnprotectedReasons.Alone
-            : Members.Any(m => m != node && !IsAble(m)) ? UnprotectedReasons.Of(UnprotectedReason.Successor)
-            : UnprotectedReasons.Unconfirmed, figure.Spliced - confirmed);
+        yield return (WhyUnconfirmed(node), figure.Spliced - confirmed);
 
         // Sockets and reasons are counted at different moments. The parts must still add up.
         int left = figure.WithSockets;
@@ -194,7 +201,28 @@ internal sealed class ProtectionLedger
             yield return (UnprotectedReasons.Of(count.Reason), connections);
         }
 
-        yield return (note is null ? UnprotectedReasons.Unreported
-            : isOff ? UnprotectedReasons.Off : UnprotectedReasons.Of(UnprotectedReason.Terminated), left);
+        if (note is null)
+        {
+            yield return (UnprotectedReasons.Unreported, left);
+        }
+        else
+        {
+            yield return (isOff ? UnprotectedReasons.Off : UnprotectedReasons.Of(UnprotectedReason.Terminated), left);
+        }
+    }
+
+    private Reason WhyUnconfirmed(uint activeNode)
+    {
+        if (Members.Count == 1)
+        {
+            return UnprotectedReasons.Alone;
+        }
+
+        if (Members.Any(m => m != activeNode && !IsAble(m)))
+        {
+            return UnprotectedReasons.Of(UnprotectedReason.Successor);
+        }
+
+        return UnprotectedReasons.Unconfirmed;
     }
 }

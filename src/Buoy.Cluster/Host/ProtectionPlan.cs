@@ -75,14 +75,23 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     public static bool GoesOn(ProtectionLedger ledger, IPAddress address, uint own, bool moves, bool decides) =>
         !decides || (moves && ledger.AllAble) || ledger.IsContinued(address, own);
 
-    /// <summary>A record compares its lists by reference.</summary>
-    public static bool Same(ProtectionScope a, ProtectionScope b) =>
-        a.Addresses.SequenceEqual(b.Addresses) && a.Auto.SequenceEqual(b.Auto) && a.Nodes.SequenceEqual(b.Nodes)
-        && a.Shared.SequenceEqual(b.Shared) && a.Elsewhere.SequenceEqual(b.Elsewhere)
-        && a.Colocated.SequenceEqual(b.Colocated) && a.Mapped.SequenceEqual(b.Mapped)
-        && a.Kubernetes.SequenceEqual(b.Kubernetes) && a == b with
+    /// <summary>Compares two scopes by content. A record's own equality compares its lists by reference.</summary>
+    public static bool Same(ProtectionScope a, ProtectionScope b)
+    {
+        if (!a.Addresses.SequenceEqual(b.Addresses) || !a.Auto.SequenceEqual(b.Auto) || !a.Nodes.SequenceEqual(b.Nodes))
+        {
+            return false;
+        }
+
+        bool areOtherListsEqual = a.Shared.SequenceEqual(b.Shared)
+            && a.Elsewhere.SequenceEqual(b.Elsewhere)
+            && a.Colocated.SequenceEqual(b.Colocated)
+            && a.Mapped.SequenceEqual(b.Mapped)
+            && a.Kubernetes.SequenceEqual(b.Kubernetes);
+        return areOtherListsEqual && a == b with
         {
             Addresses = a.Addresses, Auto = a.Auto, Nodes = a.Nodes, Shared = a.Shared, Colocated = a.Colocated,
             Mapped = a.Mapped, Elsewhere = a.Elsewhere, Encrypted = a.Encrypted, Kubernetes = a.Kubernetes,
         };
+    }
 }

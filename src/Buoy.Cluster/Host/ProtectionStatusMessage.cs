@@ -36,7 +36,9 @@ internal sealed record ProtectionStatusMessage(
         byte[] impairment = Encoding.UTF8.GetBytes(
             Impairment is null ? "" : Impairment[..Math.Min(Impairment.Length, MaxImpairmentChars)]);
         byte[] message = new byte[HeaderBytes + impairment.Length + (Reasons.Count * EntryBytes)];
-        message[1] = (byte)((Wants ? 1 : 0) | (RoutesLocally ? 2 : 0));
+        int wantsFlag = Wants ? 1 : 0;
+        int routesLocallyFlag = RoutesLocally ? 2 : 0;
+        message[1] = (byte)(wantsFlag | routesLocallyFlag);
         BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), (ushort)impairment.Length);
         impairment.CopyTo(message, HeaderBytes);
         var rest = message.AsSpan(HeaderBytes + impairment.Length);

@@ -139,7 +139,8 @@ internal sealed class ReloadHost(
                     warnings.Add($"the waiting balancer on {node} cannot load the files: {r.Reason}");
                 }
 
-                (r.Rc is Ok or NotRunning ? good : bad).Add($"{node}: " + r.Rc switch
+                var lines = r.Rc is Ok or NotRunning ? good : bad;
+                lines.Add($"{node}: " + r.Rc switch
                 {
                     Ok => $"{r.Resource} has loaded its configuration; {ReloadText.Connections}",
                     NotRunning when r.Reason.Length > 0 => $"{r.Resource} does not run here",

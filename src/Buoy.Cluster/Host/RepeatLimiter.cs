@@ -33,10 +33,17 @@ public sealed class RepeatLimiter(ILogger next) : ILogger, IDisposable
                 EndPeriod();
             }
 
-            if (logLevel <= LogLevel.Debug || (_counts[line] = _counts.GetValueOrDefault(line) + 1) <= MaxEqual)
+            if (logLevel > LogLevel.Debug)
             {
-                Write(logLevel, eventId, line.Text);
+                long count = _counts.GetValueOrDefault(line) + 1;
+                _counts[line] = count;
+                if (count > MaxEqual)
+                {
+                    return;
+                }
             }
+
+            Write(logLevel, eventId, line.Text);
         }
     }
 

@@ -67,7 +67,8 @@ internal sealed class ReplicaHost
 
     private void Send()
     {
-        if (_hub.NextChunk(_chunk.AsSpan(1)) is > 0 and var length)
+        int length = _hub.NextChunk(_chunk.AsSpan(1));
+        if (length > 0)
         {
             _isUnderWay = true;
             _send(_chunk[..(1 + length)]);

@@ -222,8 +222,14 @@ internal sealed class ServiceServer : IDisposable
             data = data[Complete(c, data)..];
         }
 
-        while (data.Length >= 4 && !c.Closed && Length(c, data) is >= 0 and var length && data.Length >= 4 + length)
+        while (data.Length >= 4 && !c.Closed)
         {
+            int length = Length(c, data);
+            if (length < 0 || data.Length < 4 + length)
+            {
+                break;
+            }
+
             OnFrame(c, data.Slice(4, length));
             data = data[(4 + length)..];
         }
@@ -359,8 +365,12 @@ internal sealed class ServiceServer : IDisposable
         }
     }
 
-    private void Watch(Client c) => _loop.Modify(
-        c.Fd, (_paused ? PollEvents.None : PollEvents.Readable) | (c.Full ? PollEvents.Writable : PollEvents.None));
+    private void Watch(Client c)
+    {
+        var read = _paused ? PollEvents.None : PollEvents.Readable;
+        var write = c.Full ? PollEvents.Writable : PollEvents.None;
+        _loop.Modify(c.Fd, read | write);
+    }
 
     private void Close(Client c)
     {

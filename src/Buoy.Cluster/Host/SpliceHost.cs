@@ -63,13 +63,15 @@ internal sealed class SpliceHost : IDisposable
         _send = send;
         _log = log;
         _directory = directory;
-        (_context, _plan) = (context, new ProtectionPlan([], context.Variable));
+        _context = context;
+        _plan = new ProtectionPlan([], context.Variable);
         _nodes = new NodeAddresses(engine, nodes);
         _isLeft = SpliceNetwork.IsLeft();
         _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
         _protected = new ProtectedConnections(loop, context, _held, address => _plan.IsOff(address), OnCounted);
         Disconnects = new ClientDisconnector(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
-        context.Drain = _drain = new SplicedDrain(() => _service);
+        _drain = new SplicedDrain(() => _service);
+        context.Drain = _drain;
         context.Connect = () => SpliceNetwork.SocketForBalancer(_service, directory);
         context.Taken = address => Hold(address, true, Take);
         context.Given = address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
@@ -105,7 +107,8 @@ internal sealed class SpliceHost : IDisposable
     /// </summary>
     public IReadOnlyList<ProtectionReport>? Protection(Func<uint, string> name)
     {
-        if (_ledger.Shares(name) is var shares && (shares.Count > 0 || _ledger.AnyWants) && !_plan.IsQuiet(_ledger))
+        var shares = _ledger.Shares(name);
+        if ((shares.Count > 0 || _ledger.AnyWants) && !_plan.IsQuiet(_ledger))
         {
             return shares;
         }
@@ -113,14 +116,18 @@ internal sealed class SpliceHost : IDisposable
         return null;
     }
 
-    /// <summary>Why the others would not.</summary>
-    public ProtectionDetails Details(Func<uint, string> name) => new(
-        Default.ToString().ToLowerInvariant(), _ledger.AnyWants ? _ledger.Impairments(name, EventLoop.Now) : [],
-        _plan.IsQuiet(_ledger) ? [] : _ledger.Reasons(name, _plan.IsOff), _plan.IsQuiet(_ledger))
+    /// <summary>Returns why the other open connections are not protected.</summary>
+    public ProtectionDetails Details(Func<uint, string> name)
     {
-        Backends = _ledger.Findings(name),
-        OlderNodes = [.. _ledger.Older.Select(name)],
-    };
+        string mode = Default.ToString().ToLowerInvariant();
+        var impairments = _ledger.AnyWants ? _ledger.Impairments(name, EventLoop.Now) : [];
+        var reasons = _plan.IsQuiet(_ledger) ? [] : _ledger.Reasons(name, _plan.IsOff);
+        return new(mode, impairments, reasons, _plan.IsQuiet(_ledger))
+        {
+            Backends = _ledger.Findings(name),
+            OlderNodes = [.. _ledger.Older.Select(name)],
+        };
+    }
 
     /// <summary>
     /// Sends all reports and records again in every view. A node that joins needs them, and so does one that restarted
@@ -129,7 +136,8 @@ internal sealed class SpliceHost : IDisposable
     public void OnView(ClusterView view)
     {
         _ledger.OnView(view.Members, EventLoop.Now);
-        (IsQuorate, _viewAt) = (view.Quorate, EventLoop.Now);
+        IsQuorate = view.Quorate;
+        _viewAt = EventLoop.Now;
         _nodes.Forget();
         _sentNote = null;
         _sentFigures = null;
@@ -315,7 +323,8 @@ internal sealed class SpliceHost : IDisposable
         var fronts = _plan.Fronts(_ledger, _held, _nodes.All().Except(_floating), ports, _nodes.Subnets);
         if (!ProtectionPlan.Same(fronts, _fronts))
         {
-            _service.Use(_fronts = fronts);
+            _fronts = fronts;
+            _service.Use(fronts);
             _usedAt = EventLoop.Now;
         }
     }
@@ -405,7 +414,15 @@ internal sealed class SpliceHost : IDisposable
 
     private void Hold(IPAddress address, bool here, Action<SpliceService, IPAddress> report)
     {
-        _ = here ? _held.Add(address) : _held.Remove(address);
+        if (here)
+        {
+            _held.Add(address);
+        }
+        else
+        {
+            _held.Remove(address);
+        }
+
         _drain.Cancel(address);
         if (_service is { } service)
         {

@@ -96,8 +96,9 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
             return route;
         }
 
-        return _known[(peer, source, mark)] =
-            stack.RouteTo(peer, source, mark) ?? stack.RouteTo(peer, Beside(source), mark);
+        route = stack.RouteTo(peer, source, mark) ?? stack.RouteTo(peer, Beside(source), mark);
+        _known[(peer, source, mark)] = route;
+        return route;
     }
 
     private IPAddress? Beside(IPAddress floating) =>

@@ -35,7 +35,10 @@ internal sealed class WatchdogKeeper
     /// <summary>Throws <see cref="IOException"/> on a node that is being fenced.</summary>
     public WatchdogKeeper(EventLoop loop, Watchdog watchdog, string runDirectory, Action<string> log)
     {
-        (_loop, _watchdog, _log, _mark) = (loop, watchdog, log, Path.Combine(runDirectory, "watchdog"));
+        _loop = loop;
+        _watchdog = watchdog;
+        _log = log;
+        _mark = Path.Combine(runDirectory, "watchdog");
         string? found = File.Exists(_mark) ? File.ReadAllText(_mark) : null;
         IsLeftArmed = found == MarkerOf(Armed);
         if (found == MarkerOf(Fenced))
@@ -69,7 +72,8 @@ internal sealed class WatchdogKeeper
 
         if (_device?.TimeoutMs > _watchdog.TimeoutMs && _device.TimeoutMs >= waitMs)
         {
-            return $"the watchdog takes {_device.TimeoutMs} ms, expected less than stonith-watchdog-timeout ({waitMs} ms)";
+            return $"the watchdog takes {_device.TimeoutMs} ms, "
+                + $"expected less than stonith-watchdog-timeout ({waitMs} ms)";
         }
 
         return null;
@@ -104,18 +108,24 @@ internal sealed class WatchdogKeeper
 
     private void Enter(WatchdogDuty duty)
     {
-        (var before, _duty) = (_duty, duty);
+        var before = _duty;
+        _duty = duty;
         _timer?.Cancel();
         bool starves = duty is WatchdogDuty.Starve or WatchdogDuty.Reset;
-        if (starves || before == WatchdogDuty.Starve)
+        if (starves)
         {
-            _log(!starves ? "this node is back before its watchdog ended it"
-                : $"this node is {(duty == WatchdogDuty.Reset ? "being fenced" : "cut off")}: its watchdog resets it "
-                    + $"within {_watchdog.TimeoutMs} ms");
+            string state = duty == WatchdogDuty.Reset ? "being fenced" : "cut off";
+            _log($"this node is {state}: its watchdog resets it within {_watchdog.TimeoutMs} ms");
+        }
+        else if (before == WatchdogDuty.Starve)
+        {
+            _log("this node is back before its watchdog ended it");
         }
 
-        // Opening feeds, so a daemon that is restarted again and again would keep its node alive.
-        if (IsLeftArmed ? !starves : duty != WatchdogDuty.Off)
+        // Opening the device feeds it. So a watchdog that was left armed is not opened while it is meant to expire:
+        // a daemon that is restarted again and again would keep its node alive.
+        bool mustOpen = IsLeftArmed ? !starves : duty != WatchdogDuty.Off;
+        if (mustOpen)
         {
             _device ??= _watchdog.Arm();
             IsLeftArmed = false;

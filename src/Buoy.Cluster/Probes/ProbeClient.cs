@@ -184,8 +184,14 @@ internal static class ProbeClient
         byte[] buffer = new byte[text.Length + ReadSize];
         bool isFound = text.Length == 0;
         int total = 0, kept = 0;
-        while (total < MaxBody && body.Read(buffer, kept, Math.Min(ReadSize, MaxBody - total)) is > 0 and var count)
+        while (total < MaxBody)
         {
+            int count = body.Read(buffer, kept, Math.Min(ReadSize, MaxBody - total));
+            if (count <= 0)
+            {
+                break;
+            }
+
             var window = buffer.AsSpan(0, kept + count);
             isFound |= window.IndexOf(text) >= 0;
             total += count;

@@ -177,11 +177,21 @@ internal sealed class ProbeHost(
         return stored.FindAll(probe => model.WithAddress(probe.Address).Any(ip => !probe.IsLocal || IsHere(ip)));
     }
 
-    private void UpdateSources() => Sources = Targets.Count == 0 ? new HashSet<IPAddress>() :
-    [
-        .. NodeAddresses(), .. Targets.Select(static target => target.Address),
-        .. Reports.SelectMany(static node => node.Sources).Select(IPAddress.Parse),
-    ];
+    private void UpdateSources()
+    {
+        if (Targets.Count == 0)
+        {
+            Sources = new HashSet<IPAddress>();
+            return;
+        }
+
+        HashSet<IPAddress> sources =
+        [
+            .. NodeAddresses(), .. Targets.Select(static target => target.Address),
+            .. Reports.SelectMany(static node => node.Sources).Select(IPAddress.Parse),
+        ];
+        Sources = sources;
+    }
 
     /// <summary>
     /// Sends a probe and records its result. The method starts on the loop, and finishes on another thread.

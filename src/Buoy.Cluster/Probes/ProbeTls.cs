@@ -101,8 +101,11 @@ public sealed class ProbeTls : IDisposable
         var policy = options.CertificateChainPolicy!;
         policy.TrustMode = _authorities is null ? X509ChainTrustMode.System : X509ChainTrustMode.CustomRootTrust;
         policy.CustomTrustStore.AddRange(_authorities ?? []);
-        options.RemoteCertificateValidationCallback =
-            (_, _, chain, errors) => (Refusal = Fault(host, chain, errors)) is null;
+        options.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
+        {
+            Refusal = Fault(host, chain, errors);
+            return Refusal is null;
+        };
         return options;
     }
 

@@ -50,7 +50,8 @@ internal sealed class ProbeWatch(Probe probe)
         DueAt = began + (result.Passed ? IntervalMs : RetryMs);
         if (result.Passed)
         {
-            (_failures, Report) = (0, new(probe, result, null));
+            _failures = 0;
+            Report = new(probe, result, null);
             return;
         }
 

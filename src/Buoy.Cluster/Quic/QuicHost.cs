@@ -36,7 +36,11 @@ internal sealed class QuicHost : IDisposable
     /// <param name="send">Sends a message to all members through the ring.</param>
     public QuicHost(EventLoop loop, AddressNode node, string directory, Action<byte[]> send, Action<string> problem)
     {
-        (_loop, _node, _send, _problem, _ledger) = (loop, node, send, problem, new QuicLedger(WaitMs));
+        _loop = loop;
+        _node = node;
+        _send = send;
+        _problem = problem;
+        _ledger = new QuicLedger(WaitMs);
         Links = new QuicLinks(loop, directory)
         {
             Changed = changes => loop.Contain(FaultReport.Quic, () => SendChanges(changes)),
@@ -106,7 +110,10 @@ internal sealed class QuicHost : IDisposable
         // The opening and the closing of a client between two polls cancel out, so nothing is sent for it.
         foreach (var (client, isOpen) in changes)
         {
-            _ = _untold.Remove(client) || _untold.TryAdd(client, isOpen);
+            if (!_untold.Remove(client))
+            {
+                _untold.TryAdd(client, isOpen);
+            }
         }
 
         Plan();

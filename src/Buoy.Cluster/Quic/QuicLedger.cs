@@ -43,7 +43,12 @@ internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
         foreach (var change in changes)
         {
             var key = (node, change.Client.Local.Address);
-            var group = _groups.GetValueOrDefault(key) ?? (_groups[key] = new Group());
+            if (!_groups.TryGetValue(key, out var group))
+            {
+                group = new Group();
+                _groups[key] = group;
+            }
+
             if (!change.IsOpen || group.Clients.Count < ClientLedger.MaxCount)
             {
                 change.ApplyTo(group.Clients);
@@ -73,7 +78,10 @@ internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
                 group.Take(due, now);
             }
 
-            _ = group.Clients.Count == 0 && _groups.Remove(key);
+            if (group.Clients.Count == 0)
+            {
+                _groups.Remove(key);
+            }
         }
 
         return due;
@@ -104,7 +112,9 @@ internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
             }
             else if (Left.Count == 0)
             {
-                (Left, DueAt) = (null, now + Pauses[Round++]);
+                Left = null;
+                DueAt = now + Pauses[Round];
+                Round++;
             }
         }
     }

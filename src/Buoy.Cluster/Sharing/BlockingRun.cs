@@ -34,8 +34,8 @@ public static class BlockingRun
             throw new IOException($"{program} did not end within {LimitMs / 1000} s");
         }
 
-        return (end is { Signalled: false, Code: var code } ? code : -1,
-            System.Text.Encoding.UTF8.GetString(text, 0, length)
-            + (length == MaxOutput ? $"\n(cut off after {MaxOutput >> 10} KiB)\n" : ""));
+        int exitCode = end is { Signalled: false, Code: var code } ? code : -1;
+        string cutOffNote = length == MaxOutput ? $"\n(cut off after {MaxOutput >> 10} KiB)\n" : "";
+        return (exitCode, System.Text.Encoding.UTF8.GetString(text, 0, length) + cutOffNote);
     }
 }

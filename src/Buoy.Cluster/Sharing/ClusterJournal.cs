@@ -17,7 +17,8 @@ internal sealed class ClusterJournal
 
     public ClusterJournal(ReplicaHub hub, FileWorker worker, string path, Action<string> warn)
     {
-        (_hub, _journal) = (hub, hub[ReplicaHub.ClusterScope]);
+        _hub = hub;
+        _journal = hub[ReplicaHub.ClusterScope];
         if (Load(path, _journal) is { } problem)
         {
             warn(problem);
@@ -64,8 +65,14 @@ internal sealed class ClusterJournal
     {
         try
         {
-            if (!File.Exists(path) || (File.ReadAllBytes(path) is var bytes && bytes.AsSpan().StartsWith(Format)
-                && new FrameReader().Take(bytes.AsSpan(Format.Length), entry => into.Take(entry))))
+            if (!File.Exists(path))
+            {
+                return null;
+            }
+
+            byte[] bytes = File.ReadAllBytes(path);
+            if (bytes.AsSpan().StartsWith(Format)
+                && new FrameReader().Take(bytes.AsSpan(Format.Length), entry => into.Take(entry)))
             {
                 return null;
             }

@@ -31,13 +31,20 @@ internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
         var sources = _sources[path];
         if (!Directory.Exists(path))
         {
-            return _directories[path] = sources.FirstOrDefault().Value?.Permissions.OnThisMachine() ?? Own(UserBits);
+            var created = sources.FirstOrDefault().Value?.Permissions.OnThisMachine() ?? Own(UserBits);
+            _directories[path] = created;
+            return created;
         }
 
         var own = Of(path);
         var named = sources.FirstOrDefault(s => s.Value.Entries is not null && mayChange(s.Key)).Value?.Permissions;
-        return _directories[path] = (named?.User, named?.Group) != (own.User, own.Group) ? own
-            : own with { Mode = own.Mode & (named!.Mode | ~(GroupBits | OtherBits)) };
+        if ((named?.User, named?.Group) == (own.User, own.Group))
+        {
+            own = own with { Mode = own.Mode & (named!.Mode | ~(GroupBits | OtherBits)) };
+        }
+
+        _directories[path] = own;
+        return own;
     }
 
     /// <param name="place">The path at which the content will be written.</param>
@@ -48,9 +55,11 @@ internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
         var wanted = set.Layout?.GetValueOrDefault(item.Path)?.Permissions.OnThisMachine()
             ?? (own ?? Own(0)) with { Mode = item.Mode };
 
-        // Format 1 does not say which directories protect a key.
+        // A version in format 1 has no layout, so it does not say which directories protect a private key.
         var mode = wanted.Mode & AllBits;
-        foreach (var closed in set.Layout is null && item.IsSecret ? [Own(UserBits)] : set.ClosedAbove(item.Path))
+        bool assumesPrivateDirectory = set.Layout is null && item.IsSecret;
+        var closedDirectories = assumesPrivateDirectory ? [Own(UserBits)] : set.ClosedAbove(item.Path);
+        foreach (var closed in closedDirectories)
         {
             if (!Ancestors(place).Any(above => IsAsClosed(OfDirectory(above), closed)))
             {

@@ -22,7 +22,13 @@ internal sealed class SharedHistory
     {
         _journal = journal;
         _self = $"{self}";
-        journal.Changed += kind => _json = kind == ClusterJournal.History ? null : _json;
+        journal.Changed += kind =>
+        {
+            if (kind == ClusterJournal.History)
+            {
+                _json = null;
+            }
+        };
     }
 
     /// <summary>The failovers as JSON, oldest first.</summary>

@@ -51,8 +51,17 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         Refusals.Learn(report.Ports ?? [], now);
         foreach (var port in report.Ports ?? [])
         {
-            _known[port.Port] = (port, port.State == PortState.Served ? now
-                : port.IsFailing ? null : _known.GetValueOrDefault(port.Port).ServedAt);
+            long? servedAt = null;
+            if (port.State == PortState.Served)
+            {
+                servedAt = now;
+            }
+            else if (!port.IsFailing)
+            {
+                servedAt = _known.GetValueOrDefault(port.Port).ServedAt;
+            }
+
+            _known[port.Port] = (port, servedAt);
         }
     }
 
@@ -89,8 +98,9 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     public List<PortReport> Poll(Func<int, bool> listens, IEnumerable<(FlowKey Flow, bool IsReset)> syns,
         IEnumerable<ClientCounts> counted, long now, bool isReloaded = false, Func<int, bool>? mustRespond = null)
     {
-        if (!_isHere && _previous is var (from, last) && isImpaired(from))
+        if (!_isHere && _previous is { } previous && isImpaired(previous.Node))
         {
+            var (from, last) = previous;
             Probation.Begin(
                 from, _known.Where(k => now - k.Value.ServedAt < MoveProbation.ProbationMs).Select(k => k.Key),
                 last.Ports ?? [], now);

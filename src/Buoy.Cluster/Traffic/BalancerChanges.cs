@@ -32,6 +32,7 @@ internal sealed class BalancerChanges
             At = now;
         }
 
-        (_processes, _certificates) = (processes, hash.ToHashCode());
+        _processes = processes;
+        _certificates = hash.ToHashCode();
     }
 }

@@ -64,8 +64,9 @@ internal sealed class MoveProbation
             return;
         }
 
-        if (Rollback is var (_, port))
+        if (Rollback is { } rollback)
         {
+            int port = rollback.Port;
             _isConfirmed |= impairments.Count == 0 || StateOf(there, port) == PortState.Served;
             bool helps = impairments.IsSubsetOf(_lacked) && (_isConfirmed || now < _until)
                 && StateOf(there, port) <= PortState.Served && StateOf(here, port) != PortState.Served;

@@ -82,14 +82,31 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
             _servedAt = now;
         }
 
-        State = IsBlocked() ? PortState.NotAccepted
-            : Math.Max(_failures.Count, _silences.Count) >= BadSeconds ? PortState.NotAnswered
-            : now - _servedAt < RecentMs ? PortState.Served : PortState.Idle;
+        State = JudgeState(now);
+    }
+
+    private PortState JudgeState(long now)
+    {
+        if (IsBlocked())
+        {
+            return PortState.NotAccepted;
+        }
+
+        if (Math.Max(_failures.Count, _silences.Count) >= BadSeconds)
+        {
+            return PortState.NotAnswered;
+        }
+
+        return now - _servedAt < RecentMs ? PortState.Served : PortState.Idle;
     }
 
     private static void Track(List<long> bad, bool isBad, bool isGood, long now)
     {
-        bad.AddRange(isBad ? [now] : []);
+        if (isBad)
+        {
+            bad.Add(now);
+        }
+
         _ = bad.RemoveAll(at => isGood || now - at > ForgetMs);
     }
 
@@ -107,7 +124,11 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
             AcceptedAt = now;
             _waiting.Clear();
             _regulars.Enqueue(first.LastClient);
-            _ = _regulars.Count > MaxRegulars && _regulars.TryDequeue(out _);
+            if (_regulars.Count > MaxRegulars)
+            {
+                _regulars.Dequeue();
+            }
+
             return;
         }
 
@@ -128,7 +149,11 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
         }
 
         // A first second without an accept may only mean that the balancer's report is on its way.
-        _lost += _waiting.Count > 0 ? syns.Except(_waiting.Select(static w => w.Flow)).Count() : 0;
+        if (_waiting.Count > 0)
+        {
+            _lost += syns.Except(_waiting.Select(static w => w.Flow)).Count();
+        }
+
         _waiting.AddRange(syns.DistinctBy(static s => s.Client).Take(MaxRegulars).Select(s => (s, now)));
         _ = _waiting.RemoveAll(w => now - w.At > ForgetMs);
         _waiting.RemoveRange(0, Math.Max(0, _waiting.Count - MaxWaiting));

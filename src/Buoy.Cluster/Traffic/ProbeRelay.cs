@@ -5,9 +5,10 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Passes a tool's request to another node, such as the probes of a drill, which must cross the wire.
+/// Forwards a tool's request to another node. A drill's probes need that, because they must cross the network.
+/// A message has four parts, separated by spaces:
 /// <code>
-/// a message: "ask" or "result" | the node that it is for | the tool's request | the text
+/// "ask" or "result" | the id of the receiving node | the id of the tool's request | the text
 /// </code>
 /// </summary>
 /// <param name="serve">Serves a request from another node. It is called on the loop, and must not block it.</param>

@@ -72,9 +72,13 @@ internal sealed class RefusalWatch
             watch.Poll([.. counts[port]], listener.ChangedAt, now);
         }
 
-        var neverOpen = HasHadClients ? [] : _unbound.Poll(
-            syns.Where(static s => !s.IsReset).Select(static s => s.Flow), listener.Listens, listener.HasHadClients,
-            now);
+        List<int> neverOpen = [];
+        if (!HasHadClients)
+        {
+            var arrivals = syns.Where(static s => !s.IsReset).Select(static s => s.Flow);
+            neverOpen = _unbound.Poll(arrivals, listener.Listens, listener.HasHadClients, now);
+        }
+
         return
         [
             .. _closed.Where(p => p.Value.State == PortState.NotAccepted && !listener.IsOpen(p.Key))

@@ -69,7 +69,11 @@ internal sealed class TrafficHost(
     public void OnView(IEnumerable<uint> left)
     {
         left.ToList().ForEach(id => _reports.Remove(id));
-        _sent.States = _sent.States == "" ? "" : null;
+        if (_sent.States != "")
+        {
+            _sent.States = null;
+        }
+
         balancers.Probes = CurrentProbes;
         _timer ??= loop.ScheduleAligned(PollMs, Poll);
     }
@@ -79,7 +83,10 @@ internal sealed class TrafficHost(
         try
         {
             _reports[sender] = JsonSerializer.Deserialize(message[1..], ControlJson.Default.ListTrafficReport) ?? [];
-            (sender == node.Node ? [] : _reports[sender]).ForEach(r => Of(r.Resource).Learn(sender, r, EventLoop.Now));
+            if (sender != node.Node)
+            {
+                _reports[sender].ForEach(r => Of(r.Resource).Learn(sender, r, EventLoop.Now));
+            }
         }
         catch (JsonException e)
         {
@@ -95,7 +102,10 @@ internal sealed class TrafficHost(
     public void OnDisconnected(IPNetwork clients)
     {
         _banned.Enqueue(clients);
-        _ = _banned.Count > MaxBans && _banned.TryDequeue(out _);
+        if (_banned.Count > MaxBans)
+        {
+            _banned.Dequeue();
+        }
     }
 
     public void Dispose()
@@ -104,15 +114,29 @@ internal sealed class TrafficHost(
         _samples.ForEach(static s => s.Dispose());
     }
 
-    /// <summary>Of too many ports, each floating IP names its worst.</summary>
-    internal static byte[] Encode(List<TrafficReport> reports) => JsonSerializer.SerializeToUtf8Bytes(
-        reports.Sum(static r => r.Ports?.Count) <= MaxPorts ? reports : reports.ConvertAll(r => r with
-        {
-            Ports = r.Ports?.OrderByDescending(static p => p.State).Take(MaxPorts / reports.Count).ToList(),
-        }), ControlJson.Default.ListTrafficReport);
+    /// <summary>If there are too many ports, each floating IP reports only those in the worst state.</summary>
+    internal static byte[] Encode(List<TrafficReport> reports)
+    {
+        bool allPortsFit = reports.Sum(static r => r.Ports?.Count) <= MaxPorts;
+        var sent = allPortsFit ? reports : reports.ConvertAll(WithWorstPorts);
+        return JsonSerializer.SerializeToUtf8Bytes(sent, ControlJson.Default.ListTrafficReport);
 
-    private AddressTraffic Of(string resource) =>
-        _addresses.GetValueOrDefault(resource) ?? (_addresses[resource] = new AddressTraffic(IsImpaired));
+        TrafficReport WithWorstPorts(TrafficReport report) => report with
+        {
+            Ports = report.Ports?.OrderByDescending(static p => p.State).Take(MaxPorts / reports.Count).ToList(),
+        };
+    }
+
+    private AddressTraffic Of(string resource)
+    {
+        if (!_addresses.TryGetValue(resource, out var traffic))
+        {
+            traffic = new AddressTraffic(IsImpaired);
+            _addresses[resource] = traffic;
+        }
+
+        return traffic;
+    }
 
     private bool IsImpaired(uint id) =>
         NodeImpairment.Certain(controller.Cib)
@@ -276,15 +300,26 @@ internal sealed class TrafficHost(
     {
         var before = trial.Rollback;
         bool moves = node.Find(resource)?.Machine is { IsShared: false };
-        trial.Poll(here, id => !moves || !node.Nodes.Contains(id) ? null
-            : (_reports.GetValueOrDefault(id)?.Find(r => r.Resource == resource),
-                [.. impairments.Where(l => l.ServesNobody && l.Node == NameOf(id)).Select(static l => l.Kind)]),
-            EventLoop.Now);
-        if ((trial.Rollback ?? before) is var (from, port))
+        trial.Poll(here, StateOfNode, EventLoop.Now);
+        if ((trial.Rollback ?? before) is { } rollback)
         {
-            _verdicts.Add(
-                (new HealthRequirement(resource, HealthRequirement.Clients, $"{from}"), trial.Rollback is null ? null
-                : $"clients of port {port} were served by {NameOf(from)}, and failed after the move to this node"));
+            var (from, port) = rollback;
+            var requirement = new HealthRequirement(resource, HealthRequirement.Clients, $"{from}");
+            string? failure = trial.Rollback is null
+                ? null
+                : $"clients of port {port} were served by {NameOf(from)}, and failed after the move to this node";
+            _verdicts.Add((requirement, failure));
+        }
+
+        (TrafficReport? Report, HashSet<string> Lacks)? StateOfNode(uint id)
+        {
+            if (!moves || !node.Nodes.Contains(id))
+            {
+                return null;
+            }
+
+            return (_reports.GetValueOrDefault(id)?.Find(r => r.Resource == resource),
+                [.. impairments.Where(l => l.ServesNobody && l.Node == NameOf(id)).Select(static l => l.Kind)]);
         }
     }
 

@@ -125,7 +125,8 @@ internal sealed class DatagramLink : IWitnessLink
         try
         {
             var any = UdpAddress.Parse(address.Address.IsV6 ? "::" : "0.0.0.0")!.Value;
-            var socket = _socket = UdpSocket.Open(new UdpEndpoint(any, 0), 64 * 1024, reuseAddress: false);
+            var socket = UdpSocket.Open(new UdpEndpoint(any, 0), 64 * 1024, reuseAddress: false);
+            _socket = socket;
             _address = address;
             _loop.Add(socket.Fd, PollEvents.Readable, _ => OnReadable(socket));
             if (_unsent is { } query)

@@ -36,7 +36,8 @@ public sealed class LeaseApi : IDisposable
             throw new FormatException("expected the token of a service account");
         }
 
-        (_address, _quickest) = (address, address.Servers[0]);
+        _address = address;
+        _quickest = address.Servers[0];
         var trust = Trust(authority);
         _http = new HttpClient(new SocketsHttpHandler
         {
@@ -107,11 +108,15 @@ public sealed class LeaseApi : IDisposable
     {
         using var limit = new CancellationTokenSource(timeoutMs);
         string? whole = patch is null || _mustPatch ? null : Patched(patch);
-        using var request = new HttpRequestMessage(
-            patch is null ? HttpMethod.Get : whole is null ? HttpMethod.Patch : HttpMethod.Put,
-            new Uri(server, _address.Path));
-        request.Content = patch is null ? null : new StringContent(whole ?? patch,
-            new MediaTypeHeaderValue(whole is null ? "application/merge-patch+json" : "application/json"));
+        var writeMethod = whole is null ? HttpMethod.Patch : HttpMethod.Put;
+        var method = patch is null ? HttpMethod.Get : writeMethod;
+        using var request = new HttpRequestMessage(method, new Uri(server, _address.Path));
+        if (patch is not null)
+        {
+            string mediaType = whole is null ? "application/merge-patch+json" : "application/json";
+            request.Content = new StringContent(whole ?? patch, new MediaTypeHeaderValue(mediaType));
+        }
+
         try
         {
             using var response = await _http.SendAsync(request, limit.Token);

@@ -76,7 +76,10 @@ public static class LeaseJson
         foreach (var (name, value) in changes)
         {
             merged[name] = Merge(merged[name], value);
-            _ = value is null && merged.Remove(name);
+            if (value is null)
+            {
+                merged.Remove(name);
+            }
         }
 
         return merged;

@@ -52,8 +52,9 @@ internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessResp
     /// </summary>
     private async Task<LeaseState?> Request(WriteLease? write, int tokenMs)
     {
-        if (await api.AskAny(write is null ? null : LeaseJson.Patch(write).ToJsonString(),
-            write is null ? 0 : tokenMs / HedgesInToken, Math.Max(tokenMs, MinTimeoutMs)) is not { } lease)
+        string? patch = write is null ? null : LeaseJson.Patch(write).ToJsonString();
+        int hedgeMs = write is null ? 0 : tokenMs / HedgesInToken;
+        if (await api.AskAny(patch, hedgeMs, Math.Max(tokenMs, MinTimeoutMs)) is not { } lease)
         {
             return null;
         }

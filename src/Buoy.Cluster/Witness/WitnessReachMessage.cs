@@ -13,7 +13,8 @@ internal static class WitnessReachMessage
     public static byte[] Write(ReportReach report)
     {
         byte[] word = new byte[Bytes];
-        (word[0], word[1]) = (KindByte, report.Reaches ? (byte)1 : (byte)0);
+        word[0] = KindByte;
+        word[1] = report.Reaches ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt32BigEndian(word.AsSpan(TokenAt), report.TokenMs);
         return word;
     }

@@ -60,7 +60,8 @@ public sealed class CgiParameters
         int at = WriteLength(into, name.Length);
         at += WriteLength(into[at..], length);
         name.CopyTo(into[at..]);
-        a.CopyTo(into[(at += name.Length)..]);
+        at += name.Length;
+        a.CopyTo(into[at..]);
         b.CopyTo(into[(at + a.Length)..]);
         c.CopyTo(into[(at + a.Length + b.Length)..]);
         _pairs.Advance(at + length);
@@ -98,12 +99,21 @@ public sealed class CgiParameters
         }
     }
 
-    private static bool IsWithheld(ReadOnlySpan<byte> name) =>
-        name.SequenceEqual("AUTHORIZATION"u8) || name.SequenceEqual("PROXY_AUTHORIZATION"u8)
-        || name.SequenceEqual("PROXY"u8) || name.SequenceEqual("PROXY_CONNECTION"u8)
-        || name.SequenceEqual("CONNECTION"u8) || name.SequenceEqual("KEEP_ALIVE"u8) || name.SequenceEqual("TE"u8)
-        || name.SequenceEqual("UPGRADE"u8) || name.SequenceEqual("TRANSFER_ENCODING"u8)
-        || name.SequenceEqual("CONTENT_LENGTH"u8);
+    private static bool IsWithheld(ReadOnlySpan<byte> name)
+    {
+        bool isCredential = name.SequenceEqual("AUTHORIZATION"u8) || name.SequenceEqual("PROXY_AUTHORIZATION"u8);
+        if (isCredential || name.SequenceEqual("PROXY"u8))
+        {
+            return true;
+        }
+
+        bool isHopByHop = name.SequenceEqual("PROXY_CONNECTION"u8)
+            || name.SequenceEqual("CONNECTION"u8)
+            || name.SequenceEqual("KEEP_ALIVE"u8)
+            || name.SequenceEqual("TE"u8)
+            || name.SequenceEqual("UPGRADE"u8);
+        return isHopByHop || name.SequenceEqual("TRANSFER_ENCODING"u8) || name.SequenceEqual("CONTENT_LENGTH"u8);
+    }
 
     /// <summary>
     /// Writes the parameters as FastCGI records. A record ends only between pairs, since PHP parses each record alone.

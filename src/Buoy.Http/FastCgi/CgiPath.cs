@@ -37,9 +37,10 @@ public static class CgiPath
                 return -1;
             }
 
-            if (b == '/' && WithoutDots(into[..length]) is var shorter && shorter < length)
+            int resolved = b == '/' ? WithoutDots(into[..length]) : length;
+            if (resolved < length)
             {
-                length = shorter;
+                length = resolved;
             }
             else
             {

@@ -60,7 +60,9 @@ public sealed class FastCgiResponse(
                 taken = Math.Min(bytes.Length, _record.Length - _recordFilled);
                 bytes[..taken].CopyTo(_record.AsSpan(_recordFilled));
                 _recordFilled += taken;
-                (_content, _padding, HasFailed) = ((_record[4] << 8) | _record[5], _record[6], _record[0] != 1);
+                _content = (_record[4] << 8) | _record[5];
+                _padding = _record[6];
+                HasFailed = _record[0] != 1;
             }
             else if (_content > 0)
             {
@@ -70,7 +72,8 @@ public sealed class FastCgiResponse(
             }
             else
             {
-                _padding -= taken = Math.Min(bytes.Length, _padding);
+                taken = Math.Min(bytes.Length, _padding);
+                _padding -= taken;
             }
 
             bytes = bytes[taken..];
@@ -112,7 +115,8 @@ public sealed class FastCgiResponse(
                 return;
             }
 
-            int line = content.IndexOf((byte)'\n') is >= 0 and var end ? end + 1 : content.Length;
+            int lineFeed = content.IndexOf((byte)'\n');
+            int line = lineFeed >= 0 ? lineFeed + 1 : content.Length;
             _headers.Append(content[..line]);
             content = content[line..];
             HasFailed = _headers.Length > headerLimit;

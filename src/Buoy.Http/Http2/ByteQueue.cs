@@ -84,7 +84,8 @@ public class ByteQueue(SpareBuffers? spare = null)
         {
             Return(_bytes);
             _bytes = [];
-            _start = _end = 0;
+            _end = 0;
+            _start = 0;
         }
     }
 }

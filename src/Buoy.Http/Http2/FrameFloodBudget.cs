@@ -18,8 +18,17 @@ public struct FrameFloodBudget(Http2Limits limits, long now)
     /// </summary>
     public void ExpectUpdates(int sentBytes) => _dueUpdates += 2L * sentBytes;
 
-    /// <summary>A WINDOW_UPDATE came. False if no sent byte accounts for it.</summary>
-    public bool TakeUpdate() => _dueUpdates > 0 && _dueUpdates-- > 0;
+    /// <summary>Counts a WINDOW_UPDATE. Returns false if no sent byte accounts for it.</summary>
+    public bool TakeUpdate()
+    {
+        if (_dueUpdates <= 0)
+        {
+            return false;
+        }
+
+        _dueUpdates--;
+        return true;
+    }
 
     /// <summary>Counts one overhead frame. Returns false if the budget is exceeded.</summary>
     public bool Take(Http2Limits limits, long now)

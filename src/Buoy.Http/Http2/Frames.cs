@@ -92,15 +92,25 @@ public readonly record struct FrameHeader(int Length, FrameType Type, FrameFlags
     /// </summary>
     public bool TakePadding(ref ReadOnlySpan<byte> payload, out ErrorCode error)
     {
-        error = !Has(FrameFlags.Padded) ? ErrorCode.NoError
-            : payload.IsEmpty ? ErrorCode.FrameSizeError
-            : payload[0] >= payload.Length ? ErrorCode.ProtocolError
-            : ErrorCode.NoError;
-        if (error == ErrorCode.NoError && Has(FrameFlags.Padded))
+        error = ErrorCode.NoError;
+        if (!Has(FrameFlags.Padded))
         {
-            payload = payload[1..^payload[0]];
+            return true;
         }
 
-        return error == ErrorCode.NoError;
+        if (payload.IsEmpty)
+        {
+            error = ErrorCode.FrameSizeError;
+            return false;
+        }
+
+        if (payload[0] >= payload.Length)
+        {
+            error = ErrorCode.ProtocolError;
+            return false;
+        }
+
+        payload = payload[1..^payload[0]];
+        return true;
     }
 }

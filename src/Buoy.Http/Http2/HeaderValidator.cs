@@ -97,8 +97,16 @@ public sealed class HeaderValidator(int limit)
     public void Begin(FieldBlockKind kind)
     {
         _at = _limit;
-        _pseudoLength = _cookiesLength = _hostLength = 0;
-        _hasHost = _hasKey = _regular = IsTooLong = IsMalformed = IsConnect = IsUpgrade = false;
+        _hostLength = 0;
+        _cookiesLength = 0;
+        _pseudoLength = 0;
+        IsUpgrade = false;
+        IsConnect = false;
+        IsMalformed = false;
+        IsTooLong = false;
+        _regular = false;
+        _hasKey = false;
+        _hasHost = false;
         WebSocketAccept = null;
         _seen = Pseudo.None;
         _kind = kind;
@@ -146,8 +154,8 @@ public sealed class HeaderValidator(int limit)
             [(byte)'s', ..] when name.SequenceEqual(":status"u8) => Pseudo.Status,
             _ => Pseudo.None,
         };
-        if (which == Pseudo.None || (_seen & which) != 0
-            || (which == Pseudo.Status) != (_kind == FieldBlockKind.Answer))
+        bool fitsKind = (which == Pseudo.Status) == (_kind == FieldBlockKind.Answer);
+        if (which == Pseudo.None || (_seen & which) != 0 || !fitsKind)
         {
             return false;
         }
@@ -170,14 +178,25 @@ public sealed class HeaderValidator(int limit)
         value.CopyTo(_pseudo.AsSpan(_pseudoLength));
         var range = _pseudoLength..(_pseudoLength + value.Length);
         _pseudoLength += value.Length;
-        _ = which switch
+        switch (which)
         {
-            Pseudo.Method => _method = range,
-            Pseudo.Scheme => _scheme = range,
-            Pseudo.Authority => _authority = range,
-            Pseudo.Path => _path = range,
-            _ => _protocol = range,
-        };
+            case Pseudo.Method:
+                _method = range;
+                break;
+            case Pseudo.Scheme:
+                _scheme = range;
+                break;
+            case Pseudo.Authority:
+                _authority = range;
+                break;
+            case Pseudo.Path:
+                _path = range;
+                break;
+            default:
+                _protocol = range;
+                break;
+        }
+
         return true;
     }
 
@@ -353,11 +372,24 @@ public sealed class HeaderValidator(int limit)
 
         var scheme = _pseudo.AsSpan(_scheme);
         var path = _pseudo.AsSpan(_path);
-        return (_seen & (Pseudo.Scheme | Pseudo.Path)) == (Pseudo.Scheme | Pseudo.Path)
-            && !scheme.IsEmpty && !scheme.ContainsAnyExcept(MethodBytes)
-            && (IsTooLong || (!path.IsEmpty && !path.ContainsAnyInRange((byte)0, (byte)' ')
-                && !path.ContainsAny((byte)'#', (byte)0x7f)
-                && (path[0] == '/' || (path.SequenceEqual("*"u8) && method.SequenceEqual("OPTIONS"u8)))));
+        bool hasSchemeAndPath = (_seen & (Pseudo.Scheme | Pseudo.Path)) == (Pseudo.Scheme | Pseudo.Path);
+        if (!hasSchemeAndPath || scheme.IsEmpty || scheme.ContainsAnyExcept(MethodBytes))
+        {
+            return false;
+        }
+
+        // The path may not have been stored, so it is not checked.
+        if (IsTooLong)
+        {
+            return true;
+        }
+
+        if (path.IsEmpty || path.ContainsAnyInRange((byte)0, (byte)' ') || path.ContainsAny((byte)'#', (byte)0x7f))
+        {
+            return false;
+        }
+
+        return path[0] == '/' || (path.SequenceEqual("*"u8) && method.SequenceEqual("OPTIONS"u8));
     }
 
     /// <summary>

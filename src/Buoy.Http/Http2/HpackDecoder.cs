@@ -41,7 +41,8 @@ public sealed class HpackDecoder
         scoped ref ReadOnlySpan<byte> block, Span<byte> scratch, out ReadOnlySpan<byte> name,
         out ReadOnlySpan<byte> value)
     {
-        name = value = default;
+        name = default;
+        value = default;
         while (!block.IsEmpty)
         {
             byte first = block[0];
@@ -83,7 +84,8 @@ public sealed class HpackDecoder
         scoped ref ReadOnlySpan<byte> block, bool added, Span<byte> scratch, out ReadOnlySpan<byte> name,
         out ReadOnlySpan<byte> value)
     {
-        name = value = default;
+        name = default;
+        value = default;
         if (!Number(ref block, added ? 6 : 4, out int number))
         {
             return false;

@@ -47,8 +47,19 @@ public static class HpackEncoder
     /// <summary>Writes :method, and returns the number of bytes written.</summary>
     public static int WriteMethod(Span<byte> into, ReadOnlySpan<byte> method)
     {
-        into[0] = method.SequenceEqual("GET"u8) ? Get : method.SequenceEqual("POST"u8) ? Post : default;
-        return into[0] != 0 ? 1 : Write(into, Method, method);
+        if (method.SequenceEqual("GET"u8))
+        {
+            into[0] = Get;
+            return 1;
+        }
+
+        if (method.SequenceEqual("POST"u8))
+        {
+            into[0] = Post;
+            return 1;
+        }
+
+        return Write(into, Method, method);
     }
 
     /// <summary>Writes a field whose name is in the static table, and returns the number of bytes written.</summary>

@@ -68,7 +68,8 @@ public sealed class HpackTable
     /// </summary>
     public bool Get(int number, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
     {
-        name = value = default;
+        name = default;
+        value = default;
         if (number <= Static.Length)
         {
             if (number < 1)
@@ -193,7 +194,10 @@ public sealed class HpackTable
                 at = (at + 1) & 127;
             }
 
-            names[at] = names[at] == 0 ? (byte)(i + 1) : names[at];
+            if (names[at] == 0)
+            {
+                names[at] = (byte)(i + 1);
+            }
         }
 
         return names;

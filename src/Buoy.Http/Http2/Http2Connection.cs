@@ -171,9 +171,10 @@ public sealed class Http2Connection
 
     private Http2Event Take(FrameHeader frame, ReadOnlySpan<byte> payload)
     {
-        // A field block comes in one piece, and SETTINGS come first (RFC 9113, 4.3 and 3.4).
-        if ((_block.Stream != 0 && (frame.Type != FrameType.Continuation || frame.Stream != _block.Stream))
-            || (!_settled && (frame.Type != FrameType.Settings || frame.Has(FrameFlags.Ack))))
+        // No other frame may interrupt a field block, and SETTINGS must come first (RFC 9113, 4.3 and 3.4).
+        bool interruptsBlock = _block.Stream != 0
+            && (frame.Type != FrameType.Continuation || frame.Stream != _block.Stream);
+        if (interruptsBlock || (!_settled && (frame.Type != FrameType.Settings || frame.Has(FrameFlags.Ack))))
         {
             return Fail(ErrorCode.ProtocolError);
         }
@@ -366,8 +367,13 @@ public sealed class Http2Connection
         var stream = _streams.Find(id);
         var head = _tools.Head;
         bool isResponse = _client && stream is not { HasResponse: true };
-        head.Begin(isResponse
-            ? FieldBlockKind.Answer : stream is null ? FieldBlockKind.Request : FieldBlockKind.Trailers);
+        var kind = FieldBlockKind.Answer;
+        if (!isResponse)
+        {
+            kind = stream is null ? FieldBlockKind.Request : FieldBlockKind.Trailers;
+        }
+
+        head.Begin(kind);
         _decoder.Begin();
         HpackResult result;
         int room = _limits.Unpacked;
@@ -462,15 +468,23 @@ public sealed class Http2Connection
         bool tunnel = stream.IsConnect && head.Status is >= 200 and < 300;
         bool bodiless = stream.IsHead || head.Status is 204 or 304 || tunnel;
         var text = head.FinishResponse(tunnel && stream.IsUpgrade ? stream : null);
-        if (head.IsMalformed || (interim && ended)
-            || (ended && head.Length > 0 && !stream.IsHead && head.Status is not (204 or 304)))
+        bool lacksPromisedBody = ended && head.Length > 0 && !stream.IsHead && head.Status is not (204 or 304);
+        if (head.IsMalformed || (interim && ended) || lacksPromisedBody)
         {
             return RefuseResponse(stream);
         }
 
         stream.HasResponse = !interim;
         stream.IsConnect &= interim || tunnel;
-        stream.Promised = interim || tunnel || ended ? -1 : bodiless ? 0 : head.Length;
+        if (interim || tunnel || ended)
+        {
+            stream.Promised = -1;
+        }
+        else
+        {
+            stream.Promised = bodiless ? 0 : head.Length;
+        }
+
         stream.RemoteEnded = ended;
         RemoveEnded(stream);
         return new Http2Event(Http2EventKind.Answer, stream, text, ended);
@@ -535,8 +549,17 @@ public sealed class Http2Connection
         if (stream is null || stream.RemoteEnded || frame.Length > stream.ReceiveWindow)
         {
             _windows.Take(frame.Length);
-            var met = stream is null ? OnClosed(frame, mayBeLate: false)
-                : Refuse(stream.Id, stream, stream.RemoteEnded ? ErrorCode.StreamClosed : ErrorCode.FlowControlError);
+            Http2Event met;
+            if (stream is null)
+            {
+                met = OnClosed(frame, mayBeLate: false);
+            }
+            else
+            {
+                var code = stream.RemoteEnded ? ErrorCode.StreamClosed : ErrorCode.FlowControlError;
+                met = Refuse(stream.Id, stream, code);
+            }
+
             return payload.IsEmpty ? Unless(met) : met;
         }
 
@@ -607,10 +630,17 @@ public sealed class Http2Connection
             return Fail(ErrorCode.ProtocolError);
         }
 
-        // Priorities are read and forgotten (5.3.2); RFC 7540 had a rule about them.
-        var error = payload.Length != 5 ? ErrorCode.FrameSizeError
-            : DependsOnItself(frame, payload) ? ErrorCode.ProtocolError
-            : ErrorCode.NoError;
+        // Priorities are ignored (5.3.2), but RFC 7540 forbids a stream that depends on itself.
+        var error = ErrorCode.NoError;
+        if (payload.Length != 5)
+        {
+            error = ErrorCode.FrameSizeError;
+        }
+        else if (DependsOnItself(frame, payload))
+        {
+            error = ErrorCode.ProtocolError;
+        }
+
         if (error == ErrorCode.NoError)
         {
             return Spare();
@@ -775,7 +805,8 @@ public sealed class Http2Connection
 
         int before = _peer.Window;
         bool first = !_settled;
-        if (_peer.Take(payload, isServer: _client) is not ErrorCode.NoError and var error)
+        var error = _peer.Take(payload, isServer: _client);
+        if (error != ErrorCode.NoError)
         {
             return Fail(error);
         }

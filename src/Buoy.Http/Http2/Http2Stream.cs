@@ -81,10 +81,23 @@ public class Http2Stream
     protected void Forget()
     {
         Id = 0;
-        SendWindow = ReceiveWindow = Window = Taken = Untaken = 0;
+        Untaken = 0;
+        Taken = 0;
+        Window = 0;
+        ReceiveWindow = 0;
+        SendWindow = 0;
         HasCaughtUp = false;
         Promised = -1;
-        Upgrade = WebSocketAccept = null;
-        RemoteEnded = LocalEnded = IsHead = IsConnect = IsUpgrade = IsClosed = Waits = HasResponse = IsSecure = false;
+        WebSocketAccept = null;
+        Upgrade = null;
+        IsSecure = false;
+        HasResponse = false;
+        Waits = false;
+        IsClosed = false;
+        IsUpgrade = false;
+        IsConnect = false;
+        IsHead = false;
+        LocalEnded = false;
+        RemoteEnded = false;
     }
 }

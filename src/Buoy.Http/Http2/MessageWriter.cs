@@ -103,9 +103,13 @@ public struct MessageWriter
             }
 
             data = data[taken..];
-            if (_untilEnd > 0 && (_untilEnd -= taken) == 0)
+            if (_untilEnd > 0)
             {
-                End(frames, scratch);
+                _untilEnd -= taken;
+                if (_untilEnd == 0)
+                {
+                    End(frames, scratch);
+                }
             }
         }
 
@@ -118,7 +122,14 @@ public struct MessageWriter
         _left -= data.Length;
         bool last = (_part == Part.Length && _left == 0) || EndsWith(data.Length);
         frames.SendData(data, last);
-        _part = last ? Part.Done : _part == Part.ChunkData && _left == 0 ? Part.ChunkEnd : _part;
+        if (last)
+        {
+            _part = Part.Done;
+        }
+        else if (_part == Part.ChunkData && _left == 0)
+        {
+            _part = Part.ChunkEnd;
+        }
     }
 
     /// <summary>Whether a frame with this many bytes ends the stream. It does not if trailers follow.</summary>
@@ -134,7 +145,8 @@ public struct MessageWriter
     {
         if (!trailers.IsEmpty)
         {
-            (_line ??= new ByteQueue()).Append(trailers);
+            _line ??= new ByteQueue();
+            _line.Append(trailers);
         }
 
         _untilEnd = bytes;
@@ -198,9 +210,21 @@ public struct MessageWriter
             return end;
         }
 
-        bool empty = !tunnel && (frames.IsHead || status.SequenceEqual("204"u8) || status.SequenceEqual("304"u8)
-            || (_part == Part.Length && _left == 0) || EndsWith(end));
-        _part = empty ? Part.Done : tunnel ? Part.Rest : _part;
+        bool empty = false;
+        if (tunnel)
+        {
+            _part = Part.Rest;
+        }
+        else
+        {
+            bool isBodiless = frames.IsHead || status.SequenceEqual("204"u8) || status.SequenceEqual("304"u8);
+            empty = isBodiless || (_part == Part.Length && _left == 0) || EndsWith(end);
+            if (empty)
+            {
+                _part = Part.Done;
+            }
+        }
+
         frames.SendBlock(scratch.AsSpan(0, at), empty);
         return end;
     }
@@ -251,7 +275,15 @@ public struct MessageWriter
         at += WriteFields<Http2Frames>(head.Fields, scratch.AsSpan(at), "host"u8);
         bool empty = !stream.IsConnect
             && (IsPlain ? EndsWith(head.Length) : _part == Part.Rest || (_part == Part.Length && _left == 0));
-        _part = empty ? Part.Done : stream.IsConnect ? Part.Rest : _part;
+        if (empty)
+        {
+            _part = Part.Done;
+        }
+        else if (stream.IsConnect)
+        {
+            _part = Part.Rest;
+        }
+
         connection.SendBlock(stream, scratch.AsSpan(0, at), empty);
     }
 
@@ -265,7 +297,8 @@ public struct MessageWriter
             return "websocket"u8;
         }
 
-        var first = HttpHead.Trim(offered.IndexOf((byte)',') is >= 0 and var comma ? offered[..comma] : offered);
+        int comma = offered.IndexOf((byte)',');
+        var first = HttpHead.Trim(comma >= 0 ? offered[..comma] : offered);
         return HeaderValidator.MayUpgradeTo(first) ? first : default;
     }
 
@@ -316,7 +349,11 @@ public struct MessageWriter
                 _part = Utf8Parser.TryParse(value, out _left, out _) ? Part.Length : Part.Rest;
                 return false;
             case 17 when name.SequenceEqual("transfer-encoding"u8):
-                _part = IsPlain || _part == Part.Done ? _part : Part.ChunkSize;
+                if (!IsPlain && _part != Part.Done)
+                {
+                    _part = Part.ChunkSize;
+                }
+
                 return true;
             case 7 or 10 or 16:
                 return name.SequenceEqual("connection"u8) || name.SequenceEqual("keep-alive"u8)

@@ -33,8 +33,9 @@ public sealed class ReceiveWindows
     {
         _limits = limits;
         _output = output;
-        _left = _whole = (int)Math.Clamp(
+        _whole = (int)Math.Clamp(
             ((long)limits.Streams * limits.StreamWindow) + limits.SharedWindow, First, int.MaxValue / 2);
+        _left = _whole;
         _spare = limits.SharedWindow;
     }
 

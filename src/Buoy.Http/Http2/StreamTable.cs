@@ -42,7 +42,11 @@ public sealed class StreamTable
     /// <summary>The highest stream id that has been used.</summary>
     public int Highest { get; private set; }
 
-    public Http2Stream? Find(int id) => IndexOf(id) is >= 0 and var at ? Open[at] : null;
+    public Http2Stream? Find(int id)
+    {
+        int at = IndexOf(id);
+        return at >= 0 ? Open[at] : null;
+    }
 
     /// <summary>
     /// Searches the open streams, which are sorted by id. It tries the oldest first, because most frames are for that
@@ -59,7 +63,14 @@ public sealed class StreamTable
                 return at;
             }
 
-            (low, high) = found < id ? (at + 1, high) : (low, at - 1);
+            if (found < id)
+            {
+                low = at + 1;
+            }
+            else
+            {
+                high = at - 1;
+            }
         }
 
         return -1;

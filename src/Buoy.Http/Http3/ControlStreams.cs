@@ -27,7 +27,10 @@ public sealed class ControlStreams
     {
         const byte MaxFieldSectionSize = 6;
         int length = 1 + VarInt.Write(into[4..], longestSection);
-        (into[0], into[1], into[2], into[3]) = (Control, Http3Frames.Settings, (byte)length, MaxFieldSectionSize);
+        into[0] = Control;
+        into[1] = Http3Frames.Settings;
+        into[2] = (byte)length;
+        into[3] = MaxFieldSectionSize;
         return 3 + length;
     }
 
@@ -71,7 +74,11 @@ public sealed class ControlStreams
             Decoder => ReadDecoder(input),
             _ => Http3Error.None,
         };
-        _ = last && _streams.Remove(stream);
+        if (last)
+        {
+            _streams.Remove(stream);
+        }
+
         if (error == Http3Error.None && last && state.Type <= Decoder)
         {
             return Http3Error.ClosedCriticalStream;
@@ -133,8 +140,17 @@ public sealed class ControlStreams
             return Http3Error.None;
         }
 
-        var error = _number.IsPartial || (_hasSettings ? _numbers.Count != 1 : _numbers.Count % 2 != 0)
-            ? Http3Error.Frame : _hasSettings ? CheckPushId(_numbers[0]) : CheckSettings();
+        bool hasWrongCount = _hasSettings ? _numbers.Count != 1 : _numbers.Count % 2 != 0;
+        Http3Error error;
+        if (_number.IsPartial || hasWrongCount)
+        {
+            error = Http3Error.Frame;
+        }
+        else
+        {
+            error = _hasSettings ? CheckPushId(_numbers[0]) : CheckSettings();
+        }
+
         _numbers.Clear();
         return error;
     }

@@ -62,8 +62,18 @@ public struct VarInt
         {
             byte next = input[0];
             input = input[1..];
-            (_value, _missing) = _missing == 0 ? (next & 63, 1 << (next >> 6)) : ((_value << 8) | next, _missing);
-            if (--_missing == 0)
+            if (_missing == 0)
+            {
+                _value = next & 63;
+                _missing = 1 << (next >> 6);
+            }
+            else
+            {
+                _value = (_value << 8) | next;
+            }
+
+            _missing--;
+            if (_missing == 0)
             {
                 value = _value;
                 return true;
@@ -77,7 +87,13 @@ public struct VarInt
     /// <summary>Returns the bytes written.</summary>
     public static int Write(Span<byte> into, long value)
     {
-        int power = value < 1 << 6 ? 0 : value < 1 << 14 ? 1 : value < 1 << 30 ? 2 : 3;
+        int power = value switch
+        {
+            < 1 << 6 => 0,
+            < 1 << 14 => 1,
+            < 1 << 30 => 2,
+            _ => 3,
+        };
         for (int i = (1 << power) - 1; i >= 0; i--, value >>= 8)
         {
             into[i] = (byte)value;

@@ -78,7 +78,8 @@ public static class Qpack
         scoped ref ReadOnlySpan<byte> section, Span<byte> scratch, out ReadOnlySpan<byte> name,
         out ReadOnlySpan<byte> value)
     {
-        name = value = default;
+        name = default;
+        value = default;
         byte first = section[0];
         if ((first & 0xe0) == 0x20)
         {
@@ -101,7 +102,8 @@ public static class Qpack
     /// <summary>Returns the bytes written.</summary>
     public static int WritePrefix(Span<byte> into)
     {
-        into[0] = into[1] = 0;
+        into[1] = 0;
+        into[0] = 0;
         return 2;
     }
 

@@ -69,8 +69,20 @@ public sealed class RequestReader(Http2Scratch tools)
             return Http3Error.None;
         }
 
-        var end = !_frames.IsBetweenFrames ? Http3Error.Frame : !HasHeaders ? Http3Error.RequestIncomplete
-            : _promised > 0 ? Http3Error.Message : Http3Error.None;
+        var end = Http3Error.None;
+        if (!_frames.IsBetweenFrames)
+        {
+            end = Http3Error.Frame;
+        }
+        else if (!HasHeaders)
+        {
+            end = Http3Error.RequestIncomplete;
+        }
+        else if (_promised > 0)
+        {
+            end = Http3Error.Message;
+        }
+
         HasEnded = end == Http3Error.None;
         return end;
     }
@@ -110,7 +122,12 @@ public sealed class RequestReader(Http2Scratch tools)
             return Http3Error.None;
         }
 
-        var error = !Decode(piece) ? Http3Error.Decompression : HasHeaders ? TakeTrailers() : TakeHeaders();
+        var error = Http3Error.Decompression;
+        if (Decode(piece))
+        {
+            error = HasHeaders ? TakeTrailers() : TakeHeaders();
+        }
+
         _section.Clear();
         return error;
     }
@@ -152,7 +169,10 @@ public sealed class RequestReader(Http2Scratch tools)
             return RefuseLong();
         }
 
-        (HasHeaders, IsHead, IsConnect, IsSecure) = (true, head.IsHead, head.IsConnect, head.IsSecure);
+        HasHeaders = true;
+        IsHead = head.IsHead;
+        IsConnect = head.IsConnect;
+        IsSecure = head.IsSecure;
         _promised = IsConnect ? -1 : head.Length;
         Message.Append(packed);
         return Http3Error.None;
@@ -189,6 +209,12 @@ public sealed class RequestReader(Http2Scratch tools)
         _frames = default;
         _promised = 0;
         BodyLength = 0;
-        _hasTrailers = HasHeaders = IsTooLong = HasEnded = IsHead = IsConnect = IsSecure = false;
+        IsSecure = false;
+        IsConnect = false;
+        IsHead = false;
+        HasEnded = false;
+        IsTooLong = false;
+        HasHeaders = false;
+        _hasTrailers = false;
     }
 }

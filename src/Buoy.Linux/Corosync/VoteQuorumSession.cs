@@ -32,7 +32,9 @@ public sealed unsafe class VoteQuorumSession : IDisposable
 
         ulong handle;
         nint* callbacks = stackalloc nint[3];
-        callbacks[0] = callbacks[1] = callbacks[2] = 0;
+        callbacks[2] = 0;
+        callbacks[1] = 0;
+        callbacks[0] = 0;
         status = (CorosyncStatus)s_functions.Initialize(&handle, callbacks);
         return status == CorosyncStatus.Ok ? new VoteQuorumSession(handle) : null;
     }

@@ -36,7 +36,9 @@ internal sealed class DirectoryPoll(EventLoop loop, Action<string> changed) : ID
         _timer = loop.Schedule(PollMs, Poll);
         foreach (var (directory, before) in _directories.ToList())
         {
-            before.SymmetricExceptWith(_directories[directory] = List(directory));
+            var current = List(directory);
+            _directories[directory] = current;
+            before.SymmetricExceptWith(current);
             before.Select(static f => f.Path).Distinct().ToList().ForEach(changed);
         }
     }

@@ -40,7 +40,12 @@ public sealed class DiskQueue : IDisposable
             return false;
         }
 
-        _ = Interlocked.Exchange(ref _last, ended.Task).IsCompleted && ended.Task.Wait(waitMs);
+        var previous = Interlocked.Exchange(ref _last, ended.Task);
+        if (previous.IsCompleted)
+        {
+            _ = ended.Task.Wait(waitMs);
+        }
+
         return true;
 
         void Write()

@@ -15,8 +15,12 @@ public sealed class FileChanges : IDisposable
     /// Receives the path of a file that was written, created, renamed or removed. It gets the directory's own path if
     /// that is gone, and an empty string if changes were lost.
     /// </param>
-    public FileChanges(EventLoop loop, Action<string> changed) =>
-        (_loop, _changed, _inotify) = (loop, changed, Inotify.Join(loop, this));
+    public FileChanges(EventLoop loop, Action<string> changed)
+    {
+        _inotify = Inotify.Join(loop, this);
+        _loop = loop;
+        _changed = changed;
+    }
 
     /// <summary>The watched directories, by the id of their watch.</summary>
     internal Dictionary<int, string> Directories { get; } = [];
@@ -24,7 +28,8 @@ public sealed class FileChanges : IDisposable
     /// <summary>Watches a directory, if it is not watched already. Returns false if it does not exist.</summary>
     public bool Add(string directory)
     {
-        if (_inotify?.Watch(directory) is >= 0 and var id)
+        int id = _inotify?.Watch(directory) ?? -1;
+        if (id >= 0)
         {
             Directories[id] = directory;
             return true;

@@ -53,11 +53,17 @@ public sealed class FileList
             var list = new FileList();
             foreach (string[] words in File.ReadAllText(path).Split('\0').Select(static line => line.Split(' ', 2)))
             {
-                _ = words is [var number, var file]
-                    && ulong.TryParse(number.TrimStart(ChecksumPrefix, VariablePrefix), out ulong value)
-                    && (number[0] == ChecksumPrefix ? list._checksums.TryAdd(file, value)
-                        : number[0] == VariablePrefix ? list.Variables.TryAdd(file, value)
-                        : list._versions.TryAdd(file, value));
+                if (words is [var number, var file]
+                    && ulong.TryParse(number.TrimStart(ChecksumPrefix, VariablePrefix), out ulong value))
+                {
+                    IDictionary<string, ulong> entries = number[0] switch
+                    {
+                        ChecksumPrefix => list._checksums,
+                        VariablePrefix => list.Variables,
+                        _ => list._versions,
+                    };
+                    entries.TryAdd(file, value);
+                }
             }
 
             return list;
@@ -73,13 +79,22 @@ public sealed class FileList
     {
         if (!_versions.ContainsKey(path))
         {
-            (_versions[path], _checksums[path]) = (FileIdentity.VersionOf(path), Checksum(path));
+            ulong version = FileIdentity.VersionOf(path);
+            ulong checksum = Checksum(path);
+            _versions[path] = version;
+            _checksums[path] = checksum;
         }
     }
 
     public ulong ChecksumOf(string path) => _checksums.GetValueOrDefault(path);
 
-    public void Remove(string path) => _ = _versions.Remove(path) && _checksums.Remove(path);
+    public void Remove(string path)
+    {
+        if (_versions.Remove(path))
+        {
+            _checksums.Remove(path);
+        }
+    }
 
     /// <summary>
     /// Returns a digest of the chosen files' contents. Equal contents give the same digest on any node.
@@ -96,11 +111,11 @@ public sealed class FileList
     /// </summary>
     public List<string> ChangedSince(FileList earlier, bool countsTouched = false)
     {
-        (IReadOnlyDictionary<string, ulong> Now, IReadOnlyDictionary<string, ulong> Then) marks =
-            !countsTouched && _checksums.Count > 0 && earlier._checksums.Count > 0 ? (_checksums, earlier._checksums)
-                : (_versions, earlier._versions);
+        bool comparesContent = !countsTouched && _checksums.Count > 0 && earlier._checksums.Count > 0;
+        IReadOnlyDictionary<string, ulong> now = comparesContent ? _checksums : _versions;
+        IReadOnlyDictionary<string, ulong> then = comparesContent ? earlier._checksums : earlier._versions;
         return [.. Paths.Intersect(earlier.Paths).Union(Paths).Union(earlier.Paths)
-            .Where(path => marks.Now.GetValueOrDefault(path) != marks.Then.GetValueOrDefault(path))];
+            .Where(path => now.GetValueOrDefault(path) != then.GetValueOrDefault(path))];
     }
 
     public void Write(string path) => AtomicFile.Write(path, string.Concat(_versions.Select(Entry))
@@ -126,7 +141,7 @@ public sealed class FileList
             using var file = File.OpenRead(path);
             Span<byte> buffer = stackalloc byte[16 << 10];
             ulong sum = Basis;
-            while (file.Read(buffer) is > 0 and var length)
+            for (int length = file.Read(buffer); length > 0; length = file.Read(buffer))
             {
                 foreach (byte b in buffer[..length])
                 {

@@ -23,9 +23,9 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
 
     public static FilePermissions Of(string path)
     {
-        if (FileIdentity.OwnerOf(path) is var (user, group))
+        if (FileIdentity.OwnerOf(path) is { } owner)
         {
-            return new(File.GetUnixFileMode(path), UserNames.Of(user), GroupNames.Of(group));
+            return new(File.GetUnixFileMode(path), UserNames.Of(owner.User), GroupNames.Of(owner.Group));
         }
 
         throw new IOException($"cannot read the owner of {path}");
@@ -34,18 +34,28 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
     /// <summary>Returns permissions with this mode, and this process's user and group as the owner.</summary>
     public static FilePermissions Own(UnixFileMode mode) => Of("/proc/self") with { Mode = mode };
 
-    /// <summary>This process stands in for an account that this machine lacks. Its group gains no access.</summary>
-    public FilePermissions OnThisMachine() => new(
-        GroupId() is null ? Mode & (~GroupBits | (UnixFileMode)((int)Mode << 3)) : Mode,
-        UserId() is { } user ? UserNames.Of((uint)user) : Own(0).User,
-        GroupId() is { } group ? GroupNames.Of((uint)group) : Own(0).Group);
+    /// <summary>
+    /// Replaces a user or group that this machine does not have by this process's own. A replaced group gets no more
+    /// access than all others have.
+    /// </summary>
+    public FilePermissions OnThisMachine()
+    {
+        var mode = GroupId() is null ? Mode & (~GroupBits | (UnixFileMode)((int)Mode << 3)) : Mode;
+        string userName = UserId() is { } user ? UserNames.Of((uint)user) : Own(0).User;
+        string groupName = GroupId() is { } group ? GroupNames.Of((uint)group) : Own(0).Group;
+        return new(mode, userName, groupName);
+    }
 
     public void SetOn(string path)
     {
-        if (Of(path) with { Mode = Mode } != this
-            && ControlSocket.ChangeOwner(path, UserId() ?? -1, GroupId() ?? -1) is < 0 and var error)
+        bool hasOtherOwner = Of(path) with { Mode = Mode } != this;
+        if (hasOtherOwner)
         {
-            throw new IOException(new LinuxException($"chown {User}:{Group} {path}", -error).Message);
+            int error = ControlSocket.ChangeOwner(path, UserId() ?? -1, GroupId() ?? -1);
+            if (error < 0)
+            {
+                throw new IOException(new LinuxException($"chown {User}:{Group} {path}", -error).Message);
+            }
         }
 
         File.SetUnixFileMode(path, Mode);

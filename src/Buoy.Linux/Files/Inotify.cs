@@ -26,12 +26,17 @@ internal sealed unsafe partial class Inotify
         loop.Add(fd, PollEvents.Readable, _ => Read());
     }
 
-    /// <summary>Null: the kernel gives no more instances.</summary>
+    /// <summary>Adds a user to the loop's instance. Returns null if the kernel allows no more instances.</summary>
     public static Inotify? Join(EventLoop loop, FileChanges user)
     {
-        if (!Instances.TryGetValue(loop, out var shared) && inotify_init1(NonBlocking | CloseOnExec) is >= 0 and var fd)
+        if (!Instances.TryGetValue(loop, out var shared))
         {
-            Instances.Add(loop, shared = new Inotify(loop, fd));
+            int fd = inotify_init1(NonBlocking | CloseOnExec);
+            if (fd >= 0)
+            {
+                shared = new Inotify(loop, fd);
+                Instances.Add(loop, shared);
+            }
         }
 
         shared?._users.Add(user);
@@ -86,7 +91,10 @@ internal sealed unsafe partial class Inotify
                 else if (user.Directories.TryGetValue(id, out string? directory))
                 {
                     told.Add((user, name.Length == 0 ? directory : Path.Combine(directory, name)));
-                    _ = (what & Ignored) != 0 && user.Directories.Remove(id);
+                    if ((what & Ignored) != 0)
+                    {
+                        user.Directories.Remove(id);
+                    }
                 }
             }
         }

@@ -17,7 +17,8 @@ public static class InputFile
         var buffer = new char[4096];
         while (Math.Max(size, text.Length) <= max)
         {
-            if (reader.Read(buffer) is not (> 0 and var count))
+            int count = reader.Read(buffer);
+            if (count <= 0)
             {
                 return text.ToString();
             }

@@ -20,8 +20,12 @@ public sealed partial class LockedFile : IDisposable
     public LockedFile(string path)
     {
         _fd = open(path, ReadWrite | Create | CloseOnExec | NoFollow, OwnerOnly);
-        _handle = _fd >= 0 ? new SafeFileHandle(_fd, ownsHandle: true)
-            : throw new LinuxException("open", Marshal.GetLastPInvokeError());
+        if (_fd < 0)
+        {
+            throw new LinuxException("open", Marshal.GetLastPInvokeError());
+        }
+
+        _handle = new SafeFileHandle(_fd, ownsHandle: true);
     }
 
     /// <summary>Runs <paramref name="work"/> while it holds flock(2).</summary>
@@ -29,7 +33,8 @@ public sealed partial class LockedFile : IDisposable
     {
         while (flock(_fd, Exclusive) < 0)
         {
-            if (Marshal.GetLastPInvokeError() is not ControlSocket.EIntr and var errno)
+            int errno = Marshal.GetLastPInvokeError();
+            if (errno != ControlSocket.EIntr)
             {
                 throw new LinuxException("flock", errno);
             }

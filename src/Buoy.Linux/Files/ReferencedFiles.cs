@@ -38,8 +38,14 @@ public static class ReferencedFiles
         }
     }
 
-    /// <summary>Runtime commands know the file at this path by this name.</summary>
-    public static void Name(string name, string path) => _ = IsPath(path) && _list?.Names.TryAdd(name, path) == true;
+    /// <summary>Records the name by which runtime commands refer to the file at this path.</summary>
+    public static void Name(string name, string path)
+    {
+        if (IsPath(path))
+        {
+            _list?.Names.TryAdd(name, path);
+        }
+    }
 
     /// <summary>Notes that the configuration uses this environment variable, and gives its value back.</summary>
     public static string? Variable(string name, string? value)

@@ -113,8 +113,11 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
         _ = setsockopt(fd, SolSocket, SoRcvBuf, &size, sizeof(int));
         // A transaction may be longer than what the administrator allows ordinary sockets (net.core.wmem_max).
         size = 32 << 20;
-        _ = setsockopt(fd, SolSocket, SoSndBufForce, &size, sizeof(int)) == 0 ? 0
-            : setsockopt(fd, SolSocket, SoSndBuf, &size, sizeof(int));
+        if (setsockopt(fd, SolSocket, SoSndBufForce, &size, sizeof(int)) != 0)
+        {
+            _ = setsockopt(fd, SolSocket, SoSndBuf, &size, sizeof(int));
+        }
+
         Timeval wait = new() { Seconds = 1 };
         _ = setsockopt(fd, SolSocket, SoRcvTimeo, &wait, sizeof(Timeval));
         return result;

@@ -41,7 +41,8 @@ public static unsafe partial class DescriptorBudget
     public static bool IsExhausted()
     {
         const int closeOnExec = 0x80000, systemLimit = 23, processLimit = 24;
-        if (eventfd(0, closeOnExec) is >= 0 and var fd)
+        int fd = eventfd(0, closeOnExec);
+        if (fd >= 0)
         {
             ProcessControl.Close(fd);
             return false;

@@ -26,7 +26,8 @@ public static unsafe partial class ProcessCapabilities
         uint* sets = stackalloc uint[] { 0, 0, 0, 0, 0, 0 };
         uint kept = capget(header, sets) == 0 ? sets[1] & wanted : 0;
         new Span<uint>(sets, 6).Clear();
-        sets[0] = sets[1] = kept;
+        sets[1] = kept;
+        sets[0] = kept;
 
         // Until this call succeeds, all of root's capabilities are still permitted.
         if (capset(header, sets) != 0)
