@@ -3,7 +3,7 @@ namespace Buoy.Http;
 /// <content>Headers from an HTTP/2 stream: their lengths are given, so they are indexed and not parsed.</content>
 public sealed unsafe partial class HttpHead
 {
-    /// <summary>The section is a <see cref="PackedHeaders"/>, not lines.</summary>
+    /// <summary>Whether the headers are in the <see cref="PackedHeaders"/> form, and not HTTP/1 lines.</summary>
     public bool IsPacked => Framing != Framing.Fields;
 
     /// <summary>Reads a request in the form that its framing implies.</summary>
@@ -33,11 +33,12 @@ public sealed unsafe partial class HttpHead
         }
 
         bool good = MethodLength == 3 && ReadStatus(data + Method);
-        Method = MethodLength = 0;
+        MethodLength = 0;
+        Method = 0;
         return good ? CheckResponse(data) : Bad("malformed status");
     }
 
-    /// <summary>Reads a request that the balancer wrote for a server, in either form.</summary>
+    /// <summary>Reads a request that the balancer wrote for a server, packed or as HTTP/1 lines.</summary>
     public ParseResult ReadStoredRequest(byte* data, int length) =>
         ReadRequest(data, length, StoredHeaders.BeginsPacked(new(data, length)) ? Framing.Empty : Framing.Fields);
 
@@ -83,10 +84,14 @@ public sealed unsafe partial class HttpHead
             at += name + value;
 
             // The peer's bytes were checked when they were decoded; a rule's were not.
-            if (Trusted && (EndsALine(Value(data, f))
-                || !(Relaxed ? !EndsALine(Name(data, f)) : IsToken(Name(data, f)))))
+            if (Trusted)
             {
-                return Bad("forbidden character in a field");
+                bool isForbidden = EndsALine(Value(data, f))
+                    || (Relaxed ? EndsALine(Name(data, f)) : !IsToken(Name(data, f)));
+                if (isForbidden)
+                {
+                    return Bad("forbidden character in a field");
+                }
             }
 
             if (!Understand(data, ref f))
@@ -98,7 +103,10 @@ public sealed unsafe partial class HttpHead
         return EndFields();
     }
 
-    /// <summary>An HTTP/1 peer must not read more or other parts in it. A rule may write blanks, as in lines.</summary>
+    /// <summary>
+    /// Checks that an HTTP/1 peer could not split the start line into more or other parts. A rule may write blanks into
+    /// the target, as it may in HTTP/1 lines.
+    /// </summary>
     private bool IsGoodStart(byte* data, bool request)
     {
         var target = new ReadOnlySpan<byte>(data + Target, TargetLength);
@@ -107,9 +115,17 @@ public sealed unsafe partial class HttpHead
             return target.IsEmpty || !EndsALine(target);
         }
 
-        return MethodLength > 0 && !target.IsEmpty && (IsFromRules
-            ? IsToken(new(data + Method, MethodLength)) && !EndsALine(target)
-            : !target.ContainsAnyInRange((byte)0, (byte)' ') && !target.Contains((byte)0x7f));
+        if (MethodLength <= 0 || target.IsEmpty)
+        {
+            return false;
+        }
+
+        if (IsFromRules)
+        {
+            return IsToken(new(data + Method, MethodLength)) && !EndsALine(target);
+        }
+
+        return !target.ContainsAnyInRange((byte)0, (byte)' ') && !target.Contains((byte)0x7f);
     }
 
     private static bool EndsALine(ReadOnlySpan<byte> text) => text.ContainsAny((byte)0, (byte)'\r', (byte)'\n');
@@ -127,8 +143,10 @@ public sealed unsafe partial class HttpHead
         return true;
     }
 
-    /// <summary>Takes a field out of the bytes, in either form. Read them again afterwards.</summary>
-    /// <returns>Their new length.</returns>
+    /// <summary>
+    /// Removes a field from the buffer, packed or as HTTP/1 lines. The headers must be read again afterwards.
+    /// </summary>
+    /// <returns>The new length of the data in the buffer.</returns>
     public int Remove(byte* data, int length, int field)
     {
         ref readonly var f = ref Fields[field];

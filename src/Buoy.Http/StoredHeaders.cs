@@ -10,7 +10,7 @@ public readonly ref struct StoredHeaders
 {
     private readonly ReadOnlySpan<byte> _fields;
 
-    /// <param name="data">The section, and perhaps a body behind it.</param>
+    /// <param name="data">The header section, which may be followed by a body.</param>
     public StoredHeaders(ReadOnlySpan<byte> data)
     {
         IsPacked = BeginsPacked(data);
@@ -41,14 +41,23 @@ public readonly ref struct StoredHeaders
 
         First = response ? Start.Slice(space + 1, 3) : Start[..space];
         Second = response ? Start[(space + 4)..].Trim(" \r\n"u8) : Start[(space + 1)..last];
-        for (int at = Start.Length; data[at..].IndexOf((byte)'\n') is >= 0 and var end; at += end + 1)
+        int at = Start.Length;
+        while (true)
         {
+            int end = data[at..].IndexOf((byte)'\n');
+            if (end < 0)
+            {
+                return;
+            }
+
             if (end == 0 || (end == 1 && data[at] == '\r'))
             {
                 _fields = data[Start.Length..at];
                 Length = at + end + 1;
                 return;
             }
+
+            at += end + 1;
         }
     }
 
@@ -56,10 +65,10 @@ public readonly ref struct StoredHeaders
 
     public bool IsPacked { get; }
 
-    /// <summary>0 = the bytes begin with no whole section.</summary>
+    /// <summary>The length of the section, or 0 if the data does not begin with a complete one.</summary>
     public int Length { get; }
 
-    /// <summary>All that stands before the fields.</summary>
+    /// <summary>Everything before the first field: the start line, or its packed equivalent.</summary>
     public ReadOnlySpan<byte> Start { get; }
 
     /// <summary>A request's method, or a response's three digits.</summary>
@@ -70,7 +79,7 @@ public readonly ref struct StoredHeaders
 
     public FieldReader Fields => new(_fields, IsPacked);
 
-    /// <summary>The value of the first field with a name; empty = none.</summary>
+    /// <summary>Returns the value of the first field with this name, or an empty span if there is none.</summary>
     public ReadOnlySpan<byte> Find(ReadOnlySpan<byte> lowerName)
     {
         for (var fields = Fields; fields.Next(out var name, out var value);)
@@ -106,11 +115,18 @@ public ref struct FieldReader(ReadOnlySpan<byte> fields, bool packed)
             }
         }
 
-        while (!IsPacked && _rest.IndexOf((byte)'\n') is > 0 and var end)
+        while (!IsPacked)
         {
+            int end = _rest.IndexOf((byte)'\n');
+            if (end <= 0)
+            {
+                break;
+            }
+
             var line = _rest[..end];
             _rest = _rest[(end + 1)..];
-            if (line.IndexOf((byte)':') is > 0 and var colon)
+            int colon = line.IndexOf((byte)':');
+            if (colon > 0)
             {
                 name = line[..colon];
                 value = line[(colon + 1)..].Trim(" \t\r"u8);
@@ -118,7 +134,8 @@ public ref struct FieldReader(ReadOnlySpan<byte> fields, bool packed)
             }
         }
 
-        name = value = default;
+        name = default;
+        value = default;
         return false;
     }
 }

@@ -15,13 +15,16 @@ public static unsafe class TokenList
     internal static int RemoveUpgrade(byte* value, int length) => Remove(new(value, length), &IsUpgrade);
 
     /// <summary>
-    /// After an upgrade to this protocol the server reads more requests, and no rule would see them: HTTP/2 and its
-    /// drafts, any HTTP version, and TLS (RFC 2817). Whatever follows the name counts too, for lenient servers.
+    /// Whether the server would read more requests after an upgrade to this protocol, unseen by any rule. That is true
+    /// of HTTP/2 and its drafts, any HTTP version, and TLS (RFC 2817). Anything after the name is ignored, because
+    /// lenient servers ignore it too.
     /// </summary>
     internal static bool CarriesHttp(ReadOnlySpan<byte> protocol)
     {
-        var name = protocol.IndexOfAny("/; \t"u8) is >= 0 and var end ? protocol[..end] : protocol;
-        var family = name.IndexOf((byte)'-') is >= 0 and var draft ? name[..draft] : name;
+        int end = protocol.IndexOfAny("/; \t"u8);
+        var name = end >= 0 ? protocol[..end] : protocol;
+        int dash = name.IndexOf((byte)'-');
+        var family = dash >= 0 ? name[..dash] : name;
         return Ascii.EqualsIgnoreCase(family, "h2c"u8) || Ascii.EqualsIgnoreCase(family, "h2"u8)
             || Ascii.EqualsIgnoreCase(name, "http"u8) || Ascii.EqualsIgnoreCase(name, "tls"u8);
     }

@@ -5,8 +5,8 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// getaddrinfo(3), and nothing else. For the machine's own name, .NET's <see cref="Dns"/> adds the addresses of all
-/// interfaces, link-local ones too, so a node would choose another address for itself than its peers do.
+/// Resolves names with getaddrinfo(3) alone. For the machine's own name, .NET's <see cref="Dns"/> adds the addresses of
+/// all interfaces, link-local ones too, so a node would choose another address for itself than its peers do.
 /// </summary>
 public static unsafe partial class HostAddresses
 {
@@ -18,7 +18,8 @@ public static unsafe partial class HostAddresses
     {
         var hints = new AddressInfo { SocketType = Datagram };
         AddressInfo* first;
-        if (getaddrinfo(name, null, &hints, &first) is not 0 and var error)
+        int error = getaddrinfo(name, null, &hints, &first);
+        if (error != 0)
         {
             throw new SocketException((int)SocketError.HostNotFound, Marshal.PtrToStringUTF8(gai_strerror(error)));
         }

@@ -11,11 +11,12 @@ public static unsafe partial class PosixRegex
 {
     private const int Extended = 1, NoMatch = 1, Groups = 10, MaxCopies = 4000, MaxDepth = 100;
 
-    /// <summary>Room for a regex_t, in numbers of 64 bits. glibc's takes 8.</summary>
+    /// <summary>Space for a regex_t, in 64-bit words. glibc's needs 8.</summary>
     private const int CompiledSize = 32;
 
     /// <summary>
-    /// For each text the match and its groups 1 to 9, or null. Throws <see cref="FormatException"/> for a bad pattern.
+    /// Returns, for each text, the match and its groups 1 to 9, or null if it does not match. Throws
+    /// <see cref="FormatException"/> for a bad pattern.
     /// </summary>
     public static string[]?[] Match(string pattern, IReadOnlyList<string> texts)
     {
@@ -33,10 +34,12 @@ public static unsafe partial class PosixRegex
             for (int i = 0; i < matches.Length; i++)
             {
                 byte[] text = Encoding.UTF8.GetBytes(texts[i] + '\0');
-                if (regexec(compiled, text, Groups, offsets, 0) is not NoMatch and var code)
+                int code = regexec(compiled, text, Groups, offsets, 0);
+                if (code != NoMatch)
                 {
                     Check(code, compiled, pattern);
-                    string[] groups = matches[i] = new string[Groups];
+                    string[] groups = new string[Groups];
+                    matches[i] = groups;
                     for (int g = 0; g < Groups; g++)
                     {
                         int start = offsets[2 * g];
@@ -54,7 +57,7 @@ public static unsafe partial class PosixRegex
         }
     }
 
-    /// <summary>Why a pattern cannot be used; null: it can.</summary>
+    /// <summary>Returns why a pattern cannot be used, or null if it can.</summary>
     public static string? Problem(string pattern)
     {
         try
@@ -69,7 +72,8 @@ public static unsafe partial class PosixRegex
     }
 
     /// <summary>
-    /// regcomp copies what is repeated, and recurses into groups. Nested counts would take all of a daemon's memory.
+    /// Estimates whether compiling a pattern would cost too much. regcomp copies what is repeated and recurses into
+    /// groups, so nested repeat counts could take all of a daemon's memory.
     /// </summary>
     private static bool IsTooLarge(string pattern)
     {
@@ -78,7 +82,8 @@ public static unsafe partial class PosixRegex
         for (int i = 0; i < pattern.Length; i++)
         {
             long copies = pattern[i] == '+' ? 2 : 1;
-            if (pattern[i] == '{' && pattern.IndexOf('}', i) is > 0 and var end)
+            int end = pattern[i] == '{' ? pattern.IndexOf('}', i) : -1;
+            if (end > 0)
             {
                 copies = pattern[(i + 1)..end].Split(',').Max(static n => ushort.TryParse(n, out ushort c) ? c : 2);
                 i = end;
@@ -95,7 +100,14 @@ public static unsafe partial class PosixRegex
             {
                 size = size + 1;
                 last = 1;
-                i = pattern[i] == '\\' ? i + 1 : pattern[i] == '[' ? Math.Max(i, pattern.IndexOf(']', i)) : i;
+                if (pattern[i] == '\\')
+                {
+                    i++;
+                }
+                else if (pattern[i] == '[')
+                {
+                    i = Math.Max(i, pattern.IndexOf(']', i));
+                }
             }
 
             size = size + (last * Math.Max(0, copies - 1));

@@ -5,12 +5,12 @@ using Buoy.Splice;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>What this node does about connection protection. Pure.</summary>
-/// <param name="Settings">Of all floating IPs, with this node's default.</param>
-/// <param name="Variable">BUOY_SPLICE on this node; null: not set.</param>
+/// <summary>Decides what this node does about connection protection. It does no I/O.</summary>
+/// <param name="Settings">The settings of all floating IPs, with this node's default applied.</param>
+/// <param name="Variable">The value of BUOY_SPLICE on this node, or null if it is not set.</param>
 internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings, bool? Variable)
 {
-    /// <summary>Some floating IP has protection.</summary>
+    /// <summary>Whether any floating IP has protection.</summary>
     public bool Wants => Settings.Any(static s => s.Mode != ProtectionMode.Off);
 
     /// <summary>The floating IPs that all nodes have.</summary>
@@ -19,7 +19,10 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     /// <summary>Whether the BPF programs must be loaded here.</summary>
     public bool NeedsService(ProtectionLedger ledger) => Variable != false && (Wants || ledger.AnyWants);
 
-    /// <summary>Nobody asked for protection, and no node can give it: that is no fault to report.</summary>
+    /// <summary>
+    /// Returns true if no node can protect connections and nobody asked for it explicitly. That is not reported as a
+    /// fault.
+    /// </summary>
     public bool IsQuiet(ProtectionLedger ledger) =>
         ledger.AllImpaired && !Settings.Any(static s => s.IsGiven && s.Mode != ProtectionMode.Off);
 
@@ -27,10 +30,10 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     public bool IsOff(IPAddress address) =>
         !Settings.Any(s => s.Mode != ProtectionMode.Off && s.Address.Equals(address));
 
-    /// <summary>What the balancers of this node are told.</summary>
-    /// <param name="held">The floating IPs that are here.</param>
+    /// <summary>Returns the scope of protection that is sent to this node's balancers.</summary>
+    /// <param name="held">The floating IPs that are on this node.</param>
     /// <param name="nodes">The addresses of all nodes' interfaces.</param>
-    /// <param name="subnets">Of this node's addresses.</param>
+    /// <param name="subnets">The subnets of this node's addresses.</param>
     public ProtectionScope Fronts(
         ProtectionLedger ledger, IReadOnlySet<IPAddress> held, IEnumerable<IPAddress> nodes,
         (int First, int Last) ports, IReadOnlyList<IPNetwork>? subnets = null)
@@ -41,7 +44,7 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
         var all = nodes.Where(static a => !a.IsIPv6LinkLocal).Except(Settings.Select(static s => s.Address))
             .OrderBy(static a => a.ToString(), StringComparer.Ordinal).ToList();
 
-        // A node takes packets from a floating IP that is local there only on that address's own interface.
+        // A node on which a floating IP is local accepts packets from that address only on the address's own interface.
         var colocated = all.FindAll(node => subnets?.Any(subnet => subnet.Contains(node) && Settings.All(s =>
             s.Mode == ProtectionMode.Off || s.Address.AddressFamily != node.AddressFamily
             || (subnet.Contains(s.Address) && !s.IsUnguarded))) == true);
@@ -64,20 +67,31 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
             [.. here.Where(s => s.Mode == mode).Select(static s => s.Address).Distinct()];
     }
 
-    /// <summary>Whether another node may go on with the connections of a floating IP that is stopped here.</summary>
-    /// <param name="moves">The cluster starts it on another member.</param>
-    /// <param name="decides">This partition runs resources. Else another one may be about to take the address.</param>
+    /// <summary>Whether another node may continue the connections of a floating IP that is stopped here.</summary>
+    /// <param name="moves">Whether the cluster starts the address on another member.</param>
+    /// <param name="decides">
+    /// Whether this partition runs resources. If not, another partition may be about to take the address.
+    /// </param>
     public static bool GoesOn(ProtectionLedger ledger, IPAddress address, uint own, bool moves, bool decides) =>
         !decides || (moves && ledger.AllAble) || ledger.IsContinued(address, own);
 
-    /// <summary>A record compares its lists by reference.</summary>
-    public static bool Same(ProtectionScope a, ProtectionScope b) =>
-        a.Addresses.SequenceEqual(b.Addresses) && a.Auto.SequenceEqual(b.Auto) && a.Nodes.SequenceEqual(b.Nodes)
-        && a.Shared.SequenceEqual(b.Shared) && a.Elsewhere.SequenceEqual(b.Elsewhere)
-        && a.Colocated.SequenceEqual(b.Colocated) && a.Mapped.SequenceEqual(b.Mapped)
-        && a.Kubernetes.SequenceEqual(b.Kubernetes) && a == b with
+    /// <summary>Compares two scopes by content. A record's own equality compares its lists by reference.</summary>
+    public static bool Same(ProtectionScope a, ProtectionScope b)
+    {
+        if (!a.Addresses.SequenceEqual(b.Addresses) || !a.Auto.SequenceEqual(b.Auto) || !a.Nodes.SequenceEqual(b.Nodes))
+        {
+            return false;
+        }
+
+        bool areOtherListsEqual = a.Shared.SequenceEqual(b.Shared)
+            && a.Elsewhere.SequenceEqual(b.Elsewhere)
+            && a.Colocated.SequenceEqual(b.Colocated)
+            && a.Mapped.SequenceEqual(b.Mapped)
+            && a.Kubernetes.SequenceEqual(b.Kubernetes);
+        return areOtherListsEqual && a == b with
         {
             Addresses = a.Addresses, Auto = a.Auto, Nodes = a.Nodes, Shared = a.Shared, Colocated = a.Colocated,
             Mapped = a.Mapped, Elsewhere = a.Elsewhere, Encrypted = a.Encrypted, Kubernetes = a.Kubernetes,
         };
+    }
 }

@@ -3,10 +3,13 @@ using Buoy.Replication;
 
 namespace Buoy.Cluster.Sharing;
 
-/// <summary>What the daemons share among themselves. All but the digests of files outlives them, in one file.</summary>
+/// <summary>
+/// The key-value state that the daemons share. Everything except the digests of files is also stored in one file, and
+/// so survives a restart.
+/// </summary>
 internal sealed class ClusterJournal
 {
-    /// <summary>The first parts of keys.</summary>
+    /// <summary>The kinds of entries. The kind is the first part of an entry's key.</summary>
     public const string Applied = "applied", Result = "result", History = "history", Digests = "digests";
 
     private readonly ReplicaHub _hub;
@@ -14,7 +17,8 @@ internal sealed class ClusterJournal
 
     public ClusterJournal(ReplicaHub hub, FileWorker worker, string path, Action<string> warn)
     {
-        (_hub, _journal) = (hub, hub[ReplicaHub.ClusterScope]);
+        _hub = hub;
+        _journal = hub[ReplicaHub.ClusterScope];
         if (Load(path, _journal) is { } problem)
         {
             warn(problem);
@@ -35,7 +39,7 @@ internal sealed class ClusterJournal
         };
     }
 
-    /// <summary>Gets the first part of the key.</summary>
+    /// <summary>Raised when an entry has changed, with the first part of its key.</summary>
     public event Action<string>? Changed;
 
     private static ReadOnlySpan<byte> Format => "buoy journal 1\n"u8;
@@ -61,8 +65,14 @@ internal sealed class ClusterJournal
     {
         try
         {
-            if (!File.Exists(path) || (File.ReadAllBytes(path) is var bytes && bytes.AsSpan().StartsWith(Format)
-                && new FrameReader().Take(bytes.AsSpan(Format.Length), entry => into.Take(entry))))
+            if (!File.Exists(path))
+            {
+                return null;
+            }
+
+            byte[] bytes = File.ReadAllBytes(path);
+            if (bytes.AsSpan().StartsWith(Format)
+                && new FrameReader().Take(bytes.AsSpan(Format.Length), entry => into.Take(entry)))
             {
                 return null;
             }

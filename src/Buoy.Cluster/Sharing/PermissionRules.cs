@@ -5,8 +5,9 @@ using static Buoy.Linux.FilePermissions;
 namespace Buoy.Cluster.Sharing;
 
 /// <summary>
-/// The mode and owner that a version's files and directories get here. Nobody may read a file who cannot on the node
-/// that packed it, whatever this node's directories allow. All paths of this node are real ones.
+/// Decides the mode and owner that a version's files and directories get on this node. A user who cannot read a file on
+/// the node that packed it must not be able to here, whatever this node's directories allow. All paths of this node
+/// have their symbolic links resolved.
 /// </summary>
 internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
 {
@@ -16,8 +17,9 @@ internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
     private readonly Dictionary<string, FilePermissions> _directories = [];
 
     /// <summary>
-    /// A new directory is like its source, or else private. One that exists is closed like its source if the
-    /// configuration names it. It is never opened: it may hold other files.
+    /// Returns a directory's permissions. A new directory gets those of its source, or else is private. An existing one
+    /// that the configuration names is restricted like its source. It never gets wider permissions, because it may hold
+    /// other files.
     /// </summary>
     public FilePermissions OfDirectory(string path)
     {
@@ -29,16 +31,23 @@ internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
         var sources = _sources[path];
         if (!Directory.Exists(path))
         {
-            return _directories[path] = sources.FirstOrDefault().Value?.Permissions.OnThisMachine() ?? Own(UserBits);
+            var created = sources.FirstOrDefault().Value?.Permissions.OnThisMachine() ?? Own(UserBits);
+            _directories[path] = created;
+            return created;
         }
 
         var own = Of(path);
         var named = sources.FirstOrDefault(s => s.Value.Entries is not null && mayChange(s.Key)).Value?.Permissions;
-        return _directories[path] = (named?.User, named?.Group) != (own.User, own.Group) ? own
-            : own with { Mode = own.Mode & (named!.Mode | ~(GroupBits | OtherBits)) };
+        if ((named?.User, named?.Group) == (own.User, own.Group))
+        {
+            own = own with { Mode = own.Mode & (named!.Mode | ~(GroupBits | OtherBits)) };
+        }
+
+        _directories[path] = own;
+        return own;
     }
 
-    /// <param name="place">Where the content is to be.</param>
+    /// <param name="place">The path at which the content will be written.</param>
     public FilePermissions OfFile(FileItem item, string place)
     {
         string now = Real(item.Path);
@@ -46,9 +55,11 @@ internal sealed class PermissionRules(FileSet set, Func<string, bool> mayChange)
         var wanted = set.Layout?.GetValueOrDefault(item.Path)?.Permissions.OnThisMachine()
             ?? (own ?? Own(0)) with { Mode = item.Mode };
 
-        // Format 1 does not say which directories protect a key.
+        // A version in format 1 has no layout, so it does not say which directories protect a private key.
         var mode = wanted.Mode & AllBits;
-        foreach (var closed in set.Layout is null && item.IsSecret ? [Own(UserBits)] : set.ClosedAbove(item.Path))
+        bool assumesPrivateDirectory = set.Layout is null && item.IsSecret;
+        var closedDirectories = assumesPrivateDirectory ? [Own(UserBits)] : set.ClosedAbove(item.Path);
+        foreach (var closed in closedDirectories)
         {
             if (!Ancestors(place).Any(above => IsAsClosed(OfDirectory(above), closed)))
             {

@@ -22,10 +22,16 @@ internal sealed class SharedHistory
     {
         _journal = journal;
         _self = $"{self}";
-        journal.Changed += kind => _json = kind == ClusterJournal.History ? null : _json;
+        journal.Changed += kind =>
+        {
+            if (kind == ClusterJournal.History)
+            {
+                _json = null;
+            }
+        };
     }
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The failovers as JSON, oldest first.</summary>
     public string Json => _json ??= JsonSerializer.Serialize(
         Newest(_journal.All(ClusterJournal.History).SelectMany(Records)), ControlJson.Default.ListFailoverRecord);
 

@@ -5,12 +5,13 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>
-/// Passes a tool's request to another node, such as the probes of a drill, which must cross the wire.
+/// Forwards a tool's request to another node. A drill's probes need that, because they must cross the network.
+/// A message has four parts, separated by spaces:
 /// <code>
-/// a message: "ask" or "result" | the node that it is for | the tool's request | the text
+/// "ask" or "result" | the id of the receiving node | the id of the tool's request | the text
 /// </code>
 /// </summary>
-/// <param name="serve">Begins on the loop, and must not block it.</param>
+/// <param name="serve">Serves a request from another node. It is called on the loop, and must not block it.</param>
 internal sealed class ProbeRelay(
     EventLoop loop, uint self, Func<string, Task<string>> serve, Action<byte[]> send,
     Action<long, ControlResponse> reply)
@@ -18,7 +19,7 @@ internal sealed class ProbeRelay(
     private const byte KindByte = (byte)RingMessageKind.Probe;
     private const int TimeoutMs = 15_000;
 
-    /// <summary>The ring takes a message of 1 MiB.</summary>
+    /// <summary>The limit of a result. The ring takes messages of up to 1 MiB.</summary>
     private const int MaxBytes = 1_000_000;
     private readonly Dictionary<long, string?> _open = [];
 

@@ -25,11 +25,17 @@ internal sealed class TrafficHost(
 {
     private const byte KindByte = (byte)RingMessageKind.Traffic;
 
-    /// <summary>A change of state is sent at once. Mere numbers wait, because each message wakes the ring.</summary>
+    /// <summary>
+    /// A change of state is sent at once. Changed counters alone wait for NumbersMs, because each message wakes the
+    /// ring.
+    /// </summary>
     private const int PollMs = 1000, NumbersMs = 5000;
     private const int MaxBans = 64;
 
-    /// <summary>Of all floating IPs in one message. That keeps it well below what the ring takes.</summary>
+    /// <summary>
+    /// The maximum number of ports in one message, over all floating IPs. That keeps it well below the ring's size
+    /// limit.
+    /// </summary>
     private const int MaxPorts = 1000;
 
     private readonly SortedDictionary<uint, List<TrafficReport>> _reports = [];
@@ -46,7 +52,9 @@ internal sealed class TrafficHost(
     /// <summary>The floating IP and port of each probe.</summary>
     public Func<IReadOnlySet<IPEndPoint>> Probed { get; set; } = static () => ReadOnlySet<IPEndPoint>.Empty;
 
-    /// <summary>The source addresses of all nodes' probes. They are no clients of <see cref="Probed"/>.</summary>
+    /// <summary>
+    /// The source addresses of all nodes' probes. Their connections to <see cref="Probed"/> are not counted as clients.
+    /// </summary>
     public Func<IReadOnlySet<IPAddress>> ProbeSources { get; set; } = static () => ReadOnlySet<IPAddress>.Empty;
 
     public IEnumerable<TrafficReport> Reports => _reports.Values.SelectMany(static all => all)
@@ -57,11 +65,15 @@ internal sealed class TrafficHost(
 
     public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
 
-    /// <param name="left">Also a node that is back already, with another daemon.</param>
+    /// <param name="left">The nodes that left, including any that is already back with a new daemon.</param>
     public void OnView(IEnumerable<uint> left)
     {
         left.ToList().ForEach(id => _reports.Remove(id));
-        _sent.States = _sent.States == "" ? "" : null;
+        if (_sent.States != "")
+        {
+            _sent.States = null;
+        }
+
         balancers.Probes = CurrentProbes;
         _timer ??= loop.ScheduleAligned(PollMs, Poll);
     }
@@ -71,7 +83,10 @@ internal sealed class TrafficHost(
         try
         {
             _reports[sender] = JsonSerializer.Deserialize(message[1..], ControlJson.Default.ListTrafficReport) ?? [];
-            (sender == node.Node ? [] : _reports[sender]).ForEach(r => Of(r.Resource).Learn(sender, r, EventLoop.Now));
+            if (sender != node.Node)
+            {
+                _reports[sender].ForEach(r => Of(r.Resource).Learn(sender, r, EventLoop.Now));
+            }
         }
         catch (JsonException e)
         {
@@ -80,11 +95,17 @@ internal sealed class TrafficHost(
         }
     }
 
-    /// <summary>A client that was busiest until its ban keeps trying, and its failures are intended.</summary>
+    /// <summary>
+    /// Stops counting banned clients. One that was the busiest before its ban keeps trying, and its failures are
+    /// intended.
+    /// </summary>
     public void OnDisconnected(IPNetwork clients)
     {
         _banned.Enqueue(clients);
-        _ = _banned.Count > MaxBans && _banned.TryDequeue(out _);
+        if (_banned.Count > MaxBans)
+        {
+            _banned.Dequeue();
+        }
     }
 
     public void Dispose()
@@ -93,15 +114,29 @@ internal sealed class TrafficHost(
         _samples.ForEach(static s => s.Dispose());
     }
 
-    /// <summary>Of too many ports, each floating IP names its worst.</summary>
-    internal static byte[] Encode(List<TrafficReport> reports) => JsonSerializer.SerializeToUtf8Bytes(
-        reports.Sum(static r => r.Ports?.Count) <= MaxPorts ? reports : reports.ConvertAll(r => r with
-        {
-            Ports = r.Ports?.OrderByDescending(static p => p.State).Take(MaxPorts / reports.Count).ToList(),
-        }), ControlJson.Default.ListTrafficReport);
+    /// <summary>If there are too many ports, each floating IP reports only those in the worst state.</summary>
+    internal static byte[] Encode(List<TrafficReport> reports)
+    {
+        bool allPortsFit = reports.Sum(static r => r.Ports?.Count) <= MaxPorts;
+        var sent = allPortsFit ? reports : reports.ConvertAll(WithWorstPorts);
+        return JsonSerializer.SerializeToUtf8Bytes(sent, ControlJson.Default.ListTrafficReport);
 
-    private AddressTraffic Of(string resource) =>
-        _addresses.GetValueOrDefault(resource) ?? (_addresses[resource] = new AddressTraffic(IsImpaired));
+        TrafficReport WithWorstPorts(TrafficReport report) => report with
+        {
+            Ports = report.Ports?.OrderByDescending(static p => p.State).Take(MaxPorts / reports.Count).ToList(),
+        };
+    }
+
+    private AddressTraffic Of(string resource)
+    {
+        if (!_addresses.TryGetValue(resource, out var traffic))
+        {
+            traffic = new AddressTraffic(IsImpaired);
+            _addresses[resource] = traffic;
+        }
+
+        return traffic;
+    }
 
     private bool IsImpaired(uint id) =>
         NodeImpairment.Certain(controller.Cib)
@@ -112,7 +147,7 @@ internal sealed class TrafficHost(
         _timer = loop.ScheduleAligned(PollMs, Poll);
         if (!loop.Contain("traffic", Count))
         {
-            // Counters that stand still must not move a floating IP, or show clients as served.
+            // Counting has failed. Stale counters must not move a floating IP, or show clients as served.
             _verdicts.AddRange(
                 from a in _addresses
                 where a.Value.Probation.Rollback is not null
@@ -123,7 +158,7 @@ internal sealed class TrafficHost(
             Publish([]);
         }
 
-        // These reach the floating IPs, whose exceptions must not be contained.
+        // These calls run the code of the floating IPs, whose exceptions must not be contained.
         _verdicts.ForEach(v => node.Health.Note(v.Need, v.Problem));
         _verdicts.Clear();
     }
@@ -191,7 +226,7 @@ internal sealed class TrafficHost(
                 Listens, syns[address], counts[address], EventLoop.Now, _changes.IsReloaded, IsKubernetes);
             var report = new TrafficReport(host.Resource, $"{address}", controller.NodeName, ports,
 
-                // The addresses of one balancer name its backends once.
+                // If a balancer has several floating IPs, only the first one reports its backends.
                 behind.Where(p => !evidence.ContainsKey(p.Key)).SelectMany(static p => p.Value.Down)
                     .DistinctBy(static d => d.Name).ToDictionary(static d => d.Name, static d => d.IsMissed),
                 host.Conflict.Stranger(EventLoop.Now)?.ToString())
@@ -265,15 +300,26 @@ internal sealed class TrafficHost(
     {
         var before = trial.Rollback;
         bool moves = node.Find(resource)?.Machine is { IsShared: false };
-        trial.Poll(here, id => !moves || !node.Nodes.Contains(id) ? null
-            : (_reports.GetValueOrDefault(id)?.Find(r => r.Resource == resource),
-                [.. impairments.Where(l => l.ServesNobody && l.Node == NameOf(id)).Select(static l => l.Kind)]),
-            EventLoop.Now);
-        if ((trial.Rollback ?? before) is var (from, port))
+        trial.Poll(here, StateOfNode, EventLoop.Now);
+        if ((trial.Rollback ?? before) is { } rollback)
         {
-            _verdicts.Add(
-                (new HealthRequirement(resource, HealthRequirement.Clients, $"{from}"), trial.Rollback is null ? null
-                : $"clients of port {port} were served by {NameOf(from)}, and failed after the move to this node"));
+            var (from, port) = rollback;
+            var requirement = new HealthRequirement(resource, HealthRequirement.Clients, $"{from}");
+            string? failure = trial.Rollback is null
+                ? null
+                : $"clients of port {port} were served by {NameOf(from)}, and failed after the move to this node";
+            _verdicts.Add((requirement, failure));
+        }
+
+        (TrafficReport? Report, HashSet<string> Lacks)? StateOfNode(uint id)
+        {
+            if (!moves || !node.Nodes.Contains(id))
+            {
+                return null;
+            }
+
+            return (_reports.GetValueOrDefault(id)?.Find(r => r.Resource == resource),
+                [.. impairments.Where(l => l.ServesNobody && l.Node == NameOf(id)).Select(static l => l.Kind)]);
         }
     }
 

@@ -3,7 +3,7 @@ using Buoy.Membership.Witness;
 
 namespace Buoy.Cluster.Witness;
 
-/// <summary>A member's word in the total order: whether it reaches the witness, and its token.</summary>
+/// <summary>The ring message in which a member reports whether it reaches the witness, and its token timeout.</summary>
 internal static class WitnessReachMessage
 {
     public const byte KindByte = (byte)RingMessageKind.WitnessReach;
@@ -13,12 +13,13 @@ internal static class WitnessReachMessage
     public static byte[] Write(ReportReach report)
     {
         byte[] word = new byte[Bytes];
-        (word[0], word[1]) = (KindByte, report.Reaches ? (byte)1 : (byte)0);
+        word[0] = KindByte;
+        word[1] = report.Reaches ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt32BigEndian(word.AsSpan(TokenAt), report.TokenMs);
         return word;
     }
 
-    /// <summary>Null: it is too short.</summary>
+    /// <summary>Returns null if the message is too short.</summary>
     public static MemberReaches? Read(uint sender, ReadOnlySpan<byte> word)
     {
         if (word.Length < TokenAt)

@@ -22,10 +22,10 @@ public enum FrameFlags : byte
 {
     None = 0,
 
-    /// <summary>Of DATA and HEADERS: the last of its side.</summary>
+    /// <summary>In DATA and HEADERS: this is the sender's last frame on the stream.</summary>
     EndStream = 1,
 
-    /// <summary>Of SETTINGS and PING.</summary>
+    /// <summary>In SETTINGS and PING: this is an acknowledgement.</summary>
     Ack = 1,
 
     /// <summary>The field block is complete.</summary>
@@ -86,18 +86,31 @@ public readonly record struct FrameHeader(int Length, FrameType Type, FrameFlags
 
     public bool Has(FrameFlags flag) => (Flags & flag) != 0;
 
-    /// <summary>Takes the padding off the payload of DATA or HEADERS. False where it has no room for that.</summary>
+    /// <summary>
+    /// Removes the padding from the payload of DATA or HEADERS. Returns false if the payload is too short for its
+    /// padding.
+    /// </summary>
     public bool TakePadding(ref ReadOnlySpan<byte> payload, out ErrorCode error)
     {
-        error = !Has(FrameFlags.Padded) ? ErrorCode.NoError
-            : payload.IsEmpty ? ErrorCode.FrameSizeError
-            : payload[0] >= payload.Length ? ErrorCode.ProtocolError
-            : ErrorCode.NoError;
-        if (error == ErrorCode.NoError && Has(FrameFlags.Padded))
+        error = ErrorCode.NoError;
+        if (!Has(FrameFlags.Padded))
         {
-            payload = payload[1..^payload[0]];
+            return true;
         }
 
-        return error == ErrorCode.NoError;
+        if (payload.IsEmpty)
+        {
+            error = ErrorCode.FrameSizeError;
+            return false;
+        }
+
+        if (payload[0] >= payload.Length)
+        {
+            error = ErrorCode.ProtocolError;
+            return false;
+        }
+
+        payload = payload[1..^payload[0]];
+        return true;
     }
 }

@@ -9,7 +9,7 @@ public sealed class ControlStreams
     /// <summary>Three are needed. The others are for types that clients send to see that they are ignored.</summary>
     public const int MaxStreams = 16;
 
-    /// <summary>In a GOAWAY: open no more requests, but all that are on their way are served.</summary>
+    /// <summary>The stream id for a GOAWAY that forbids new requests, but lets all those in flight be served.</summary>
     public const long AnyRequest = (1L << 62) - 4;
 
     private const int Control = 0, Push = 1, Encoder = 2, Decoder = 3, MaxSettings = 64;
@@ -22,12 +22,15 @@ public sealed class ControlStreams
     private bool _hasSettings, _inCancellation;
     private long _pushLimit, _goAway = long.MaxValue;
 
-    /// <summary>The stream's type, and SETTINGS. Returns the bytes written.</summary>
+    /// <summary>Writes the start of the control stream: its type, and SETTINGS. Returns the bytes written.</summary>
     public static int WriteOpening(Span<byte> into, int longestSection)
     {
         const byte MaxFieldSectionSize = 6;
         int length = 1 + VarInt.Write(into[4..], longestSection);
-        (into[0], into[1], into[2], into[3]) = (Control, Http3Frames.Settings, (byte)length, MaxFieldSectionSize);
+        into[0] = Control;
+        into[1] = Http3Frames.Settings;
+        into[2] = (byte)length;
+        into[3] = MaxFieldSectionSize;
         return 3 + length;
     }
 
@@ -39,8 +42,8 @@ public sealed class ControlStreams
     }
 
     /// <summary>Takes a stream's next bytes. Any error ends the connection.</summary>
-    /// <param name="last">The stream ends with them, or was reset.</param>
-    /// <param name="idle">Counts what made work and carried nothing.</param>
+    /// <param name="last">Whether the stream ends with these bytes, or was reset.</param>
+    /// <param name="idle">Is incremented for input that costs work but carries no request.</param>
     public Http3Error Read(long stream, ReadOnlySpan<byte> input, bool last, ref int idle)
     {
         var state = _streams.GetValueOrDefault(stream);
@@ -66,12 +69,16 @@ public sealed class ControlStreams
         {
             Control => ReadControl(input, ref idle),
 
-            // It may only set the table's capacity to 0.
+            // The encoder stream may only set the table's capacity to 0.
             Encoder when input.ContainsAnyExcept((byte)0x20) => Http3Error.EncoderStream,
             Decoder => ReadDecoder(input),
             _ => Http3Error.None,
         };
-        _ = last && _streams.Remove(stream);
+        if (last)
+        {
+            _streams.Remove(stream);
+        }
+
         if (error == Http3Error.None && last && state.Type <= Decoder)
         {
             return Http3Error.ClosedCriticalStream;
@@ -80,7 +87,10 @@ public sealed class ControlStreams
         return error;
     }
 
-    /// <summary>We insert nothing, so nothing can be acknowledged. Only cancellations remain (RFC 9204, 4.4).</summary>
+    /// <summary>
+    /// Checks the QPACK decoder stream. This side inserts no table entries, so the only valid instruction is a stream
+    /// cancellation (RFC 9204, 4.4).
+    /// </summary>
     private Http3Error ReadDecoder(ReadOnlySpan<byte> input)
     {
         foreach (byte next in input)
@@ -130,8 +140,17 @@ public sealed class ControlStreams
             return Http3Error.None;
         }
 
-        var error = _number.IsPartial || (_hasSettings ? _numbers.Count != 1 : _numbers.Count % 2 != 0)
-            ? Http3Error.Frame : _hasSettings ? CheckPushId(_numbers[0]) : CheckSettings();
+        bool hasWrongCount = _hasSettings ? _numbers.Count != 1 : _numbers.Count % 2 != 0;
+        Http3Error error;
+        if (_number.IsPartial || hasWrongCount)
+        {
+            error = Http3Error.Frame;
+        }
+        else
+        {
+            error = _hasSettings ? CheckPushId(_numbers[0]) : CheckSettings();
+        }
+
         _numbers.Clear();
         return error;
     }
@@ -142,7 +161,7 @@ public sealed class ControlStreams
         var names = new HashSet<long>();
         for (int i = 0; i < _numbers.Count; i += 2)
         {
-            // Those of HTTP/2 are forbidden (RFC 9114, 7.2.4.1).
+            // The settings that only HTTP/2 has are forbidden (RFC 9114, 7.2.4.1), and so are duplicates.
             if (_numbers[i] is 0 or (>= 2 and <= 5) || !names.Add(_numbers[i]))
             {
                 return Http3Error.Settings;

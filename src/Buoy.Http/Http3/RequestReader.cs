@@ -12,10 +12,10 @@ public sealed class RequestReader(Http2Scratch tools)
     private FrameReader _frames;
     private bool _hasTrailers;
 
-    /// <summary>Bytes that Content-Length still promises; -1 = there is none.</summary>
+    /// <summary>The bytes that are still to come according to Content-Length, or -1 if the length is unknown.</summary>
     private long _promised;
 
-    /// <summary>The packed headers, then the body. The owner removes what it has passed on.</summary>
+    /// <summary>The packed headers, followed by the body. The caller removes what it has forwarded.</summary>
     public ByteQueue Message { get; } = new(tools.Spare);
 
     public ByteQueue Trailers { get; } = new(tools.Spare);
@@ -25,10 +25,10 @@ public sealed class RequestReader(Http2Scratch tools)
     /// <summary>The headers do not fit the buffer. The rest of the stream is discarded.</summary>
     public bool IsTooLong { get; private set; }
 
-    /// <summary>The request is whole.</summary>
+    /// <summary>Whether the whole request has been received.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>Of the body so far.</summary>
+    /// <summary>The number of body bytes received so far.</summary>
     public long BodyLength { get; private set; }
 
     public bool IsHead { get; private set; }
@@ -37,11 +37,11 @@ public sealed class RequestReader(Http2Scratch tools)
 
     public bool IsSecure { get; private set; }
 
-    /// <summary>These end only their stream. All others end the connection.</summary>
+    /// <summary>Whether an error resets only its stream. All other errors close the connection.</summary>
     public static bool IsOfStream(Http3Error error) => error is Http3Error.Message or Http3Error.RequestIncomplete;
 
     /// <summary>Takes the stream's next bytes. It must not be called again after an error.</summary>
-    /// <param name="last">The stream ends with them.</param>
+    /// <param name="last">Whether the stream ends with these bytes.</param>
     /// <param name="idle">Counts the frames that carried nothing.</param>
     public Http3Error Read(ReadOnlySpan<byte> input, bool last, ref int idle)
     {
@@ -69,8 +69,20 @@ public sealed class RequestReader(Http2Scratch tools)
             return Http3Error.None;
         }
 
-        var end = !_frames.IsBetweenFrames ? Http3Error.Frame : !HasHeaders ? Http3Error.RequestIncomplete
-            : _promised > 0 ? Http3Error.Message : Http3Error.None;
+        var end = Http3Error.None;
+        if (!_frames.IsBetweenFrames)
+        {
+            end = Http3Error.Frame;
+        }
+        else if (!HasHeaders)
+        {
+            end = Http3Error.RequestIncomplete;
+        }
+        else if (_promised > 0)
+        {
+            end = Http3Error.Message;
+        }
+
         HasEnded = end == Http3Error.None;
         return end;
     }
@@ -110,7 +122,12 @@ public sealed class RequestReader(Http2Scratch tools)
             return Http3Error.None;
         }
 
-        var error = !Decode(piece) ? Http3Error.Decompression : HasHeaders ? TakeTrailers() : TakeHeaders();
+        var error = Http3Error.Decompression;
+        if (Decode(piece))
+        {
+            error = HasHeaders ? TakeTrailers() : TakeHeaders();
+        }
+
         _section.Clear();
         return error;
     }
@@ -152,7 +169,10 @@ public sealed class RequestReader(Http2Scratch tools)
             return RefuseLong();
         }
 
-        (HasHeaders, IsHead, IsConnect, IsSecure) = (true, head.IsHead, head.IsConnect, head.IsSecure);
+        HasHeaders = true;
+        IsHead = head.IsHead;
+        IsConnect = head.IsConnect;
+        IsSecure = head.IsSecure;
         _promised = IsConnect ? -1 : head.Length;
         Message.Append(packed);
         return Http3Error.None;
@@ -170,14 +190,17 @@ public sealed class RequestReader(Http2Scratch tools)
         return Http3Error.None;
     }
 
-    /// <summary>Long headers get a response. For trailers it is too late.</summary>
+    /// <summary>
+    /// Handles a section that is too long. Headers get an error response; for trailers it is too late, so the stream is
+    /// reset.
+    /// </summary>
     private Http3Error RefuseLong()
     {
         IsTooLong = !HasHeaders;
         return IsTooLong ? Http3Error.None : Http3Error.Message;
     }
 
-    /// <summary>Ready for another stream.</summary>
+    /// <summary>Resets the reader for another stream.</summary>
     public void Clear()
     {
         _section.Clear();
@@ -186,6 +209,12 @@ public sealed class RequestReader(Http2Scratch tools)
         _frames = default;
         _promised = 0;
         BodyLength = 0;
-        _hasTrailers = HasHeaders = IsTooLong = HasEnded = IsHead = IsConnect = IsSecure = false;
+        IsSecure = false;
+        IsConnect = false;
+        IsHead = false;
+        HasEnded = false;
+        IsTooLong = false;
+        HasHeaders = false;
+        _hasTrailers = false;
     }
 }

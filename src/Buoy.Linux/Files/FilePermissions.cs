@@ -1,8 +1,8 @@
 namespace Buoy.Linux;
 
 /// <summary>
-/// Mode and owner of a file or directory. Accounts go by name, since their numbers differ between machines; one without
-/// a name goes by its number. Links are followed. Throws <see cref="IOException"/>.
+/// The mode and owner of a file or directory. Users and groups are kept by name, since their ids differ between
+/// machines; one without a name is kept by its id. Links are followed. Throws <see cref="IOException"/>.
 /// </summary>
 public sealed record FilePermissions(UnixFileMode Mode, string User, string Group)
 {
@@ -23,29 +23,39 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
 
     public static FilePermissions Of(string path)
     {
-        if (FileIdentity.OwnerOf(path) is var (user, group))
+        if (FileIdentity.OwnerOf(path) is { } owner)
         {
-            return new(File.GetUnixFileMode(path), UserNames.Of(user), GroupNames.Of(group));
+            return new(File.GetUnixFileMode(path), UserNames.Of(owner.User), GroupNames.Of(owner.Group));
         }
 
         throw new IOException($"cannot read the owner of {path}");
     }
 
-    /// <summary>With this process as the owner.</summary>
+    /// <summary>Returns permissions with this mode, and this process's user and group as the owner.</summary>
     public static FilePermissions Own(UnixFileMode mode) => Of("/proc/self") with { Mode = mode };
 
-    /// <summary>This process stands in for an account that this machine lacks. Its group gains no access.</summary>
-    public FilePermissions OnThisMachine() => new(
-        GroupId() is null ? Mode & (~GroupBits | (UnixFileMode)((int)Mode << 3)) : Mode,
-        UserId() is { } user ? UserNames.Of((uint)user) : Own(0).User,
-        GroupId() is { } group ? GroupNames.Of((uint)group) : Own(0).Group);
+    /// <summary>
+    /// Replaces a user or group that this machine does not have by this process's own. A replaced group gets no more
+    /// access than all others have.
+    /// </summary>
+    public FilePermissions OnThisMachine()
+    {
+        var mode = GroupId() is null ? Mode & (~GroupBits | (UnixFileMode)((int)Mode << 3)) : Mode;
+        string userName = UserId() is { } user ? UserNames.Of((uint)user) : Own(0).User;
+        string groupName = GroupId() is { } group ? GroupNames.Of((uint)group) : Own(0).Group;
+        return new(mode, userName, groupName);
+    }
 
     public void SetOn(string path)
     {
-        if (Of(path) with { Mode = Mode } != this
-            && ControlSocket.ChangeOwner(path, UserId() ?? -1, GroupId() ?? -1) is < 0 and var error)
+        bool hasOtherOwner = Of(path) with { Mode = Mode } != this;
+        if (hasOtherOwner)
         {
-            throw new IOException(new LinuxException($"chown {User}:{Group} {path}", -error).Message);
+            int error = ControlSocket.ChangeOwner(path, UserId() ?? -1, GroupId() ?? -1);
+            if (error < 0)
+            {
+                throw new IOException(new LinuxException($"chown {User}:{Group} {path}", -error).Message);
+            }
         }
 
         File.SetUnixFileMode(path, Mode);
@@ -60,7 +70,10 @@ public sealed record FilePermissions(UnixFileMode Mode, string User, string Grou
 
     private int? GroupId() => GroupIds.Of(Group);
 
-    /// <summary>Each look-up reads the account files, and thousands of certificates have the same owner.</summary>
+    /// <summary>
+    /// Briefly caches the last lookup. Each one reads the account files, and thousands of certificates may have the
+    /// same owner.
+    /// </summary>
     private sealed class LookupCache<TKey, TValue>(Func<TKey, TValue> lookUp)
         where TKey : IEquatable<TKey>
     {

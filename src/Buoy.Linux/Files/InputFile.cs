@@ -17,7 +17,8 @@ public static class InputFile
         var buffer = new char[4096];
         while (Math.Max(size, text.Length) <= max)
         {
-            if (reader.Read(buffer) is not (> 0 and var count))
+            int count = reader.Read(buffer);
+            if (count <= 0)
             {
                 return text.ToString();
             }
@@ -28,7 +29,9 @@ public static class InputFile
         throw new IOException($"{path} is too large, expected at most {maxMebibytes} MiB");
     }
 
-    /// <summary>The runtime would report a directory as denied access.</summary>
+    /// <summary>
+    /// Opens a file. A directory gets its own error message, because .NET would report it as denied access.
+    /// </summary>
     public static StreamReader Open(string path)
     {
         if (Directory.Exists(path))
