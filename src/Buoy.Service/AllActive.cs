@@ -4,17 +4,19 @@ using Buoy.Cib;
 namespace Buoy.Service;
 
 /// <summary>
-/// A cluster whose nodes serve side by side. Either they share a routed floating IP, or the balancer is a clone and has
-/// floating IPs of one family that need not run on one node.
+/// Describes an active/active cluster. Either the nodes share a routed floating IP, or the balancer is a clone with
+/// floating IPs of the same address family that need not run on the same node.
 /// </summary>
 /// <param name="Shared">The floating IPs that all nodes have.</param>
-/// <param name="Single">Those that one node has at a time. Beside a shared one they are return addresses.</param>
+/// <param name="Single">
+/// The floating IPs that one node has at a time. If there is also a shared one, they are return addresses.
+/// </param>
 public sealed record AllActive(IReadOnlyList<CibPrimitive> Shared, IReadOnlyList<CibPrimitive> Single)
 {
-    /// <summary>So many nodes can forward a shared address's packets to each other.</summary>
+    /// <summary>The maximum number of nodes that can forward a shared address's packets to each other.</summary>
     public const int MaxSharingNodes = 8;
 
-    /// <summary>Null: one node serves, and the others stand by.</summary>
+    /// <summary>Returns null if the cluster is active/passive.</summary>
     public static AllActive? Of(XElement cib)
     {
         var resources = new CibResources(cib).Primitives;

@@ -5,17 +5,19 @@ namespace Buoy.Service;
 /// <summary>What the failure of a check means. No kind starts a move, but one can prevent a failback.</summary>
 public enum CheckKind
 {
-    /// <summary>The node could not serve.</summary>
+    /// <summary>The node cannot serve clients.</summary>
     Service,
 
-    /// <summary>The same on the active node. On a standby it is normal, as for a database's replica.</summary>
+    /// <summary>
+    /// The active node cannot serve clients. On a passive node the failure is normal, as for a database replica.
+    /// </summary>
     Role,
 
-    /// <summary>The node can serve all the same, as with a maintenance file.</summary>
+    /// <summary>The node can still serve clients. An example is a check for a maintenance file.</summary>
     Preference,
 }
 
-/// <summary>A <see cref="CheckKind"/> as the CIB has it.</summary>
+/// <summary>Reads and writes a <see cref="CheckKind"/> in the CIB.</summary>
 public static class CheckKinds
 {
     public const string Attribute = "check-kind", Expected = "service, role or preference";
@@ -30,7 +32,10 @@ public static class CheckKinds
 
     public static string Name(CheckKind kind) => kind.ToString().ToLowerInvariant();
 
-    /// <summary>The daemon acts on service-of, so that wins where the two disagree. Null: neither is set.</summary>
+    /// <summary>
+    /// Returns the kind set by <c>check-kind</c> or <c>service-of</c>, or null if neither is set. If they disagree,
+    /// <c>service-of</c> wins, because the daemon acts on it.
+    /// </summary>
     public static CheckKind? Declared(CibResources resources, CibPrimitive check)
     {
         string? mark = check.Meta(ServiceChecks.MetaAttribute);

@@ -3,11 +3,13 @@ using Buoy.Cib;
 
 namespace Buoy.Service;
 
-/// <summary>The only place outside the scheduler that reads a meaning into a check's location rule.</summary>
+/// <summary>
+/// Interprets the location rules that test a check's result. No other code outside the scheduler does so.
+/// </summary>
 internal static class CheckRules
 {
     /// <summary>The floating IPs whose rules count the check's failure against a node.</summary>
-    /// <param name="onlyBans">A finite score does not count.</param>
+    /// <param name="onlyBans">If true, rules with a finite score are ignored.</param>
     public static IEnumerable<CibPrimitive> PenalisedBy(
         XElement cib, CibResources resources, CibPrimitive check, bool onlyBans = false) =>
         from location in cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
@@ -16,7 +18,10 @@ internal static class CheckRules
         from address in ServiceChecks.AddressesIn(resources, location.ResourceRef)
         select address;
 
-    /// <summary>A rule that has other attributes too only corrects a sum of weights.</summary>
+    /// <summary>
+    /// Whether a rule counts the check's failure against a node. A rule that also tests other attributes does not,
+    /// because it only corrects a sum of weights.
+    /// </summary>
     private static bool PenalisesFailure(XElement rule, string check)
     {
         var tests = rule.Elements("expression").ToList();

@@ -3,7 +3,9 @@ using Buoy.Cib;
 
 namespace Buoy.Service;
 
-/// <summary>Another process listens on a balancer's ports. It is a node attribute, and moves nothing.</summary>
+/// <summary>
+/// Reports that another process listens on a balancer's ports. It is stored as a node attribute and causes no failover.
+/// </summary>
 public sealed record ForeignListener(string Node, string Resource, string Text)
 {
     public const string Prefix = "#foreign-listener-";

@@ -6,7 +6,7 @@ namespace Buoy.Service;
 /// <summary>The cluster's state as status commands show it; see <see cref="StatusView"/>.</summary>
 public interface IStatusView
 {
-    /// <summary>The scheduler's reading, from which all else comes.</summary>
+    /// <summary>The status as the scheduler computed it. All other properties derive from it.</summary>
     ClusterStatus Status { get; }
 
     /// <summary>Nodes sorted by name.</summary>
@@ -15,10 +15,10 @@ public interface IStatusView
     /// <summary>Top-level resources in the order of the configuration.</summary>
     IReadOnlyList<ResourceView> Resources { get; }
 
-    /// <summary>Operations that ended otherwise than expected, and were not cleaned up.</summary>
+    /// <summary>Operations that had an unexpected result and have not been cleaned up.</summary>
     IReadOnlyList<OperationView> Failures { get; }
 
-    /// <summary>All operations that history keeps, by node.</summary>
+    /// <summary>All operations in the history, ordered by node.</summary>
     IReadOnlyList<OperationView> Operations { get; }
 }
 
@@ -31,7 +31,9 @@ public sealed record NodeView(
     /// <summary>cluster, remote or guest.</summary>
     public string Kind { get; init; } = "cluster";
 
-    /// <summary>Why nothing starts there, to follow "is". Null: resources may start.</summary>
+    /// <summary>
+    /// Why no resource starts on the node, as a phrase that follows "is". Null if resources may start.
+    /// </summary>
     public string? Absence => this switch
     {
         { Online: false } => "offline",
@@ -40,16 +42,16 @@ public sealed record NodeView(
         _ => null,
     };
 
-    /// <summary>The state in crm_mon's words.</summary>
+    /// <summary>The state as crm_mon prints it.</summary>
     public string State { get; init; } = "";
 
-    /// <summary>Whether a failure with on-fail=standby put it aside.</summary>
+    /// <summary>Whether the node is in standby because of a failure with on-fail=standby.</summary>
     public bool StandbyOnFail { get; init; }
 
     /// <summary>How many instances are active there.</summary>
     public int ResourcesRunning { get; init; }
 
-    /// <summary>Names in its operation history, in the order recorded.</summary>
+    /// <summary>The names of the resources in the node's operation history, in the order recorded.</summary>
     public IReadOnlyList<string> History { get; init; } = [];
 }
 
@@ -68,10 +70,10 @@ public sealed record ResourceView(
     /// <summary>No longer configured, yet active.</summary>
     public bool Removed { get; init; }
 
-    /// <summary>It failed, and the configuration says not to mind.</summary>
+    /// <summary>Whether the resource failed and the configuration says to ignore that.</summary>
     public bool FailureIgnored { get; init; }
 
-    /// <summary>The operation under way, null where none.</summary>
+    /// <summary>The pending operation, or null if there is none.</summary>
     public string? PendingTask { get; init; }
 
     /// <summary>The configured target-role.</summary>
@@ -96,10 +98,10 @@ public sealed record ResourceView(
         }
     }
 
-    /// <summary>Whether all of it is active.</summary>
+    /// <summary>Whether the resource and all its members are active.</summary>
     public bool IsFullyActive => Kind == "primitive" ? On.Count > 0 : Children.All(c => c.IsFullyActive);
 
-    /// <summary>The primitive itself or those below.</summary>
+    /// <summary>Returns the resource itself if it is a primitive, and otherwise all primitives inside it.</summary>
     public IEnumerable<ResourceView> Primitives()
     {
         if (Kind == "primitive")
@@ -120,6 +122,6 @@ public sealed record OperationView(
         string ExitReason,
     DateTimeOffset LastChange, long ExecTime, long QueueTime, string Key)
 {
-    /// <summary>Whether the history tells how long it took.</summary>
+    /// <summary>Whether the history records the operation's duration.</summary>
     public bool HasTimes { get; init; } = true;
 }

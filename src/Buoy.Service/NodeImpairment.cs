@@ -4,11 +4,12 @@ using Buoy.Cib;
 namespace Buoy.Service;
 
 /// <summary>
-/// Something that a node lacks for serving. Each is an attribute of that node, whose value is the reason, or a failed
-/// check of the service. The status, the metrics and the placement of floating IPs all read this one list.
+/// A problem that limits a node's ability to serve clients. It comes from a node attribute, whose value is the reason,
+/// or from a failed service check. The status, the metrics and the placement of floating IPs all use this one list.
 /// </summary>
-/// <param name="Resource">Empty: it concerns the whole node.</param>
-/// <param name="Fitter">Ids of the nodes that have proved to have something that this one lacks for the resource.
+/// <param name="Resource">The affected resource, or empty if the whole node is affected.</param>
+/// <param name="Fitter">
+/// The ids of the healthier nodes: those that have passed a check for the resource that this node fails.
 /// </param>
 public sealed record NodeImpairment(
     string Node, string Resource, string Kind, string Reason, IReadOnlyList<string> Fitter)
@@ -16,13 +17,16 @@ public sealed record NodeImpairment(
     /// <summary>The kind of a balancer that would not start, or of a floating IP that cannot be announced.</summary>
     public const string Start = "start";
 
-    /// <summary>The kinds with which a node still serves all clients.</summary>
+    /// <summary>The kinds of impairment with which a node still serves all clients.</summary>
     public const string Disk = "disk", Quic = "quic", Tunnel = "tunnel";
 
-    /// <summary>The balancer fails again and again; a move to this node has ended the service.</summary>
+    /// <summary>
+    /// <c>Restarts</c> means that the balancer fails repeatedly. <c>Clients</c> means that a move to this node cut off
+    /// the service.
+    /// </summary>
     public const string Restarts = "restarts", Clients = "clients";
 
-    /// <summary>Another node had to take over again and again, although this one lives.</summary>
+    /// <summary>Another node had to take over repeatedly, although this node is alive.</summary>
     public const string Stalls = "stalls";
 
     /// <summary>A check of the service behind a floating IP has failed: <see cref="ServiceChecks"/>.</summary>
@@ -35,18 +39,23 @@ public sealed record NodeImpairment(
     private const string PartialPrefix = "#partial-", StillFailingPrefix = "#still-failing-";
 
     /// <summary>
-    /// The node still serves some clients, and these nodes (by id) are worth a move. Null: it serves nobody, or its
-    /// release does not tell.
+    /// Set if the node still serves some clients. It lists the ids of the nodes that are worth moving to. Null if the
+    /// node serves no clients, or if its release does not report this.
     /// </summary>
     public IReadOnlyList<string>? Partial { get; init; }
 
-    /// <summary>The resource that has found a lack of the kind <see cref="Service"/>; null for other kinds.</summary>
+    /// <summary>
+    /// The check resource that found an impairment of kind <see cref="Service"/>, or null for other kinds.
+    /// </summary>
     public string? Check { get; init; }
 
-    /// <summary>That check has no mark. The lack is reported, but only the check's rule moves a floating IP.</summary>
+    /// <summary>
+    /// Whether <see cref="Check"/> is only presumed to test the service, because no meta attribute declares that. The
+    /// impairment is reported, but only the check's location rule moves a floating IP.
+    /// </summary>
     public bool IsPresumed { get; init; }
 
-    /// <summary>Its BGP daemon cannot be asked, so the route may be announced all the same.</summary>
+    /// <summary>Whether the node's BGP daemon does not respond, so that the route may still be announced.</summary>
     public bool IsUnconfirmed => Reason.EndsWith(Catalog.BuiltInAgents.UnresponsiveBgpDaemon, StringComparison.Ordinal);
 
     public bool ServesNobody => Partial is null && !IsMinor;
@@ -78,8 +87,9 @@ public sealed record NodeImpairment(
         || name.StartsWith(StillFailingPrefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// It names a node's failing checks. The weights decide until one of them passes, and then the node waits. That is
-    /// announced ahead, or the floating IP would return before the node could say so.
+    /// Returns the name of the attribute that lists a node's failing checks. The checks' weights decide placement until
+    /// one of them passes, and from then on the node waits before it takes clients. The list is published in advance,
+    /// because otherwise the floating IP would fail back before the node could report that it waits.
     /// </summary>
     public static string StillFailingName(string resource) => StillFailingPrefix + resource;
 
@@ -98,7 +108,10 @@ public sealed record NodeImpairment(
         name.StartsWith(Prefix, StringComparison.Ordinal) || IsWait(name)
         || name.StartsWith(PartialPrefix, StringComparison.Ordinal);
 
-    /// <summary>What the nodes lack for the resources that are still configured. The daemon acts on these.</summary>
+    /// <summary>
+    /// Returns the nodes' impairments for resources that are still configured, without the presumed ones. The daemon
+    /// acts on these.
+    /// </summary>
     public static IEnumerable<NodeImpairment> Certain(XElement cib) =>
         Published(cib).Concat(ServiceChecks.Impairments(cib));
 

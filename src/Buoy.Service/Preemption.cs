@@ -3,20 +3,25 @@ using Buoy.Cib;
 
 namespace Buoy.Service;
 
-/// <summary>A floating IP that a node may take from an active one only after a time as a passive node.</summary>
-/// <param name="Delay">That time, as TIME[,NODE:TIME…]. Null: it is not set, but there are notify scripts.</param>
+/// <summary>
+/// The preemption settings of a floating IP: a node may take it from the active node only after being passive for a
+/// delay.
+/// </summary>
+/// <param name="Delay">The delay, as TIME[,NODE:TIME…]. Null if it is not set but there are notify scripts.</param>
 /// <param name="Scripts">The resources of ocf:buoy:Notify that follow the floating IP.</param>
-/// <param name="Checks">The checks whose recovery begins that time again.</param>
+/// <param name="Checks">The checks whose recovery restarts the delay.</param>
 public sealed record Preemption(
     string Address, string? Delay, IReadOnlyList<string> Scripts, IReadOnlyList<string> Checks)
 {
     /// <summary>The floating IP's meta attribute for <see cref="Delay"/>.</summary>
     public const string Attribute = "preempt-delay";
 
-    /// <summary>In place of a node's time: it never takes the floating IP from a healthy node.</summary>
+    /// <summary>As a node's delay, this means that the node never takes the floating IP from a healthy node.</summary>
     public const string Never = "never";
 
-    /// <summary>Those of the checks that ban a node or watch its service. Release 0.7.0 waits only after these.
+    /// <summary>
+    /// The subset of <see cref="Checks"/> that ban a node or test its service. Release 0.7.0 applies the delay only
+    /// after these recover.
     /// </summary>
     public IReadOnlyList<string> Vital { get; init; } = [];
 
@@ -50,8 +55,9 @@ public sealed record Preemption(
     }
 
     /// <summary>
-    /// The ids of the nodes that pass a check which fails on the active node. They need not wait, because that node
-    /// may serve nobody. A declared preference counts only for a stateless service, which has no write to lose.
+    /// Returns the ids of the nodes that pass a check which fails on the active node. They skip the delay, because the
+    /// active node may be serving no clients. A check of kind <c>preference</c> counts only for a stateless service,
+    /// which has no writes to lose.
     /// </summary>
     public static IEnumerable<string> Exempt(
         XElement cib, CibResources resources, IReadOnlyList<CibPrimitive> addresses, XElement active) =>
@@ -64,9 +70,9 @@ public sealed record Preemption(
         select id;
 
     /// <summary>
-    /// The names of the nodes that take nothing from the active node, whatever the weights say: they fail a check of
-    /// the kind service, and it passes all its checks. Once it fails one, the weights decide, because a standby's
-    /// service may only start with the floating IP.
+    /// Returns the names of the nodes that must not take over, whatever the checks' weights are: they fail a check of
+    /// kind <c>service</c> while the active node passes all its checks. Once the active node fails one, the weights
+    /// decide, because a passive node's service may start only with the floating IP.
     /// </summary>
     public static HashSet<string> WithoutService(
         XElement cib, CibResources resources, IReadOnlyList<CibPrimitive> addresses, XElement? active)
@@ -95,11 +101,13 @@ public sealed record Preemption(
             && ServiceChecks.AddressesOf(cib, resources, check).Intersect(addresses).Any();
     }
 
-    /// <summary>Each is a time, or a node and its time.</summary>
+    /// <summary>Splits a delay setting into entries. Each is either [TIME] or [NODE, TIME].</summary>
     public static List<string[]> Entries(string delay) =>
         [.. delay.Split(',').Select(static entry => entry.Split(':', 2, StringSplitOptions.TrimEntries))];
 
-    /// <summary>A node's own time, or else the general one. Empty: there is neither.</summary>
+    /// <summary>
+    /// Returns the node's own delay, or else the general one. Returns an empty string if there is neither.
+    /// </summary>
     public string DelayOn(string node)
     {
         var entries = Entries(Delay ?? "");
@@ -109,7 +117,7 @@ public sealed record Preemption(
     public static bool IsNever(CibPrimitive address, string node) =>
         address.Meta(Attribute) is { } delay && new Preemption(address.Id, delay, [], []).DelayOn(node) == Never;
 
-    /// <summary>The checks that have failed on a node, and that another one passes.</summary>
+    /// <summary>Returns the checks that fail on a node and pass on another.</summary>
     public List<string> Failing(XElement cib, string node)
     {
         if (Checks.Count == 0)
@@ -127,7 +135,9 @@ public sealed record Preemption(
             ];
     }
 
-    /// <summary>As a conversion or <c>buoy init --service</c> has stored it.</summary>
+    /// <summary>
+    /// Whether a conversion or <c>buoy init --service</c> has recorded that the service is stateless.
+    /// </summary>
     public static bool IsStateless(CibPrimitive address) =>
         address.Value("drain_limit") is not null && !Guessing.UnclassifiedChecks.MayHaveData(address);
 }

@@ -9,7 +9,8 @@ using Buoy.Control;
 namespace Buoy.Service;
 
 /// <summary>
-/// The probes of a CIB. Each is a set of cluster properties, which Pacemaker and earlier releases keep and ignore.
+/// Reads and writes the probes of <c>buoy probe</c> in a CIB. Each is stored as a set of cluster properties, which
+/// Pacemaker and earlier releases keep but ignore.
 /// </summary>
 public sealed class ProbeSettings
 {
@@ -38,21 +39,21 @@ public sealed class ProbeSettings
         }
     }
 
-    /// <summary>By the id of their set.</summary>
+    /// <summary>The valid probes, by the id of their property set.</summary>
     public IReadOnlyDictionary<string, Probe> Valid => _valid;
 
-    /// <summary>By id, what is wrong with the sets that were edited by hand.</summary>
+    /// <summary>The error message of each invalid property set, by its id. Such sets come from manual edits.</summary>
     public IReadOnlyDictionary<string, string> Errors => _errors;
 
     public static bool IsProbe(XElement set) =>
         set.Id?.StartsWith(IdPrefix, StringComparison.Ordinal) == true;
 
-    /// <summary>Replaces the probe with the same URL and address.</summary>
+    /// <summary>Stores a probe, replacing any with the same URL and address.</summary>
     public static void Put(XElement cib, Probe probe)
     {
         Remove(cib, other => (other.Url, other.Address) == (probe.Url, probe.Address));
 
-        // With counted ids, probes that were added on two sides of a partition would merge into one.
+        // The id is a hash. With sequential ids, probes added on the two sides of a partition would merge into one.
         byte[] digest = SHA256.HashData(Encoding.UTF8.GetBytes($"{probe.Address} {probe.Url}"));
         string id = IdPrefix + Convert.ToHexStringLower(digest[..4]);
         string?[] values =
@@ -99,14 +100,14 @@ public sealed class ProbeSettings
             url is { Port: > 0 } and ({ Scheme: "http" or "https" } or { Scheme: "tcp", PathAndQuery: "/" });
     }
 
-    /// <summary>The one spelling under which a URL is stored.</summary>
+    /// <summary>Returns the canonical form in which a URL is stored.</summary>
     public static string NormalUrl(string text, string address)
     {
         var url = ParseUrl(text, address);
         return url.GetLeftPart(url.Scheme == "tcp" ? UriPartial.Authority : UriPartial.Query);
     }
 
-    /// <summary>Returns it in its stored spelling. Throws <see cref="FormatException"/>.</summary>
+    /// <summary>Returns the probe in canonical form. Throws <see cref="FormatException"/> if it is invalid.</summary>
     public static Probe Validate(Probe probe)
     {
         Require(IPAddress.IsValid(probe.Address), $"the address is '{probe.Address}', expected a floating IP");
@@ -129,7 +130,7 @@ public sealed class ProbeSettings
         return probe;
     }
 
-    /// <summary>Throws <see cref="FormatException"/>.</summary>
+    /// <summary>Parses a property set. Throws <see cref="FormatException"/> if it is invalid.</summary>
     private static Probe Read(XElement set)
     {
         Dictionary<string, string> values = [];

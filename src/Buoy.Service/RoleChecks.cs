@@ -4,17 +4,23 @@ using Buoy.Cib;
 
 namespace Buoy.Service;
 
-/// <summary>A check of the kind role should pass on one node only. No I/O.</summary>
+/// <summary>
+/// Detects checks of kind <c>role</c> that pass on several nodes, although they should pass on only one. Does no I/O.
+/// </summary>
 public sealed class RoleChecks
 {
-    /// <summary>In a switchover, the old primary gets so long to step down.</summary>
+    /// <summary>The time that the old primary gets to step down in a switchover.</summary>
     private const int DemotionMs = 10_000;
 
-    /// <summary>The checks that pass on several nodes, each with the time from which that is no switchover.</summary>
+    /// <summary>
+    /// The checks that pass on several nodes, each with the time after which a switchover no longer explains that.
+    /// </summary>
     private Dictionary<string, long> _due = [];
     private CibVersion? _seen;
 
-    /// <summary>A stopped check keeps its last result, so only the nodes count on which it runs.</summary>
+    /// <summary>
+    /// Returns the nodes on which a check runs and passes. A stopped check keeps its last result, so it does not count.
+    /// </summary>
     public static List<string> PassingNodes(XElement cib, string check) =>
     [
         .. from state in cib.Elements("status").Elements("node_state")
@@ -40,7 +46,7 @@ public sealed class RoleChecks
         return [.. _due.Where(due => now >= due.Value).Select(static due => due.Key)];
     }
 
-    /// <summary>For so long the result can still be that of a primary that has stepped down.</summary>
+    /// <summary>Returns how long a check can keep passing after the primary has stepped down.</summary>
     private static long ReactionMs(CibPrimitive check)
     {
         long intervalMs = check.MonitorIntervals.Max(CibTime.Milliseconds) ?? 0;

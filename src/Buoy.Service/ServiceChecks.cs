@@ -7,8 +7,8 @@ namespace Buoy.Service;
 public sealed record ServiceCheck(CibPrimitive Check, CibPrimitive Address);
 
 /// <summary>
-/// Which checks watch the service behind a floating IP. Any other check is a preference, which only its location rule
-/// gives a meaning. fitness.md, "Your own service", has the reasons.
+/// Determines which checks test the service behind a floating IP. Any other check is a preference, which takes effect
+/// only through its location rule. fitness.md, "Your own service", has the reasons.
 /// </summary>
 public static class ServiceChecks
 {
@@ -28,17 +28,17 @@ public static class ServiceChecks
            select new ServiceCheck(check, address),
     ];
 
-    /// <summary>The ids in a check's mark.</summary>
+    /// <summary>Returns the ids in the value of a check's <c>service-of</c> attribute.</summary>
     public static IEnumerable<string> NamesIn(string? mark) =>
         (mark ?? "").Split([' ', ','], StringSplitOptions.RemoveEmptyEntries).Except([None]);
 
-    /// <summary>The floating IP with this id, or those in the group or clone with it.</summary>
+    /// <summary>Returns the floating IP with this id, or the floating IPs in the group or clone with this id.</summary>
     public static IEnumerable<CibPrimitive> AddressesIn(CibResources resources, string? id) =>
         resources.Primitives.Where(p => p.IsFloatingIp && p.IsWithin(id));
 
     /// <summary>
-    /// The floating IPs that a check concerns: those of its mark, or else those of its rules. A check that has a kind
-    /// and neither of these concerns all.
+    /// Returns the floating IPs that a check applies to: those named by <c>service-of</c>, or else those whose location
+    /// rules test it. A check that has a declared kind but neither of these applies to all floating IPs.
     /// </summary>
     public static List<CibPrimitive> AddressesOf(XElement cib, CibResources resources, CibPrimitive check)
     {
@@ -57,7 +57,7 @@ public static class ServiceChecks
         return [.. resources.Primitives.Where(static p => p.Type == "IPaddr2")];
     }
 
-    /// <summary>Each check that has failed on a node, whatever it watches.</summary>
+    /// <summary>Returns every failed check with its node, regardless of the check's kind.</summary>
     public static IEnumerable<(string Node, string Check)> Failures(XElement cib)
     {
         var resources = new Lazy<CibResources>(() => new CibResources(cib));
@@ -67,7 +67,10 @@ public static class ServiceChecks
                select (state.NodeName ?? "", attribute.Key);
     }
 
-    /// <summary>A stopped check keeps its last result, which says nothing about the service any more.</summary>
+    /// <summary>
+    /// Returns the failed service checks as impairments. Stopped checks are skipped, because their last result is
+    /// stale.
+    /// </summary>
     internal static IEnumerable<NodeImpairment> Impairments(XElement cib)
     {
         var failures = Failures(cib).ToList();

@@ -8,13 +8,17 @@ using Buoy.Service.Guessing;
 
 namespace Buoy.Service;
 
-/// <summary>A command, followed by the lines of the scripts that it names. Null: those are unreadable.</summary>
+/// <summary>
+/// Returns a command followed by the lines of the scripts that it names, or null if those cannot be read.
+/// </summary>
 public delegate string? ScriptReader(string command);
 
-/// <summary>A resource of IPaddr2, with what serves its clients.</summary>
-/// <param name="Service">What is tied to it, without floating IPs, checks and notify scripts.</param>
-/// <param name="Together">The ids of all that must run on its node.</param>
-/// <param name="IsUnconstrained">No group or constraint says where it belongs.</param>
+/// <summary>An IPaddr2 resource, together with the resources that serve its clients.</summary>
+/// <param name="Service">
+/// The resources that groups or constraints link to it, except floating IPs, checks and notify scripts.
+/// </param>
+/// <param name="Together">The ids of all resources that must run on the same node.</param>
+/// <param name="IsUnconstrained">Whether no group or constraint affects its placement.</param>
 public sealed record FloatingIp(
     CibPrimitive Resource, IReadOnlyList<CibPrimitive> Service, IReadOnlySet<string> Together, bool IsUnconstrained)
 {
@@ -28,18 +32,23 @@ public sealed record FloatingIp(
 }
 
 /// <summary>A resource of ocf:buoy:Check.</summary>
-/// <param name="Kind">Null: it has none, and its text shows none. Only a failing check's text is read.</param>
-/// <param name="Addresses">The floating IPs that it concerns.</param>
-/// <param name="Results">By node, whether it passes. A stopped check keeps its last results.</param>
+/// <param name="Kind">
+/// The declared or guessed kind, or null if it is unknown. The kind is guessed from the check's script, and only while
+/// the check fails.
+/// </param>
+/// <param name="Addresses">The floating IPs that the check applies to.</param>
+/// <param name="Results">Whether the check passes, by node name. A stopped check keeps its last results.</param>
 public sealed record HealthCheck(CibPrimitive Resource, CheckKind? Kind, IReadOnlyList<string> Addresses,
     IReadOnlyDictionary<string, bool> Results)
 {
     public string Id => Resource.Id;
 
-    /// <summary>The configuration gives its kind.</summary>
+    /// <summary>Whether the configuration declares the check's kind.</summary>
     public bool IsDeclared { get; init; }
 
-    /// <summary>It has <see cref="ServiceChecks.MetaAttribute"/>, so the daemon acts on its failure.</summary>
+    /// <summary>
+    /// Whether the check has <see cref="ServiceChecks.MetaAttribute"/>, so that the daemon acts on its failure.
+    /// </summary>
     public bool IsMarked { get; init; }
 
     public IEnumerable<string> FailsOn => Results.Where(static r => !r.Value).Select(static r => r.Key);
@@ -48,7 +57,7 @@ public sealed record HealthCheck(CibPrimitive Resource, CheckKind? Kind, IReadOn
 public sealed record LocationConstraint(string Id, string? Resource, string? Node, string? Score);
 
 /// <summary>
-/// One reading of the CIB as floating IPs, their service, its files and its checks. It does not follow later changes.
+/// A snapshot of the CIB in terms of floating IPs, the services behind them, and their files and checks.
 /// </summary>
 public sealed class ServiceModel
 {
@@ -73,7 +82,7 @@ public sealed class ServiceModel
     /// <inheritdoc cref="AllActive.Of"/>
     public AllActive? Layout { get; }
 
-    /// <summary>By id, in the order of the CIB.</summary>
+    /// <summary>The floating IPs by resource id, in the order of the CIB.</summary>
     public IReadOnlyDictionary<string, FloatingIp> FloatingIps => field ??= ReadFloatingIps();
 
     public IReadOnlyList<HealthCheck> Checks =>
@@ -82,7 +91,7 @@ public sealed class ServiceModel
     /// <summary>Each check that has failed on a node, whatever its kind.</summary>
     public IReadOnlyList<(string Node, string Check)> FailedChecks => field ??= [.. ServiceChecks.Failures(_cib)];
 
-    /// <summary>Those on which the daemon acts, and the failed checks that are only reported.</summary>
+    /// <summary>The impairments on which the daemon acts, and the failed checks that are only reported.</summary>
     public IReadOnlyList<NodeImpairment> Impairments =>
         field ??= [.. NodeImpairment.Certain(_cib), .. ReportedImpairments()];
 
@@ -109,11 +118,14 @@ public sealed class ServiceModel
     public IEnumerable<CibPrimitive> WithAddress(string address) => Resources.Primitives.Where(p =>
         p.Addresses.Any(text => IPAddress.TryParse(text, out var own) && own.Equals(IPAddress.Parse(address))));
 
-    /// <summary>The nodes that must lack nothing for a while before they get clients.</summary>
+    /// <summary>The nodes that must stay healthy for a while before they get clients.</summary>
     public IEnumerable<string> Recovering =>
         _nodes.Where(static n => NodeImpairment.Waits(n.Attributes).Any()).Select(static n => n.Name);
 
-    /// <summary>Beside a floating IP that all nodes have, the others are only for the servers' responses.</summary>
+    /// <summary>
+    /// Whether a floating IP only receives the servers' responses. If one floating IP is shared by all nodes, that is
+    /// the purpose of all the others.
+    /// </summary>
     public bool IsReturnAddress(FloatingIp ip) => Layout is { Shared.Count: > 0 } && !ip.Resource.IsSharedFloatingIp;
 
     private static double Count(string value)

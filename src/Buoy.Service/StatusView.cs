@@ -5,8 +5,10 @@ using Buoy.Scheduler;
 
 namespace Buoy.Service;
 
-/// <summary>The state as the scheduler reads it, so that what is shown and what is decided never disagree; only what is
-/// recorded word for word (attributes, operations) is taken from the CIB itself.</summary>
+/// <summary>
+/// The cluster's state as the scheduler interprets it, so that the status and the decisions never disagree. Only raw
+/// records (attributes, operations) are taken directly from the CIB.
+/// </summary>
 public sealed class StatusView : IStatusView
 {
     private readonly Dictionary<string, NodeView> _byName;
@@ -38,14 +40,14 @@ public sealed class StatusView : IStatusView
     /// <inheritdoc/>
     public IReadOnlyList<OperationView> Operations { get; }
 
-    /// <summary>What was removed from the configuration is told only while it is active.</summary>
+    /// <summary>A resource that was removed from the configuration is shown only while it is active.</summary>
     private static bool IsKnown(ResourceStatus r) => !r.Removed || r.ActiveOn.Count > 0;
 
     private static NodeView Node(NodeStatus n, List<XElement> states, IReadOnlyList<string> lines)
     {
         XElement? state = states.FirstOrDefault(s => s.Id == n.Id);
 
-        // The list names a node on a line of its own where health or another condition is to be told.
+        // The node list gives a node its own line if there is a health state or another condition to report.
         string own = $"* Node {n.Name}: ";
         string words = lines.FirstOrDefault(l => l.StartsWith(own, StringComparison.Ordinal))?[own.Length..]
             ?? n.StateText;
@@ -121,7 +123,9 @@ public sealed class StatusView : IStatusView
         }
     }
 
-    /// <summary>The record of a failed action; the history adds what the scheduler does not need.</summary>
+    /// <summary>
+    /// Describes a failed action. Fields that the scheduler does not keep are taken from the recorded operation.
+    /// </summary>
     private OperationView Failure(FailedAction f)
     {
         OperationView? recorded = Operations.FirstOrDefault(

@@ -36,17 +36,17 @@ public sealed class Crm : IDisposable
 
     internal ICibSource Source { get; private set; }
 
-    /// <summary>The shadow copy that is worked on; null for the cluster.</summary>
+    /// <summary>The name of the shadow CIB in use, or null for the live cluster.</summary>
     internal string? Copy { get; private set; }
 
-    /// <summary>Works on a shadow copy, or (null) on the cluster again.</summary>
+    /// <summary>Switches to a shadow CIB, or back to the live cluster if the name is null.</summary>
     internal void Use(string? copy)
     {
         Copy = copy;
         Source = copy is null ? Services.Source(_connection) : new FileCibSource(Services.ShadowFile(copy));
     }
 
-    /// <summary>A state to suppose in simulations; null for the cluster's own.</summary>
+    /// <summary>The status that simulations assume, or null to use the cluster's real status.</summary>
     internal Levels.SimulatedStatus? Supposed { get; set; }
 
     internal ControlConnection Connection => _connection;
@@ -55,19 +55,19 @@ public sealed class Crm : IDisposable
 
     internal TextReader Input => _input;
 
-    /// <summary>-F</summary>
+    /// <summary>Whether <c>-F</c> (<c>--force</c>) was given.</summary>
     internal bool Force { get; private set; }
 
-    /// <summary>The editor for texts.</summary>
+    /// <summary>The command that starts the user's text editor.</summary>
     internal string Editor { get; set; } = "";
 
-    /// <summary>--json: answers for programs.</summary>
+    /// <summary>Whether <c>--json</c> was given, which asks for machine-readable output.</summary>
     internal bool Json { get; private set; }
 
-    /// <summary>The command line names all there is to do.</summary>
+    /// <summary>Whether the whole command came as arguments, so that no further input is read.</summary>
     internal bool IsOneLine { get; private set; }
 
-    /// <summary>-w</summary>
+    /// <summary>Whether <c>-w</c> (<c>--wait</c>) is in effect.</summary>
     internal bool Wait { get; set; }
 
     internal Level Top => _levels.Peek();
@@ -96,7 +96,9 @@ public sealed class Crm : IDisposable
         }
     }
 
-    /// <summary>What may come next behind <c>crm</c> on a command line; the last word may be begun.</summary>
+    /// <summary>
+    /// Returns the completions for the text after <c>crm</c> on a command line. The last word may be incomplete.
+    /// </summary>
     public static IReadOnlyList<Candidate> Complete(string text)
     {
         using var crm = new Crm(new ShellServices(), TextReader.Null, TextWriter.Null, TextWriter.Null);
@@ -106,7 +108,7 @@ public sealed class Crm : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _connection.Dispose();
 
-    /// <summary>Tells a failure of the cluster in crmsh's words.</summary>
+    /// <summary>Prints an error from the cluster as crmsh does.</summary>
     internal void ReportError(CibException e)
     {
         if (e.Status == ControlStatus.NotConnected)
@@ -124,7 +126,7 @@ public sealed class Crm : IDisposable
         }
     }
 
-    /// <summary>Waits until the cluster has nothing left to do, where -w asks for it.</summary>
+    /// <summary>If <c>-w</c> is in effect, waits until the cluster is idle. Returns false if the wait failed.</summary>
     internal bool WaitIfAsked()
     {
         if (!Wait || !Source.IsLive)
@@ -155,7 +157,7 @@ public sealed class Crm : IDisposable
 
     internal void Quit() => _quit = true;
 
-    /// <summary>Leaves the current level; ends it first. False when ending it failed.</summary>
+    /// <summary>Ends the current level and returns to its parent. Returns false if ending it failed.</summary>
     internal bool Up()
     {
         bool good = true;
@@ -290,7 +292,7 @@ public sealed class Crm : IDisposable
         }
     }
 
-    /// <summary>Prints names side by side, as many as the terminal is wide.</summary>
+    /// <summary>Prints names in as many columns as fit the terminal's width.</summary>
     internal void Columns(IEnumerable<string> names)
     {
         List<string> all = [.. names];
@@ -302,10 +304,12 @@ public sealed class Crm : IDisposable
         }
     }
 
-    /// <summary>Asks the one at the terminal; null where there is none, or where -F answers.</summary>
+    /// <summary>
+    /// Asks the user a yes/no question. Returns null if the session is not interactive or <c>-F</c> was given.
+    /// </summary>
     internal bool? Ask(string query) => Force ? null : _terminal?.Ask(query);
 
-    /// <summary>Asks the person at the terminal, also where the command came as arguments.</summary>
+    /// <summary>Asks the user a yes/no question at the terminal, even if the command came as arguments.</summary>
     internal bool AskAtTerminal(string query) => (_terminal ?? new PromptingReader(this)).Ask(query);
 
     private bool EndAll()
@@ -350,7 +354,10 @@ public sealed class Crm : IDisposable
         }
     }
 
-    /// <summary>Walks through levels and runs the command; stays in a level only when the words end there.</summary>
+    /// <summary>
+    /// Enters the levels that the words name and runs the command. Stays in a level only if no command follows its
+    /// name.
+    /// </summary>
     private bool Execute(List<string> words, string? line, bool oneShot)
     {
         int depth = _levels.Count;
@@ -401,7 +408,7 @@ public sealed class Crm : IDisposable
                 continue;
             }
 
-            // The report is a tool with options of its own.
+            // The report command is a separate tool that handles --help itself.
             bool ok = words[(i + 1)..] is ["--help" or "-h"] && name != "report"
                 ? HelpTexts.Show(Output, Messages, Top, [name])
                 : Guard(() => Top.Run(name, words[(i + 1)..]));
@@ -411,7 +418,7 @@ public sealed class Crm : IDisposable
         return true;
     }
 
-    /// <summary>A command that named its level on the way leaves it again.</summary>
+    /// <summary>Leaves the levels that were entered only for one command.</summary>
     private bool Leave(int depth, bool oneShot, bool ok)
     {
         while (!oneShot && _levels.Count > depth)
@@ -422,7 +429,7 @@ public sealed class Crm : IDisposable
         return ok;
     }
 
-    /// <summary>Commands of every level; null where the word is none.</summary>
+    /// <summary>Runs a command that exists at every level. Returns null if the word is not such a command.</summary>
     private bool? General(string word, List<string> rest)
     {
         switch (word)
@@ -502,7 +509,7 @@ public sealed class Crm : IDisposable
                 new LineHistory(Path.Combine(home, "buoy", "crm_history")), new Completer(crm).After);
         }
 
-        /// <summary>Until it is answered. Who ends the input has not said yes.</summary>
+        /// <summary>Repeats a yes/no question until it is answered. End of input counts as no.</summary>
         public bool Ask(string query)
         {
             var editor = new LineEditor(_crm.Services.ReadKey, _crm.Output, _crm.Services.Width, new LineHistory(),

@@ -7,37 +7,44 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell;
 
-/// <summary>A tool's entry: arguments (without the program's name), input, output, errors → exit status.</summary>
+/// <summary>The entry point of a tool. The arguments exclude the program's name. Returns the exit status.</summary>
 public delegate int ToolMain(string[] args, TextReader input, TextWriter output, TextWriter error);
 
-/// <summary>What the shell and the tools need from outside. The program fills in what other rooms provide.</summary>
+/// <summary>
+/// The external services that the shell and the tools need. The main program supplies those from other projects.
+/// </summary>
 public sealed class ShellServices
 {
     /// <summary>Runs crm_simulate; the program sets it to the scheduler's.</summary>
     public ToolMain? Simulate { get; init; }
 
     /// <summary>
-    /// Makes a cluster known to a witness: host, one-time code, the cluster's name, its key. Null, or why it failed.
-    /// The program sets it.
+    /// Enrols the cluster at a witness. The arguments are the host, the one-time code, the cluster's name and its key.
+    /// Returns the error message, or null on success. The main program sets this.
     /// </summary>
     public Func<string, string, string, byte[], string?> EnrolAtWitness { get; init; } =
         static (_, _, _, _) => "this program cannot reach a witness";
 
     /// <summary>
-    /// Makes a Lease of Kubernetes a cluster's; a FormatException or an IOException says why not. The program sets it.
+    /// Reserves a Kubernetes Lease for the cluster. Throws FormatException or IOException on failure. The main program
+    /// sets this.
     /// </summary>
     public Func<Cluster.LeaseOptions, Cluster.LeaseAccess> ReserveLease { get; init; } =
         static _ => throw new IOException("this program cannot reach a witness");
 
     /// <summary>
-    /// Runs <c>buoy init</c> or <c>buoy join</c> with arguments, for its exit status. The program sets it.
+    /// Runs <c>buoy init</c> or <c>buoy join</c> with arguments and returns the exit status. The main program sets
+    /// this.
     /// </summary>
     public Func<string, string[], int> SetUp { get; init; } = static (_, _) => 1;
 
-    /// <summary>Why the daemon would refuse a corosync.conf (text, path), or null. The program sets it.</summary>
+    /// <summary>
+    /// Given a corosync.conf's text and path, returns why the daemon would reject it, or null. The main program sets
+    /// this.
+    /// </summary>
     public Func<string, string, string?> CheckCorosyncConf { get; init; } = static (_, _) => null;
 
-    /// <summary>Where the service finds its watchdog.</summary>
+    /// <summary>The path of SBD's settings file, from which Buoy's service reads its watchdog device.</summary>
     public string SbdFile { get; init; } = File.Exists("/etc/sysconfig/sbd") ? "/etc/sysconfig/sbd"
         : "/etc/default/sbd";
 
@@ -48,15 +55,16 @@ public sealed class ShellServices
     /// <summary>The agents of this machine.</summary>
     public InstalledAgents Agents { get; init; } = new();
 
-    /// <summary>The time.</summary>
+    /// <summary>Returns the current time.</summary>
     public Func<DateTimeOffset> Now { get; init; } = () => DateTimeOffset.Now;
 
-    /// <summary>A variable of the environment, null where it is not set or empty.</summary>
+    /// <summary>Returns an environment variable, or null if it is unset or empty.</summary>
     public Func<string, string?> Variable { get; init; } =
         name => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
     /// <summary>
-    /// A CIB file to work on instead of the cluster; default the shadow copy that CIB_shadow names, or CIB_file.
+    /// A CIB file to work on instead of the cluster. The default is the shadow CIB named by CIB_shadow, or else
+    /// CIB_file.
     /// </summary>
     public string? CibFile
     {
@@ -84,14 +92,17 @@ public sealed class ShellServices
 
     private readonly bool _isFileSet;
 
-    /// <summary>The active shadow copy (crm_shadow(8)), null where none is.</summary>
+    /// <summary>The name of the active shadow CIB (crm_shadow(8)), or null if there is none.</summary>
     public string? Shadow => Variable("CIB_shadow");
 
     /// <summary>The file of a shadow copy.</summary>
     public string ShadowFile(string name) => Path.Combine(
         Variable("CIB_shadow_dir") ?? "/var/lib/pacemaker/cib", "shadow." + name);
 
-    /// <summary>What a shadow copy began with, so that its commit leaves alone what others changed since.</summary>
+    /// <summary>
+    /// Returns the path of the CIB from which a shadow CIB was created. A commit uses it to keep what others have
+    /// changed since.
+    /// </summary>
     internal string ShadowOrigin(string name) =>
         Path.Combine(Path.GetDirectoryName(ShadowFile(name))!, $".shadow.{name}.origin");
 
@@ -122,8 +133,10 @@ public sealed class ShellServices
     /// <summary>A new connection to the daemon of this node.</summary>
     public ControlConnection Connect() => new(ControlSocket);
 
-    /// <summary>Why the daemon of this node does not answer and what to do, a line with its end; empty where a file is
-    /// worked on or a daemon answers.</summary>
+    /// <summary>
+    /// Returns a line, including its newline, that says why this node's daemon does not respond and what to do. Returns
+    /// an empty string if the daemon responds or a CIB file is in use.
+    /// </summary>
     public string Absence()
     {
         if (CibFile is null && ControlClient.Absence(ControlSocket) is { } why)
@@ -134,7 +147,7 @@ public sealed class ShellServices
         return "";
     }
 
-    /// <summary>The file, or the running cluster.</summary>
+    /// <summary>Returns the CIB file if one is set, and otherwise the live cluster.</summary>
     public ICibSource Source(ControlConnection connection)
     {
         if (CibFile is { } f)
@@ -146,7 +159,7 @@ public sealed class ShellServices
     }
 }
 
-/// <summary>Messages in crmsh's manner: errors on the error output, warnings and notes on the output.</summary>
+/// <summary>Prints messages as crmsh does: errors to standard error, warnings and notes to standard output.</summary>
 public sealed class Messages(TextWriter output, TextWriter error)
 {
     public TextWriter Output { get; } = output;

@@ -29,7 +29,7 @@ internal sealed class ColocationApplier(Cluster cluster)
 
                 return;
             case ResourceKind.Clone or ResourceKind.Bundle:
-                // A clone's instances take its constraints one by one.
+                // The constraints of a clone are applied to each of its instances separately.
                 return;
         }
 
@@ -47,7 +47,7 @@ internal sealed class ColocationApplier(Cluster cluster)
         }
     }
 
-    /// <summary>Whether roles keep the constraint from touching the dependent.</summary>
+    /// <summary>Whether the constraint does not apply because it names a role that a resource will not have.</summary>
     private static bool RolesDiffer(Resource dependent, Resource primary, Colocation c) =>
         (c.DependentRole != ResourceRole.Unknown && dependent.NextRole != c.DependentRole)
         || (c.PrimaryRole != ResourceRole.Unknown && primary.NextRole != c.PrimaryRole);
@@ -103,7 +103,7 @@ internal sealed class ColocationApplier(Cluster cluster)
         }
     }
 
-    /// <summary>Whether two nodes are one to the constraint: by the attribute that it names.</summary>
+    /// <summary>Whether two nodes have the same value for the node attribute that the constraint names.</summary>
     private static bool IsSamePlace(Node a, Node b, Colocation c) => string.Equals(
         a.Place.Attribute(c.NodeAttribute), b.Place.Attribute(c.NodeAttribute), StringComparison.OrdinalIgnoreCase);
 
@@ -177,11 +177,12 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        // Instances find their places beside a bundle's containers, which have no roles.
+        // Instances are placed relative to a bundle's containers, which have no roles.
         bool byContainers = clone.Bundle is not null && dependent.Collection is not null
             && !(dependent.IsAssigned && c.DependentRole >= ResourceRole.Unpromoted);
 
-        // Once it has its node, an instance is asked about roles only where the constraint names one of its own.
+        // Once the dependent has a node, the primary's role counts only if the constraint also names a role for the
+        // dependent.
         if (clone.Clone!.Promotable && c.PrimaryRole != ResourceRole.Unknown && !byContainers
             && !(dependent.IsAssigned && c.DependentRole < ResourceRole.Unpromoted))
         {
@@ -237,7 +238,7 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        // A surplus instance is not one that found no node.
+        // Surplus instances are skipped, so that they do not count as instances that found no node.
         foreach (Resource instance in clone.Instances.Where(i => !i.Removed))
         {
             Apply(dependent, instance, c);
@@ -266,8 +267,9 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        // A mandatory one takes over how much the instance likes its node (in a bundle it has no choice, and an
-        // unmanaged one is there whatever it likes), a finite one its own score.
+        // A finite colocation adds its own score. A mandatory one adds the instance's score for its node, except in a
+        // bundle, where the instance has no choice, and for an unmanaged instance, which stays on its node even if
+        // banned.
         var added = new Dictionary<Node, int>();
         foreach (Resource instance in WithRoles(clone).Where(i => i.PlannedRole() == c.PrimaryRole))
         {

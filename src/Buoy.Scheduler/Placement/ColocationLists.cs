@@ -1,11 +1,12 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// The colocations that count for a resource, its own and those it has from others (scheduler.md, "Colocation").
+/// Collects the colocations that apply to a resource, both its own and those inherited from related resources
+/// (scheduler.md, "Colocation").
 /// </summary>
 internal static class ColocationLists
 {
-    /// <summary>Inserts in order; an equal one goes before those already there.</summary>
+    /// <summary>Inserts a colocation into the sorted list, in front of any that compare equal.</summary>
     public static void Insert(List<Colocation> list, Colocation c, bool byPrimary)
     {
         int at = 0;
@@ -17,10 +18,10 @@ internal static class ColocationLists
         list.Insert(at, c);
     }
 
-    /// <summary>"This with": where it has to go.</summary>
+    /// <summary>Returns the colocations in which the resource is the dependent (Pacemaker's "this with").</summary>
     public static List<Colocation> With(Resource resource) => Collect(resource, byPrimary: true);
 
-    /// <summary>"With this": who comes along.</summary>
+    /// <summary>Returns the colocations in which the resource is the primary (Pacemaker's "with this").</summary>
     public static List<Colocation> WithThis(Resource resource) => Collect(resource, byPrimary: false);
 
     private static List<Colocation> Collect(Resource resource, bool byPrimary)
@@ -40,7 +41,8 @@ internal static class ColocationLists
 
             foreach (Resource p in Ancestors(resource))
             {
-                // Containers have no roles: between two bundles, where instances shall have one is for those inside.
+                // Containers have no roles. A colocation between two bundles that names a role for the dependent
+                // applies only to the instances inside the containers.
                 bool container = byPrimary && p.Bundle is not null && resource.IsLeaf && !resource.IsInClone;
                 AddAll(list, Own(p, byPrimary)
                     .Where(c => !container || c.DependentRole == ResourceRole.Unknown || c.Primary.Bundle is null),
@@ -52,8 +54,8 @@ internal static class ColocationLists
     }
 
     /// <summary>
-    /// Those whose constraints count for the resource too. A bundle's count for its containers, and for the instances
-    /// in them only where it comes to roles.
+    /// Returns the ancestors whose constraints also apply to the resource. A bundle's constraints apply to its
+    /// containers, and to the instances inside them only while roles are being decided.
     /// </summary>
     private static IEnumerable<Resource> Ancestors(Resource resource)
     {
@@ -91,7 +93,8 @@ internal static class ColocationLists
         }
         else if (byPrimary)
         {
-            // After an unmanaged member the chain from the first one is cut, so the others need the group's own limits.
+            // An unmanaged member breaks the chain of colocations from the first member, so the members after it get
+            // the group's mandatory colocations directly.
             foreach (Resource before in group.Children.TakeWhile(o => o != member))
             {
                 if (!before.Managed)

@@ -55,7 +55,7 @@ internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, Ord
         (string?)e.Attribute(side) is { } id && cluster.FindForConstraint(id) is null
         && (cluster.Tags.ContainsKey(id) || cluster.Templates.ContainsKey(id));
 
-    /// <summary>One colocation, unless a side is its own partner.</summary>
+    /// <summary>Adds one colocation, unless its score is 0 or both sides are the same resource.</summary>
     public void Add(
         string id, string attribute, int score, Resource dependent, Resource primary, string? dependentRole,
         string? primaryRole, bool? influence)
@@ -86,7 +86,9 @@ internal sealed class ColocationReader(Cluster cluster, ConfigReader reader, Ord
         }
     }
 
-    /// <summary>What must not be together stops first on a node before the other starts there.</summary>
+    /// <summary>
+    /// Orders two anti-colocated resources: the first must stop on a node before the other starts there.
+    /// </summary>
     private void OrderApart(Resource first, ResourceRole firstRole, Resource then, ResourceRole thenRole)
     {
         string[] down = firstRole switch

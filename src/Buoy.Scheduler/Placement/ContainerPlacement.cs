@@ -1,13 +1,14 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// What lives in a container goes where that is, and some things keep off remote nodes (scheduler.md, "Remote nodes and
-/// bundles").
+/// Colocates resources with the containers they run in, and bans certain resources from remote nodes (scheduler.md,
+/// "Remote nodes and bundles").
 /// </summary>
 internal static class ContainerPlacement
 {
     /// <summary>
-    /// A guest's connection may leave its container's node: that may be a remote node, which cannot hold connections.
+    /// The score that colocates a bundle's connection with its container. It is finite because the container may run on
+    /// a remote node, which cannot host connections.
     /// </summary>
     private const int ConnectionInBundle = 10000;
 
@@ -17,7 +18,7 @@ internal static class ContainerPlacement
         {
             if (leaf.IsFenceDevice || leaf.Connects is not null || (leaf.Guest is not null && leaf.InBundle is null))
             {
-                // Fence devices are not asked to avoid a node that is listed only and has no connection.
+                // Fence devices are not banned from a remote node that is only listed and has no connection resource.
                 Ban(leaf, node => node.IsRemote && (node.Connection is not null || !leaf.IsFenceDevice));
             }
 

@@ -3,14 +3,16 @@ using System.Runtime.CompilerServices;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Adds the wishes of dependents to the scores of what they go with (scheduler.md, "Colocation").
+/// Adds the node preferences of dependents to the scores of their primaries (scheduler.md, "Colocation").
 /// </summary>
 internal sealed class DependentMerger
 {
-    /// <summary>A positive score that a dependent would make negative: it takes nothing more and ends as 1.</summary>
+    /// <summary>
+    /// Marks a positive score that a dependent would make negative. Nothing more is added to it, and it ends as 1.
+    /// </summary>
     private const int Frozen = -100 * Score.Infinity;
 
-    /// <summary>Merges one dependent, and those that come with it, into the primary's table.</summary>
+    /// <summary>Merges the scores of one dependent, and of its own dependents, into the primary's table.</summary>
     public void Merge(Resource primary, Colocation c, float factor, bool onlyNonNegative)
     {
         ScoreTable table = primary.Scores;
@@ -18,10 +20,11 @@ internal sealed class DependentMerger
         primary.Scores = table;
     }
 
-    /// <summary>The resource's scores with the wishes of those it goes with; nothing is changed.</summary>
+    /// <summary>Returns a copy of the resource's scores with the preferences of its primaries added.</summary>
     public ScoreTable WithPrimaries(Resource resource)
     {
-        // A group's last member goes with the one before it, and so on: its wishes are those of all.
+        // A group's last member is colocated with the one before it, and so on, so it collects the preferences of all
+        // members.
         Resource start = resource is { Kind: ResourceKind.Group, Children.Count: > 0 }
             ? resource.Children[^1] : resource;
         ScoreTable table = start.Scores.Copy();
@@ -30,8 +33,9 @@ internal sealed class DependentMerger
     }
 
     /// <summary>
-    /// How much what the clone goes with, and what goes with the clone, like an instance to be where it is. Its own
-    /// score there does not count, a node that is gone or going does (scheduler case clone-recover-no-shuffle-8).
+    /// Returns how much the clone's primaries and dependents prefer an instance's current node. The instance's own
+    /// score there is ignored, but a node that is offline or shutting down counts as -INFINITY (scheduler case
+    /// clone-recover-no-shuffle-8).
     /// </summary>
     public int PreferenceFor(Cluster cluster, Resource clone, Resource instance, Node current)
     {
@@ -95,7 +99,7 @@ internal sealed class DependentMerger
             return;
         }
 
-        // In a circle of colocations the primary hears its own wishes once more, but not when it chooses roles.
+        // In a colocation loop the primary's own scores are added once more, except while its roles are being decided.
         if (dependent.IsMerging || (primary == dependent && primary.IsDecidingRoles))
         {
             return;
@@ -140,7 +144,7 @@ internal sealed class DependentMerger
                 continue;
             }
 
-            // A container that is offered a bundle's guest would be on that, not on its host.
+            // A bundle's container that is offered a guest node would run on the guest itself, not on the guest's host.
             bool byHost = primary is not { InBundle: not null, IsInClone: false };
             int best = table.Best(c.NodeAttribute, (byHost ? node.Place : node).Attribute(c.NodeAttribute), byHost);
             if (factor < 0 && best < 0)
@@ -173,7 +177,8 @@ internal sealed class DependentMerger
     }
 
     /// <summary>
-    /// The dependent's scores; a later member with a constraint of its own adds its group's locations.
+    /// Returns the dependent's scores. For a group member other than the first that has a constraint of its own, the
+    /// group's location scores are added.
     /// </summary>
     private static ScoreTable PreferencesOf(Resource dependent, Colocation c)
     {

@@ -24,7 +24,7 @@ internal static class Health
         return sum;
     }
 
-    /// <summary>One attribute's value.</summary>
+    /// <summary>Returns the score of one health attribute's value.</summary>
     public static int One(ClusterOptions options, string value)
     {
         (int green, int yellow, int red) = options.HealthStrategy switch
@@ -43,7 +43,7 @@ internal static class Health
         };
     }
 
-    /// <summary>What the node list says after a node's name; null for a healthy one.</summary>
+    /// <summary>Returns the text that follows a node's name in the node list, or null if the node is healthy.</summary>
     public static string? Text(ClusterOptions options, Node node)
     {
         if (options.HealthStrategy == "none")

@@ -1,10 +1,11 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Keeps two instances of a clone from changing places for nothing (scheduler.md, "Coming to rest"). Where a node takes
-/// several, one may take the room of another that has not chosen yet, and the next transition would do so again.
+/// Keeps two instances of a clone from swapping nodes needlessly (scheduler.md, "Coming to rest"). If a node can run
+/// several instances, one may take the slot of another that is not assigned yet, and the next transition would swap
+/// them again.
 /// </summary>
-/// <param name="instances">Before they are assigned.</param>
+/// <param name="instances">The clone's instances, before they are assigned.</param>
 internal sealed class InstanceSwapGuard(IEnumerable<Resource> instances)
 {
     private readonly (Resource Instance, Node From, ScoreTable Wishes)[] _settled =
@@ -14,7 +15,7 @@ internal sealed class InstanceSwapGuard(IEnumerable<Resource> instances)
             .Select(i => (i, i.CurrentNode!, i.Leafs().First().Scores.Copy())),
     ];
 
-    /// <summary>After they are assigned: gives such pairs their nodes back.</summary>
+    /// <summary>Called after assignment. Moves each needlessly swapped pair back to its original nodes.</summary>
     public void Undo()
     {
         foreach ((Resource a, Node x, ScoreTable ofA) in _settled.Where(s => !GoesTo(s.Instance, s.From)))

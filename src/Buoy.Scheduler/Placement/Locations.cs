@@ -4,7 +4,7 @@ using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
-/// <summary>A location that only counts for one role; kept for the promotion step.</summary>
+/// <summary>A location score that applies to one role only. It is kept for the promotion step.</summary>
 internal sealed record RoleLocation(ResourceRole Role, Node Node, int Score);
 
 /// <summary>Location constraints, health, stickiness and fail-count bans (scheduler.md, "Scores").</summary>
@@ -67,7 +67,9 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
         }
     }
 
-    /// <summary>Stickiness, fail-count bans, exclusive discovery; in this order, after all constraints.</summary>
+    /// <summary>
+    /// Applies stickiness, fail-count bans and exclusive discovery, in this order. Called after all constraints.
+    /// </summary>
     public void ApplyState()
     {
         foreach (Resource leaf in cluster.AllLeafs())
@@ -87,7 +89,8 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
             }
         }
 
-        // What is said of a member of a group keeps other nodes from being asked, not from being used.
+        // Exclusive discovery on a group member only prevents probes on other nodes. It does not ban the member from
+        // them.
         foreach (Resource resource in cluster.Resources.Where(r => r.ExclusiveDiscovery).SelectMany(Parts).Distinct())
         {
             foreach ((Node node, _) in resource.Scores.Entries.ToArray())
@@ -197,7 +200,7 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
                 continue;
             }
 
-            // Where no node fits the rule or the role, exclusive discovery leaves none.
+            // If no node matches the rule or the role, exclusive discovery leaves the resource without any node.
             MarkExclusive(resource, DiscoveryOf(discovery), role);
 
             foreach ((Node n, int score) in scores)
@@ -287,7 +290,7 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
         AddTo(resource, node, score);
     }
 
-    /// <summary>Adds to a node's score for a resource and for the parts that choose for it.</summary>
+    /// <summary>Adds to a node's score for a resource and for those of its parts that decide its placement.</summary>
     public static void AddTo(Resource resource, Node node, int score)
     {
         resource.Scores.Add(node, score);

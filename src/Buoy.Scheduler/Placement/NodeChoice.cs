@@ -32,8 +32,8 @@ internal static class NodeChoice
     }
 
     /// <summary>
-    /// The clone's instance on the leaf's node; else on the first of its nodes that has one, even if it cannot use
-    /// that.
+    /// Returns the clone's instance on the leaf's node. If the leaf has no node yet, returns the instance on its best
+    /// node that has one, even if the leaf cannot run there.
     /// </summary>
     public static Resource? Partner(Cluster cluster, Resource leaf, Resource clone)
     {
@@ -41,7 +41,7 @@ internal static class NodeChoice
             i => i.Leafs().First().Assigned == node && !i.Leafs().Any(l => l.Blocked));
         if (leaf.Assigned is { InBundle: true, Container: { IsAssigned: true, Assigned: null } })
         {
-            // What is inside a container that gets no node is beside nothing.
+            // A resource inside a container that gets no node has no partner.
             return null;
         }
 
@@ -53,7 +53,7 @@ internal static class NodeChoice
         return Sorted(cluster, leaf).Select(e => On(e.Node)).FirstOrDefault(p => p is not null);
     }
 
-    /// <summary>The nodes of the leaf's table, best first, with those at the end that it cannot use.</summary>
+    /// <summary>Returns the nodes of the leaf's score table, best first. Nodes that it cannot use come last.</summary>
     public static List<(Node Node, int Score)> Sorted(Cluster cluster, Resource leaf, Node? current = null)
     {
         var candidates = new List<(Node Node, int Score)>(cluster.Nodes.Count);

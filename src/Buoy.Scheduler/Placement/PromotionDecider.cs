@@ -6,7 +6,7 @@ namespace Buoy.Scheduler;
 internal sealed class PromotionDecider(
     Cluster cluster, ColocationApplier applier, DependentMerger merger, Locations locations)
 {
-    /// <summary>Before assignment: promotion scores count as node scores.</summary>
+    /// <summary>Adds the promotion scores to the node scores. Called before assignment.</summary>
     public void AddScores(Resource clone)
     {
         foreach (Resource instance in clone.Children)
@@ -31,13 +31,14 @@ internal sealed class PromotionDecider(
     }
 
     /// <summary>
-    /// After assignment: who is promoted. Returns the instances in the order in which they were asked.
+    /// Decides which instances are promoted, and returns them all in the order in which they were considered. Called
+    /// after assignment.
     /// </summary>
     public List<Resource> Decide(Resource clone, List<Resource> instances)
     {
         foreach (Resource instance in clone.Children)
         {
-            // An instance that was started is as good as one that was demoted.
+            // A started instance counts as unpromoted.
             if (instance.CurrentRole() == ResourceRole.Started)
             {
                 foreach (Resource leaf in instance.Leafs().Where(l => l.Role == ResourceRole.Started))
@@ -102,7 +103,8 @@ internal sealed class PromotionDecider(
             {
                 if (promote)
                 {
-                    // What its target role or its being unmanaged has settled for a member stays.
+                    // A group member keeps a next role that was already set by its target-role or because it is
+                    // unmanaged.
                     if (leaf.NextRole == ResourceRole.Unknown || instance.IsLeaf)
                     {
                         leaf.NextRole = ResourceRole.Promoted;
@@ -174,7 +176,7 @@ internal sealed class PromotionDecider(
         }
 
         instance.Priority = priority;
-        // One that must be with a bundle or an interleaved clone, and finds no partner, loses its place here.
+        // An instance that must run with a bundle or an interleaved clone, and finds no partner, loses its node here.
         foreach (Colocation c in ColocationLists.With(clone)
             .Where(c => c.DependentRole >= ResourceRole.Unpromoted || c.Primary.Bundle is not null
                 || (clone.Clone!.Interleave && c is { Score: >= Score.Infinity, Primary.Clone: not null })))
@@ -186,7 +188,7 @@ internal sealed class PromotionDecider(
             instance.Priority = leaf.Priority;
             if (leaf != instance)
             {
-                // The member hears of it too, and may object by itself.
+                // The colocation is also applied to the member's own priority, which can block the promotion by itself.
                 leaf.Priority = saved;
                 applier.Apply(leaf, c.Primary, c);
             }
@@ -199,7 +201,7 @@ internal sealed class PromotionDecider(
         instance.Leafs().Select(l => l.Assigned).FirstOrDefault(n => n is not null);
 
     /// <summary>
-    /// The promotion score of an instance on a node, where it counts; null where the attribute is missing.
+    /// Returns an instance's promotion score on a node, or null if the attribute is missing or does not count there.
     /// </summary>
     private int? ScoreOn(Resource instance, Node node)
     {

@@ -3,14 +3,16 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Cluster option <c>shutdown-lock</c>: what ran on a node that was shut down cleanly waits for it, at most for the
-/// time that <c>shutdown-lock-limit</c> gives (scheduler.md, "Shutdown locks").
+/// Implements the cluster option <c>shutdown-lock</c>: resources that ran on a cleanly shut down node wait for it to
+/// return, for at most <c>shutdown-lock-limit</c> (scheduler.md, "Shutdown locks").
 /// </summary>
 internal sealed class ShutdownLocks(Cluster cluster, ActionFactory actions)
 {
     private long Limit => cluster.Options.ShutdownLockLimitMs / 1000;
 
-    /// <summary>Takes up a lock that the history remembers; one whose time is over is wiped out there.</summary>
+    /// <summary>
+    /// Restores a lock recorded in the operation history. An expired lock is deleted from the history.
+    /// </summary>
     public void Restore(Resource leaf, Node node, long since)
     {
         if (!IsLockable(leaf))

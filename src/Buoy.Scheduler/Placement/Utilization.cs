@@ -5,8 +5,8 @@ using System.Runtime.InteropServices;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Capacities of nodes and what resources take of them (scheduler.md, "Utilization"); only where the strategy is not
-/// default.
+/// Tracks the capacities of nodes and how much of them resources use (scheduler.md, "Utilization"). Used only if
+/// <c>placement-strategy</c> is not <c>default</c>.
 /// </summary>
 internal static class Utilization
 {
@@ -35,17 +35,18 @@ internal static class Utilization
     }
 
     /// <summary>
-    /// Bans the leaf from nodes without room for it and all that must be with it; where no node has that much, from
-    /// nodes without room for the leaf alone, and then names the most capable node.
+    /// Bans the leaf from nodes without enough capacity for it and everything that must run with it. If no node has
+    /// that much, bans it only from nodes that are too small for the leaf alone, and returns the node with the most
+    /// capacity.
     /// </summary>
-    /// <param name="leaf">Whom a node is sought for.</param>
-    /// <param name="notes">Where people are told of it.</param>
+    /// <param name="leaf">The resource that is being placed.</param>
+    /// <param name="notes">Collects the explanations shown to the operator.</param>
     public static Node? BanSmallNodes(Resource leaf, PlacementNotes? notes)
     {
         var together = new List<Resource>();
         Collect(leaf, together);
         var needed = new Dictionary<string, int>(StringComparer.Ordinal);
-        // Of a clone that must follow, one instance comes along.
+        // A colocated clone counts with one instance.
         foreach (Resource part in together.Where(r => r.Clone is null || !leaf.HasAncestor(r))
             .SelectMany(r => r.Clone is null ? [r] : r.Children.Take(1)).SelectMany(r => r.Leafs()).Distinct()
             .Where(r => !r.IsAssigned))
@@ -82,7 +83,7 @@ internal static class Utilization
         return best;
     }
 
-    /// <summary>What the node has too little of; null: it has room.</summary>
+    /// <summary>Returns the first capacity that the node has too little of, or null if it has enough of all.</summary>
     private static (string Name, int Wanted, int Free)? Shortfall(Node node, Dictionary<string, int> needed)
     {
         foreach ((string name, int wanted) in needed)
@@ -108,7 +109,7 @@ internal static class Utilization
         found.Add(resource);
         if (resource.Clone is not null)
         {
-            // A clone is on many nodes: what is with it need not be together.
+            // A clone runs on many nodes, so resources colocated with it need not share a node.
             return;
         }
 

@@ -8,7 +8,8 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// The launcher's part of a bundle (Pacemaker Explained, "Bundle Container Properties" and "Network Properties").
+/// A bundle's container and network settings (Pacemaker Explained, "Bundle Container Properties" and "Network
+/// Properties").
 /// </summary>
 internal sealed record BundleShape
 {
@@ -19,10 +20,12 @@ internal sealed record BundleShape
     public int Replicas { get; init; }
     public int PerHost { get; init; }
 
-    /// <summary>Several on one host are asked for, whether that is possible or not.</summary>
+    /// <summary>Whether several replicas per host are configured, even if that is not possible.</summary>
     public bool Unique { get; init; }
 
-    /// <summary>0 = the instances have no roles by the launcher's configuration.</summary>
+    /// <summary>
+    /// The container element's <c>promoted-max</c>. If it is 0, that element gives the instances no roles.
+    /// </summary>
     public int PromotedMax { get; init; }
 
     private const string DefaultPort = "3121";
@@ -32,7 +35,9 @@ internal sealed record BundleShape
     private bool HasChild => Bundle.Element("primitive") is not null;
     public string Port => (string?)Network?.Attribute("control-port") ?? DefaultPort;
 
-    /// <summary>Null for a bundle without a launcher that is known, or whose guests could not be reached.</summary>
+    /// <summary>
+    /// Returns null if the bundle has no known container type, or if its guest nodes would be unreachable.
+    /// </summary>
     public static BundleShape? Read(XElement bundle)
     {
         XElement? launcher = bundle.Elements().FirstOrDefault(e => e.Name.LocalName is "docker" or "podman" or "rkt");
@@ -65,12 +70,12 @@ internal sealed record BundleShape
             PromotedMax = promoted,
             Unique = Number("replicas-per-host") > 1,
             Replicas = Number("replicas") is > 0 and int r ? r : Math.Max(1, promoted),
-            // Guests without addresses of their own would all want the same port of their host.
+            // Guests without their own addresses would all need the same port on their host.
             PerHost = atHost ? 1 : Math.Max(1, Number("replicas-per-host")),
         };
     }
 
-    /// <summary>The address of a replica, where the bundle has a range of them.</summary>
+    /// <summary>Returns a replica's IP address, or null if the bundle has no address range.</summary>
     public string? Ip(int replica)
     {
         if ((string?)Network?.Attribute("ip-range-start") is not { } start
@@ -93,7 +98,7 @@ internal sealed record BundleShape
         return new IPAddress(bytes).ToString();
     }
 
-    /// <summary>The address as the primitive that it is, null where there is none.</summary>
+    /// <summary>Returns the IPaddr2 primitive for a replica's address, or null if the replica has no address.</summary>
     public XElement? Address(int replica)
     {
         if (Ip(replica) is not { } ip)
@@ -119,7 +124,10 @@ internal sealed record BundleShape
                 ?? (HasChild ? "/usr/sbin/pacemaker-remoted" : null)),
         ]);
 
-    /// <summary>The connection to the guest; without an address of its own the guest answers at its host's.</summary>
+    /// <summary>
+    /// Returns the connection resource for a guest node. A guest without its own address is reached at its host's
+    /// address.
+    /// </summary>
     public XElement? Connection(int replica)
     {
         if (!HasChild)

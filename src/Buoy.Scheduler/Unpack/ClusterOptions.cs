@@ -51,7 +51,7 @@ internal sealed class ClusterOptions
         {
             "freeze" => QuorumPolicy.Freeze,
             "demote" => QuorumPolicy.Demote,
-            // Where a witness decides between the nodes its word counts.
+            // If a quorum witness is configured, its decision counts, so "ignore" is treated as "stop".
             "ignore" when Get("quorum-witness") is null or "" => QuorumPolicy.Ignore,
             "fence" or "suicide" when FencingEnabled && (quorum || noQuorumPanic) => QuorumPolicy.Fence,
             _ => QuorumPolicy.Stop,
@@ -92,7 +92,7 @@ internal sealed class ClusterOptions
     {
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
 
-        // Rules of option blocks see only the date; the options that a cluster needs for that do not exist yet.
+        // Rules in option blocks can test only the date, so a cluster with default options is enough to evaluate them.
         var bare = new Cluster(new ClusterOptions([], quorum, noQuorumPanic), now);
         reader.Fill(
             values, reader.Section("crm_config"), "cluster_property_set", new RuleContext(bare),

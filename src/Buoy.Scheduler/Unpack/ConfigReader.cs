@@ -12,7 +12,7 @@ internal sealed class ConfigReader(XElement cib)
 
     public XElement Cib { get; } = cib;
 
-    /// <summary>A section of <c>configuration</c>; an empty element where it is missing.</summary>
+    /// <summary>Returns a section of <c>configuration</c>, or an empty element if it is missing.</summary>
     public XElement Section(string name) =>
         Cib.Element("configuration")?.Element(name) ?? _missing;
 
@@ -38,10 +38,12 @@ internal sealed class ConfigReader(XElement cib)
         return parent.Elements(name).Select(_resolve ??= Resolve);
     }
 
-    /// <summary>Blocks by descending score (ties in file order); <paramref name="firstId"/> goes before all.</summary>
+    /// <summary>
+    /// Returns the blocks by descending score, with ties in file order. <paramref name="firstId"/> comes first.
+    /// </summary>
     public IEnumerable<XElement> Blocks(XElement parent, string name, string? firstId = null)
     {
-        // Hardly any element has more than one, and there are many elements.
+        // There are many elements and hardly any has more than one block, so sort only when needed.
         XElement? only = null;
         foreach (XElement block in parent.Elements(name))
         {
@@ -58,7 +60,9 @@ internal sealed class ConfigReader(XElement cib)
         return only is null ? [] : [Resolve(only)];
     }
 
-    /// <summary>Fills a table first-wins from the blocks of an element whose rules pass.</summary>
+    /// <summary>
+    /// Fills a table from those blocks of an element whose rules pass. The first value for a name wins.
+    /// </summary>
     public void Fill(
         IDictionary<string, string> table, XElement parent, string blockName, RuleContext context,
         string? firstId = null)
@@ -87,7 +91,7 @@ internal sealed class ConfigReader(XElement cib)
         }
     }
 
-    /// <summary>The value <c>#default</c> stands for none.</summary>
+    /// <summary>Removes the entries whose value is <c>#default</c>, which means unset.</summary>
     public static void RemoveUnset(Dictionary<string, string> table)
     {
         foreach ((string name, string value) in table)
@@ -99,7 +103,9 @@ internal sealed class ConfigReader(XElement cib)
         }
     }
 
-    /// <summary>The oldest schemas keep them in an attribute list.</summary>
+    /// <summary>
+    /// Returns a block's name-value pairs. The oldest schemas wrap them in an <c>attributes</c> element.
+    /// </summary>
     private IEnumerable<XElement> Pairs(XElement block)
     {
         if (block.Element("attributes") is null)

@@ -5,8 +5,8 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Date expressions. Times are local unless they say otherwise, as are the hours of a <c>date_spec</c> unless the time
-/// of the run was given in another zone.
+/// Evaluates date expressions. Times without a zone are local. The hours of a <c>date_spec</c> are local too, unless
+/// the scheduler's current time was given in another zone.
 /// </summary>
 internal static class DateRules
 {

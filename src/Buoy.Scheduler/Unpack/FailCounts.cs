@@ -6,13 +6,13 @@ namespace Buoy.Scheduler;
 internal sealed class FailCounts(Cluster cluster)
 {
     /// <summary>
-    /// The count and the time of the last failure; effective counts are 0 once failure-timeout is over, and hold
-    /// those of a container's contents.
+    /// Returns the fail count and the time of the last failure. An effective count is 0 once failure-timeout has
+    /// passed, and for a container it includes the failures of the resources inside.
     /// </summary>
     public (int Count, DateTimeOffset? Last) Get(Resource leaf, Node node, bool effective) =>
         Sum(leaf, node, effective, withContents: effective);
 
-    /// <summary>As <see cref="Get"/>, without what a container holds.</summary>
+    /// <summary>Like <see cref="Get"/>, but without the failures of resources inside a container.</summary>
     public (int Count, DateTimeOffset? Last) Own(Resource leaf, Node node, bool effective) =>
         Sum(leaf, node, effective, withContents: false);
 
@@ -22,7 +22,7 @@ internal sealed class FailCounts(Cluster cluster)
         DateTimeOffset? last = null;
         if (withContents && leaf.Contents.Count > 0)
         {
-            // What fails inside a container, or cannot be reached, speaks against the container.
+            // A resource that fails or is unreachable inside a container counts as a failure of the container.
             foreach (Resource content in leaf.Contents)
             {
                 (int more, DateTimeOffset? at) = Get(content, node, effective);

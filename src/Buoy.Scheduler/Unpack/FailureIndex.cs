@@ -1,12 +1,11 @@
 namespace Buoy.Scheduler;
 
 /// <summary>A fail count or the time of a last failure.</summary>
-/// <param name="Name">The resource as the attribute names it, with its instance number if it says one.</param>
+/// <param name="Name">The resource's name as written in the attribute, including any instance number.</param>
 internal sealed record FailureAttribute(bool IsCount, string Name, string Value);
 
 /// <summary>
-/// The attributes about failures of one node, found by resource: <c>fail-count-RSC#OP_MS</c>, <c>last-failure-
-/// RSC#OP_MS</c>.
+/// Indexes a node's failure attributes by resource: <c>fail-count-RSC#OP_MS</c> and <c>last-failure-RSC#OP_MS</c>.
 /// </summary>
 internal sealed class FailureIndex
 {
@@ -36,7 +35,9 @@ internal sealed class FailureIndex
         _byResource.Count > 0 && _byResource.TryGetValue(WithoutNumber(name), out List<FailureAttribute>? list)
         ? list : [];
 
-    /// <summary>The part before the operation; null where what follows is no operation.</summary>
+    /// <summary>
+    /// Returns the RSC of <c>RSC#OP_MS</c>, or null if the text after the <c>#</c> is not an operation.
+    /// </summary>
     private static string? ResourceOf(string rest)
     {
         int hash = rest.LastIndexOf('#');

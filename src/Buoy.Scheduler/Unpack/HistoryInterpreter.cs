@@ -3,8 +3,8 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// What a leaf's history on one node means: its role there, failures and what they ask for (scheduler.md, "Results" to
-/// "Activity").
+/// Derives from a leaf's operation history on one node its role there, its failures and the recovery they require
+/// (scheduler.md, "Results" to "Activity").
 /// </summary>
 internal sealed class HistoryInterpreter
 {
@@ -19,7 +19,7 @@ internal sealed class HistoryInterpreter
     private OnFail _policy;
     private HistoryEntry? _lastFailure;
 
-    /// <summary>Where what the history tells of runs too, since it was sent there or came from there.</summary>
+    /// <summary>The node at the other end of a recorded migration, if the resource is active there too.</summary>
     private Node? _arrived;
 
     public HistoryInterpreter(
@@ -70,8 +70,8 @@ internal sealed class HistoryInterpreter
     }
 
     /// <summary>
-    /// The entry tells the state here: no probe is needed. Expired failures tell nothing, nor does what has not ended
-    /// and may leave anything behind.
+    /// Records that the resource's state on this node is known, so no probe is needed. Expired failures do not show the
+    /// state, nor do pending operations whose outcome could be any state.
     /// </summary>
     private void MarkKnown()
     {
@@ -101,7 +101,7 @@ internal sealed class HistoryInterpreter
                 return;
             }
 
-            // Nobody waits longer for a result than a failure would count.
+            // A pending operation expires after the same time as a failure.
             if (entry.IsProbe || !Expired(entry, entry.Rc))
             {
                 ApplyPending(entry);
@@ -127,7 +127,7 @@ internal sealed class HistoryInterpreter
 
         bool expired = Expired(entry, rc);
 
-        // On a node that is to be fenced no monitor can be asked again, so what it found there still counts.
+        // A monitor cannot be repeated on a node that is about to be fenced, so its expired result still counts there.
         if (expired && rc != entry.ExpectedRc && entry.ExpectedRc >= 0 && !(_node.Unclean && entry.IntervalMs > 0))
         {
             entry.DigestSpoilt = entry.IntervalMs > 0;
@@ -155,7 +155,7 @@ internal sealed class HistoryInterpreter
         ApplyFailure(entry, rc, status);
     }
 
-    /// <summary>Done or not, by return code, and the roles that the code itself proves.</summary>
+    /// <summary>Maps the return code to a status, and sets the role where the code itself proves one.</summary>
     private OpStatus Judge(HistoryEntry entry, int rc, bool expired)
     {
         OpStatus status = entry.Status;
@@ -238,7 +238,7 @@ internal sealed class HistoryInterpreter
         }
     }
 
-    /// <summary>Whether the result is a failure that counts no longer (scheduler.md, "Failures").</summary>
+    /// <summary>Whether the result is a failure that has expired (scheduler.md, "Failures").</summary>
     private bool Expired(HistoryEntry entry, int rc)
     {
         if (entry.Id.EndsWith("_last_failure_0", StringComparison.Ordinal) && entry.Digest is not null
@@ -252,7 +252,7 @@ internal sealed class HistoryInterpreter
         if (cluster.FencingOn && _leaf is { ReconnectInterval: true, Connects.WasFenced: false }
             && rc != entry.ExpectedRc)
         {
-            // What a lost connection left behind is forgiven once its node was fenced.
+            // The failure of a remote connection cannot expire until its node has been fenced.
             return false;
         }
 
@@ -377,7 +377,7 @@ internal sealed class HistoryInterpreter
         OnFail asked = OnFailPolicy.Of(cluster, _leaf, entry.Task, entry.IntervalMs);
         if (asked == OnFail.Ignore && status == OpStatus.NotInstalled)
         {
-            // Nobody can look after it here any more: that is no failure to ignore.
+            // The agent is not installed, so the resource cannot be managed on this node. That must not be ignored.
             asked = OnFail.Restart;
         }
 
@@ -423,7 +423,7 @@ internal sealed class HistoryInterpreter
                 }
                 else
                 {
-                    // Also where it says that nothing runs: who cannot demote is not believed.
+                    // This holds even if the agent reported "not running": a failed demote is not trusted.
                     _leaf.Role = ResourceRole.Unpromoted;
                 }
 
@@ -516,7 +516,9 @@ internal sealed class HistoryInterpreter
     private void Record(HistoryEntry entry, OpStatus status) =>
         cluster.Failures.Add(new FailureRecord(_leaf, _node, entry, status));
 
-    /// <summary>Start and stop index (scheduler.md, "Activity").</summary>
+    /// <summary>
+    /// Finds the indexes of the last start and the last stop in the history (scheduler.md, "Activity").
+    /// </summary>
     private void FindActivity()
     {
         int start = -1, stop = -1, promoted = -1, monitored = -1;
@@ -553,7 +555,9 @@ internal sealed class HistoryInterpreter
         _history.StopIndex = stop;
     }
 
-    /// <summary>Recurring operations that run here become known, still optional actions.</summary>
+    /// <summary>
+    /// Adds the recurring operations that run on this node as actions, which are optional at this point.
+    /// </summary>
     private void RecordRecurring()
     {
         if (!_node.Online)
@@ -648,14 +652,17 @@ internal sealed class HistoryInterpreter
     }
 
     /// <summary>
-    /// Where it is active may not be known yet: the stop finds its node when the container's own actions are made.
+    /// Plans a stop of the container. If its node is not known yet, the stop gets one when the container's own actions
+    /// are created.
     /// </summary>
     private void StopContainer(Resource container) =>
         actions.Plan(
             container, "stop", container.ActiveOn.FirstOrDefault(_leaf.InBundle is null ? _node : null),
                 optional: false);
 
-    /// <summary>A remote node whose connection failed is fenced, and not connected again before it may be up.</summary>
+    /// <summary>
+    /// Fences a remote node whose connection failed, and delays reconnecting until it may be up again.
+    /// </summary>
     private void ResetRemote(bool active)
     {
         _leaf.Failed = true;

@@ -5,9 +5,9 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Nodes that follow from resources (scheduler.md, "Remote nodes and bundles"): remote nodes, guests of a primitive
-/// with <c>remote-node</c>, guests of bundles. All must be known before the first resource is read, for each resource
-/// has a score for them.
+/// Adds the nodes that resources define (scheduler.md, "Remote nodes and bundles"): remote nodes, guests of a primitive
+/// with <c>remote-node</c>, and guests of bundles. All must be known before the first resource is read, because each
+/// resource has a score for them.
 /// </summary>
 internal static class ImplicitNodes
 {
@@ -42,7 +42,7 @@ internal static class ImplicitNodes
     }
 
     /// <summary>
-    /// Connections that only the history knows: their nodes are still there, but no resource has a score for them.
+    /// Adds the nodes of connections that exist only in the operation history. No resource has a score for these nodes.
     /// </summary>
     private static void AddRemoved(Cluster cluster, ConfigReader reader)
     {
@@ -66,7 +66,7 @@ internal static class ImplicitNodes
         }
     }
 
-    /// <summary>An ocf:pacemaker:remote, the type perhaps from its template.</summary>
+    /// <summary>Whether a primitive is an ocf:pacemaker:remote, either directly or through its template.</summary>
     public static bool IsRemoteAgent(ConfigReader reader, XElement primitive)
     {
         XElement agent = primitive.TemplateRef is { } template && primitive.Attribute("type") is null
@@ -78,7 +78,7 @@ internal static class ImplicitNodes
             && agent.TypeAttribute == "remote";
     }
 
-    /// <summary>Name of the guest node that a primitive is the machine of.</summary>
+    /// <summary>Returns the name of the guest node that a primitive runs (<c>remote-node</c>), or null.</summary>
     public static string? GuestOf(ConfigReader reader, XElement primitive) =>
         reader.Children(primitive, "meta_attributes").SelectMany(b => reader.Children(b, "nvpair"))
             .Where(p => p.NameAttribute == "remote-node")
@@ -100,7 +100,7 @@ internal static class ImplicitNodes
 
         node.Kind = kind;
 
-        // A guest is what its machine is; a remote node is unclean until its connection tells.
+        // A guest node's state follows its container. A remote node is unclean until its connection shows otherwise.
         node.Unclean = kind == NodeKind.Remote && cluster.FencingOn && cluster.Options.StartupFencing;
         node.InBundle |= inBundle;
         node.Attributes["#kind"] = NodeReader.KindName(kind);

@@ -1,15 +1,17 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// What recorded migrations mean for the node at the other end (scheduler.md, "Recorded migrations"): active there too,
-/// partly migrated, or left behind at the source.
+/// Interprets recorded migrations (scheduler.md, "Recorded migrations"). The resource may also be active on the node at
+/// the other end, be partially migrated, or be left dangling on the source.
 /// </summary>
-/// <param name="recorded">What a node recorded about a resource, oldest first; empty = nothing.</param>
+/// <param name="recorded">Returns a node's history entries for a resource, oldest first. The list may be empty.</param>
 internal sealed class MigrationHistory(
     Cluster cluster, ActionFactory actions, Func<string, Node, IReadOnlyList<HistoryEntry>> recorded,
     Action<Resource, Node> activate)
 {
-    /// <summary>A migrate_to that succeeded at the source. False = the leaf runs no more at the source by it.</summary>
+    /// <summary>
+    /// Handles a migrate_to that succeeded on the source. Returns false if it shows that the leaf no longer runs there.
+    /// </summary>
     public bool ToSucceeded(History history, HistoryEntry to)
     {
         Resource leaf = history.Resource;
@@ -58,7 +60,7 @@ internal sealed class MigrationHistory(
         {
             if (!newerHere)
             {
-                // It never arrived, and something else happened there since.
+                // The resource never arrived on the target, and another operation has run there since.
                 leaf.Failed = true;
                 leaf.AllowMigrate = false;
             }
@@ -76,7 +78,7 @@ internal sealed class MigrationHistory(
         return true;
     }
 
-    /// <summary>A migrate_to that failed at the source.</summary>
+    /// <summary>Handles a migrate_to that failed on the source.</summary>
     public void ToFailed(History history, HistoryEntry to)
     {
         if (NodeOf(to.MigrateTarget) is not { } target)
@@ -100,7 +102,7 @@ internal sealed class MigrationHistory(
         }
     }
 
-    /// <summary>A migrate_from that failed at the target.</summary>
+    /// <summary>Handles a migrate_from that failed on the target.</summary>
     public void FromFailed(History history, HistoryEntry from)
     {
         if (NodeOf(from.MigrateSource) is not { } source)
@@ -113,7 +115,7 @@ internal sealed class MigrationHistory(
         bool newer = to is null
             ? there.Any(e => ShowsState(e) && IsNewer(e, from))
             : there.SkipWhile(e => e != to).Skip(1).Any(IsState);
-        // While the source has not answered, its own history tells how it stands.
+        // While the migrate_to is pending, the source's own history determines the state there.
         if (there.Count > 0 && !newer && to is not { Status: OpStatus.Pending })
         {
             activate(history.Resource, source);
@@ -121,7 +123,8 @@ internal sealed class MigrationHistory(
     }
 
     /// <summary>
-    /// A migrate_to that has not ended: on an unclean source nobody will end it, the target is stopped.
+    /// Handles a pending migrate_to. On an unclean source it will never finish, so the resource is stopped on the
+    /// target.
     /// </summary>
     public void ToPending(History history, HistoryEntry to)
     {
@@ -136,11 +139,12 @@ internal sealed class MigrationHistory(
 
     private static bool IsState(HistoryEntry e) => e.Task is "start" or "stop" or "migrate_from" or "migrate_to";
 
-    /// <summary>Does it tell whether the leaf is active there?</summary>
+    /// <summary>Whether the entry shows if the leaf is active on the entry's node.</summary>
     private static bool ShowsState(HistoryEntry e) => IsState(e) || e.Task == "monitor";
 
     /// <summary>
-    /// Of entries of different nodes: by the time of their last change; one without is of this moment.
+    /// Compares entries from different nodes by the time of their last change. An entry without a time counts as the
+    /// newest.
     /// </summary>
     private static bool IsNewer(HistoryEntry a, HistoryEntry b) => Time(a) > Time(b);
 

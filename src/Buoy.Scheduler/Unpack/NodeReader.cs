@@ -3,7 +3,7 @@ using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
-/// <summary>Nodes: the configuration's list, then what their node_state says (scheduler.md, "Nodes").</summary>
+/// <summary>Reads the configured nodes, and then their node_state entries (scheduler.md, "Nodes").</summary>
 internal static class NodeReader
 {
     public static void ReadConfiguration(Cluster cluster, ConfigReader reader)
@@ -190,7 +190,10 @@ internal static class NodeReader
         node.Pending = member || peer;
     }
 
-    /// <summary>Whether the node is a member, null if it was never seen; since when, where the value says.</summary>
+    /// <summary>
+    /// Parses <c>in_ccm</c>. Returns null if the node was never seen. If the value is a timestamp,
+    /// <paramref name="since"/> is the time when the node became a member.
+    /// </summary>
     private static bool? IsMember(string? text, out DateTimeOffset? since)
     {
         since = null;
@@ -216,8 +219,8 @@ internal static class NodeReader
     };
 
     /// <summary>
-    /// What rules know of a node by itself. One that no configuration names has it only once its status was read, but
-    /// for its kind.
+    /// Sets the built-in attributes that rules can test. A node that is not in the configuration has only <c>#kind</c>
+    /// until its status has been read.
     /// </summary>
     public static void SetBuiltInAttributes(Cluster cluster, Node node)
     {
@@ -232,7 +235,7 @@ internal static class NodeReader
     }
 
     /// <summary>
-    /// What the node's state says in attributes; of a remote or guest node that counts once it was up.
+    /// Reads the attributes in a node_state. For a remote or guest node they count once the node has been up.
     /// </summary>
     public static void ReadAttributes(Cluster cluster, ConfigReader reader, XElement state, Node node)
     {

@@ -1,6 +1,6 @@
 namespace Buoy.Scheduler;
 
-/// <summary>What the configuration asks for when an operation fails (scheduler.md, "Operations").</summary>
+/// <summary>Determines the on-fail policy for a failed operation (scheduler.md, "Operations").</summary>
 internal static class OnFailPolicy
 {
     public static OnFail Of(Cluster cluster, Resource leaf, string task, long intervalMs)

@@ -31,7 +31,7 @@ internal sealed class Operation
 }
 
 /// <summary>
-/// The operations of a leaf, and what the configuration says about any operation (scheduler.md, "Operations").
+/// The configured operations of a leaf, and the effective settings of any operation (scheduler.md, "Operations").
 /// </summary>
 internal sealed class OperationTable
 {
@@ -54,7 +54,7 @@ internal sealed class OperationTable
 
     public static OperationTable Empty { get; } = new();
 
-    /// <summary>What holds where nothing is configured.</summary>
+    /// <summary>The meta attributes of an operation for which nothing is configured.</summary>
     private static readonly Dictionary<string, string> _defaults = new(StringComparer.Ordinal)
     {
         ["timeout"] = DefaultTimeoutMs.ToString(CultureInfo.InvariantCulture),
@@ -84,7 +84,8 @@ internal sealed class OperationTable
     }
 
     /// <summary>
-    /// The meta table of an operation: XML attributes, its blocks, op_defaults; timeout in ms filled.
+    /// Returns an operation's meta attributes, taken from its XML attributes, its own blocks and op_defaults, in this
+    /// order. The timeout is always present, in milliseconds.
     /// </summary>
     public IReadOnlyDictionary<string, string> Meta(string name, long intervalMs)
     {

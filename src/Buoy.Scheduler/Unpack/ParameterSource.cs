@@ -3,14 +3,18 @@ using System.Xml.Linq;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Instance attributes of a leaf: its own blocks, then those of its parents; rules may look at the node.
+/// The instance attributes of a leaf: its own blocks, then those of its parents. Rules can make them depend on the
+/// node.
 /// </summary>
 internal sealed class ParameterSource(ConfigReader? reader, RuleContext? context, IReadOnlyList<XElement> elements)
 {
     private readonly bool _dependsOnNode = reader is { } r && elements.Any(
         e => r.Children(e, "instance_attributes").Any(b => r.Children(b, "rule").Any()));
 
-    /// <summary>Those of all nodes, where no rule looks at the node: a large cluster asks for them on each.</summary>
+    /// <summary>
+    /// The parameters shared by all nodes if no rule depends on the node. They are cached because a large cluster
+    /// requests them for every node.
+    /// </summary>
     private Dictionary<string, string>? _common;
     private Dictionary<Node, Dictionary<string, string>>? _perNode;
     private Dictionary<(string Task, long IntervalMs), string>? _digests;
@@ -18,13 +22,15 @@ internal sealed class ParameterSource(ConfigReader? reader, RuleContext? context
     public static ParameterSource None { get; } = new(null, null, []);
 
     /// <summary>
-    /// The resource whose host's name stands for the value <c>#uname</c>; it is known once that has a node.
+    /// The resource whose node's name replaces the value <c>#uname</c>, once that resource has a node.
     /// </summary>
     public Resource? Host { get; set; }
 
     public bool DependsOnHost => Host is not null && Known(null).ContainsValue("#uname");
 
-    /// <summary>The parameters as they are on a node (null: as far as no node is needed).</summary>
+    /// <summary>
+    /// Returns the parameters on a node. For a null node, rules are evaluated without node attributes.
+    /// </summary>
     public IReadOnlyDictionary<string, string> On(Node? node)
     {
         Dictionary<string, string> known = Known(node);

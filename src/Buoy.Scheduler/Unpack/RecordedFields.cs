@@ -3,14 +3,15 @@ using System.Xml.Linq;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Attributes of one recorded operation, taken one by one: a large cluster has these elements by the ten thousand.
+/// Collects the attributes of one recorded operation one by one, because a large cluster has tens of thousands of these
+/// elements.
 /// </summary>
 internal struct RecordedFields
 {
     private string? _id, _task, _key, _transition, _rc, _status, _interval, _call, _change, _time, _reason;
     private string? _digest, _secure, _secret, _restart, _force, _source, _target;
 
-    /// <summary>Whether any decision looks at an attribute of this name.</summary>
+    /// <summary>Whether the scheduler's decisions depend on the attribute with this name.</summary>
     public static bool Counts(ReadOnlySpan<char> name) =>
         name is "id" or "operation" or "operation_key" or "transition-key"
         or "interval" or "rc-code" or "op-status" or "call-id" or "last-rc-change" or "op-digest" or "op-secure-digest"
@@ -41,12 +42,12 @@ internal struct RecordedFields
         }
     }
 
-    /// <summary>Whether an operation's result tells anything about the resource's state.</summary>
+    /// <summary>Whether an operation's result shows the resource's state.</summary>
     public static bool IsState(string task) =>
         task is "monitor" or "start" or "stop" or "promote" or "demote" or "migrate_to"
         or "migrate_from" or "asyncmon";
 
-    /// <summary>The entry; null for what does not count (unknown operation, bad return code).</summary>
+    /// <summary>Returns the entry, or null if the operation is unknown or the return code is invalid.</summary>
     public readonly HistoryEntry? Build(string resource)
     {
         if (_task is null || !IsState(_task) || Values.Number(_rc) is not { } code)
@@ -87,16 +88,17 @@ internal struct RecordedFields
 }
 
 /// <summary>
-/// The recorded operations of a history that was read for a decision alone: they stand beside the element, not in it.
+/// The recorded operations of a history that was read only for scheduling. They are stored as an annotation of the XML
+/// element instead of as its children.
 /// </summary>
 internal sealed class RecordedOperations
 {
-    // Replaced, never changed: a run that has read it keeps what it read.
+    // The array is replaced and never modified, so a scheduler run that has read it keeps a stable snapshot.
     private HistoryEntry[] _entries = [];
 
     public IReadOnlyList<HistoryEntry> Entries => _entries;
 
-    /// <summary>Those beside a history's element, begun where there are none.</summary>
+    /// <summary>Returns the annotation of a history element, and adds an empty one if there is none.</summary>
     public static RecordedOperations Beside(XElement history)
     {
         RecordedOperations? all = history.Annotation<RecordedOperations>();
@@ -110,10 +112,10 @@ internal sealed class RecordedOperations
 
     public void Add(HistoryEntry entry) => _entries = [.. _entries, entry];
 
-    /// <summary>A new result takes the place of the one with its id.</summary>
+    /// <summary>Removes the entry with this id, so that a new result can replace it.</summary>
     public void Forget(string id) => _entries = Array.FindAll(_entries, e => e.Id != id);
 
-    /// <summary>All that a history says, in the order in which it was written.</summary>
+    /// <summary>Returns all entries of a history, in the order in which they were written.</summary>
     public static IReadOnlyList<HistoryEntry> Of(XElement history, string resource)
     {
         IReadOnlyList<HistoryEntry> beside = history.Annotation<RecordedOperations>()?.Entries ?? [];

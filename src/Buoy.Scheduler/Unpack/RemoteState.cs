@@ -1,9 +1,9 @@
 namespace Buoy.Scheduler;
 
-/// <summary>What the connection's history says about a remote or guest node (scheduler.md, "Histories").</summary>
+/// <summary>Derives a remote or guest node's state from its connection's history (scheduler.md, "Histories").</summary>
 internal static class RemoteState
 {
-    /// <summary>The connection is active, and so is the machine below it.</summary>
+    /// <summary>Whether the connection is active and, for a guest node, its container is too.</summary>
     public static bool IsUp(Node node) => node.Connection is { Role: ResourceRole.Started } connection
         && (node.Kind != NodeKind.Guest || connection.Container is { Role: ResourceRole.Started });
 
@@ -11,7 +11,7 @@ internal static class RemoteState
     {
         foreach (Node node in cluster.Nodes.Where(n => n.IsRemote).ToArray())
         {
-            // A guest whose own history has it fenced was up all the same.
+            // A guest that must be fenced because of its own history still counts as having been up.
             if (node is not { Kind: NodeKind.Guest, Online: true, NeedsReset: true })
             {
                 Finish(cluster, node, fencing);
@@ -20,7 +20,7 @@ internal static class RemoteState
             if (cluster.FencingOn && node is { Kind: NodeKind.Remote, Online: false, Connection.Removed: false }
                 && node.Active.Find(l => l.Managed) is { } active)
             {
-                // Unless its connection finds a place, nobody knows whether what it ran still runs.
+                // Unless the connection can be started somewhere, it is unknown whether the node's resources still run.
                 node.Unclean = true;
                 fencing.Explain(
                     node, $"{active.Id} is active there (fencing will be revoked if remote connection can be "
@@ -29,7 +29,7 @@ internal static class RemoteState
         }
     }
 
-    /// <summary>Online or not, and why not; may be asked again when more is known.</summary>
+    /// <summary>Decides whether the node is online, and why not. May be called again when more is known.</summary>
     public static void Finish(Cluster cluster, Node node, Fencing fencing)
     {
         if (node.Connection is not { } connection)
@@ -68,7 +68,7 @@ internal static class RemoteState
         }
         else if (container?.ActiveOn is [{ Online: false, Unclean: true }])
         {
-            // The machine's host is lost, and the machine with it.
+            // The container's host is lost, and so is the guest.
             node.Online = false;
             node.NeedsReset = true;
         }

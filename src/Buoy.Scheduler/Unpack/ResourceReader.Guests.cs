@@ -4,26 +4,30 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Resources that others bring along: guests' connections, bundles, contents of containers (scheduler.md, "Remote nodes
-/// and bundles").
+/// Reads the resources that other resources imply: guest connections, bundles and the contents of containers
+/// (scheduler.md, "Remote nodes and bundles").
 /// </summary>
 internal sealed partial class ResourceReader
 {
-    /// <summary>How much a bundle's instance likes the only node that it may use.</summary>
+    /// <summary>The score of a bundle's instance on the only guest node that it may use.</summary>
     private const int OwnGuestScore = 500;
 
     private readonly List<Resource> _guestConnections = [];
     private readonly List<(Resource Content, string Container)> _removedContents = [];
     private int _bundleNodes;
 
-    /// <summary>Nodes that a clone read now can count on: those of later bundles are there only if listed.</summary>
+    /// <summary>
+    /// The number of nodes that count for the clone being read. Guests of later bundles count only if they are listed
+    /// in the nodes section.
+    /// </summary>
     private int NodesKnown => cluster.Nodes.Count(n => !n.OnlyInStatus && (!n.InBundle || n.IsListed)) + _bundleNodes;
 
     private static bool IsRemote(XElement e) => e.AgentClass == "ocf"
         && e.AgentProvider == "pacemaker" && e.TypeAttribute == "remote";
 
     /// <summary>
-    /// A primitive that is a machine has a connection to it, with the options that it says in its own meta attributes.
+    /// Adds the connection resource for a primitive with <c>remote-node</c>. Its options come from the primitive's
+    /// <c>remote-*</c> meta attributes.
     /// </summary>
     private void AddGuestConnection(Resource container, string guest)
     {
@@ -87,7 +91,7 @@ internal sealed partial class ResourceReader
         "op", new XAttribute("id", $"{id}-{name}-{interval}"), new XAttribute("name", name),
         new XAttribute("interval", interval), new XAttribute("timeout", timeout));
 
-    /// <summary>Meta attribute <c>container</c> of what is no connection.</summary>
+    /// <summary>Applies the meta attribute <c>container</c> to resources that are not connections.</summary>
     private void PutIntoContainers()
     {
         foreach (Resource leaf in cluster.AllLeafs().ToArray())
@@ -134,7 +138,7 @@ internal sealed partial class ResourceReader
             AddReplica(bundle, shape, i);
         }
 
-        // Its own guests are none of its nodes.
+        // Compute the scores again, so that the bundle's own guest nodes are left out.
         bundle.Scores = FirstScores(bundle);
         if (e.Element("primitive") is { } inside)
         {
@@ -163,7 +167,7 @@ internal sealed partial class ResourceReader
     }
 
     /// <summary>
-    /// What runs in the containers is a clone, of which each instance knows but the guest of its number.
+    /// Adds the clone that runs inside the containers. Each instance may run only on the guest with the same number.
     /// </summary>
     private void AddInside(Resource bundle, BundleShape shape, XElement inside)
     {

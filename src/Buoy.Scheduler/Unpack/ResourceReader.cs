@@ -5,7 +5,7 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Resources of the configuration as a tree, instances of clones included (scheduler.md, "Resources").
+/// Reads the configured resources into a tree, including the instances of clones (scheduler.md, "Resources").
 /// </summary>
 internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reader)
 {
@@ -41,7 +41,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         PutIntoContainers();
     }
 
-    /// <summary>A resource that only the history knows.</summary>
+    /// <summary>Adds a resource that appears in the operation history but not in the configuration.</summary>
     public Resource AddRemoved(XElement history)
     {
         string id = history.Id ?? "";
@@ -74,7 +74,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         return resource;
     }
 
-    /// <summary>One more instance of a clone, for a history that no existing one can take.</summary>
+    /// <summary>Adds an instance to a clone, for a history that fits none of the existing instances.</summary>
     public Resource AddInstance(Resource clone)
     {
         int number = clone.Children.Count;
@@ -262,7 +262,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     private static bool CanBeUnique(XElement child) =>
         child.DescendantsAndSelf("primitive").All(p => p.AgentClass is "ocf" or "stonith" or null);
 
-    /// <summary>What every kind of resource takes from its meta table.</summary>
+    /// <summary>Applies the meta attributes that all kinds of resources have.</summary>
     private void Finish(Resource resource)
     {
         Dictionary<string, string> meta = resource.Meta;
@@ -275,8 +275,8 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     }
 
     /// <summary>
-    /// What a resource starts with. Guests of bundles that are read later are nodes like others until then, but nothing
-    /// else may run there.
+    /// Returns a resource's initial scores. A listed guest of a bundle that has not been read yet looks like any other
+    /// node, but gets -INFINITY because nothing else may run there.
     /// </summary>
     private ScoreTable FirstScores(Resource resource)
     {
@@ -299,7 +299,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         return scores;
     }
 
-    /// <summary>target-role as an upper limit of the next role.</summary>
+    /// <summary>Applies target-role as an upper limit on the next role.</summary>
     public static void LimitByTargetRole(Resource resource)
     {
         ResourceRole limit = resource.TargetRole switch
@@ -369,7 +369,9 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         return table.ToDictionary(p => p.Key, p => Score.Parse(p.Value) ?? 0);
     }
 
-    /// <summary>A primitive with its template's children in front; its own operations replace equal ones.</summary>
+    /// <summary>
+    /// Merges a primitive with its template. The primitive's own operations replace matching ones of the template.
+    /// </summary>
     private XElement Expand(XElement e)
     {
         if (e.TemplateRef is not { } name)
@@ -443,8 +445,9 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         CibBoolean.Parse(meta.GetValueOrDefault(name)) ?? otherwise;
 
     /// <summary>
-    /// The number that a text begins with, as the original reads clone-max; none where it does not (INFINITY is a
-    /// score). Instances beyond <see cref="MaxInstances"/> would only take time: the daemon waits for the scheduler.
+    /// Parses clone-max as Pacemaker does: the leading digits count, and text without any gives 0 (even INFINITY, which
+    /// is a score). The result is capped at <see cref="MaxInstances"/>, because more would only keep the daemon waiting
+    /// for the scheduler.
     /// </summary>
     private static int InstancesIn(string text)
     {

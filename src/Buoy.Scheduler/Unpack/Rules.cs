@@ -6,7 +6,7 @@ using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
-/// <summary>What a rule may look at.</summary>
+/// <summary>The inputs that a rule can test.</summary>
 internal sealed record RuleContext(Cluster Cluster)
 {
     public IReadOnlyDictionary<string, string>? NodeAttributes { get; init; }
@@ -26,7 +26,9 @@ internal static class Rules
     public static bool Evaluate(ConfigReader reader, XElement rule, RuleContext context) =>
         Evaluate(reader, rule, context, null);
 
-    /// <summary>Each is evaluated once. A reference to a rule from within itself is false.</summary>
+    /// <summary>
+    /// Evaluates a nested rule, at most once. A rule that refers to itself gets false for that reference.
+    /// </summary>
     private static bool Nested(ConfigReader reader, XElement rule, RuleContext context, Dictionary<XElement, bool> seen)
     {
         if (seen.TryAdd(rule, false))
@@ -143,7 +145,7 @@ internal static class Rules
         }
     }
 
-    /// <summary>Null for what is no number: such values compare as strings.</summary>
+    /// <summary>Returns null if the text is not a number. Such values are compared as strings.</summary>
     private static double? Number(string text, string type)
     {
         if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double n))

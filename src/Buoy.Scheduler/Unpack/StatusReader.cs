@@ -64,8 +64,8 @@ internal sealed class StatusReader
     }
 
     /// <summary>
-    /// A remote node's history can be read once its connection was found active on another node, and so on; what is
-    /// left then belongs to nodes that are lost.
+    /// Reads the histories of all nodes. A remote node's history can be read once its connection has been found active
+    /// on another node, so this takes several passes. The histories that remain belong to lost nodes.
     /// </summary>
     private void ReadHistories(XElement status)
     {
@@ -110,7 +110,7 @@ internal sealed class StatusReader
             guest.Kind = NodeKind.Remote;
         }
 
-        // A remote node that is down may hold locks; a guest holds none.
+        // A remote node that is down may have shutdown locks. A guest node has none.
         foreach ((XElement state, Node node) in
             open.Where(o => cluster.FencingOn || (cluster.Options.ShutdownLock && o.Node.Kind == NodeKind.Remote)))
         {
@@ -121,7 +121,7 @@ internal sealed class StatusReader
         }
     }
 
-    /// <summary>Without fencing, a node that is gone is taken to run nothing.</summary>
+    /// <summary>Whether a node's history is read. Without fencing, an offline node is assumed to run nothing.</summary>
     private bool Counts(Node node) =>
         node.IsRemote || node.Online || cluster.FencingOn || cluster.Options.ShutdownLock;
 
@@ -133,7 +133,9 @@ internal sealed class StatusReader
         }
     }
 
-    /// <summary>What a node recorded about a resource, whether that was read already or not.</summary>
+    /// <summary>
+    /// Returns a node's history entries for a resource, whether or not they have been interpreted yet.
+    /// </summary>
     private IReadOnlyList<HistoryEntry> Recorded(string id, Node node)
     {
         if (!_recorded.TryGetValue((id, node), out var entries))
@@ -173,7 +175,8 @@ internal sealed class StatusReader
             _locks.Restore(locked, node, time);
         }
 
-        // What seemed to run on a node that is neither reached nor fenced could never be recovered.
+        // A resource that appeared active on a node that is neither reachable nor fenced could never be recovered, so
+        // its history is ignored.
         if (entries.Count == 0
             || (onlyStopped && entries[^1] is not ({ Task: "stop", Rc: 0 } or { IsProbe: true, Rc: 7 })))
         {
@@ -222,7 +225,9 @@ internal sealed class StatusReader
         return FindInAnonymousClone(found.Top, found.XmlId, node, found.Requires < Requirement.Fencing);
     }
 
-    /// <summary>The instance of an anonymous clone that takes this history (scheduler.md, "Histories").</summary>
+    /// <summary>
+    /// Finds the instance of an anonymous clone that this history belongs to (scheduler.md, "Histories").
+    /// </summary>
     private Resource FindInAnonymousClone(Resource clone, string leafId, Node node, bool needsNoFencing)
     {
         Resource? free = null;
@@ -239,7 +244,8 @@ internal sealed class StatusReader
                 {
                     if (leaf.ActiveOn.Contains(node))
                     {
-                        // Active twice on the node: it goes to a surplus instance, one for all members.
+                        // It is active twice on the node. The history goes to a surplus instance, which all group
+                        // members share.
                         twice = true;
                         continue;
                     }

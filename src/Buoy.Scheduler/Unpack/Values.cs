@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Buoy.Scheduler;
 
-/// <summary>Texts of a CIB as values (scheduler.md, "Values"). Each returns null for text that is not one.</summary>
+/// <summary>Parses values in the CIB (scheduler.md, "Values"). Each method returns null for invalid text.</summary>
 internal static class Values
 {
     public static long? Number(string? text)
@@ -15,7 +15,7 @@ internal static class Values
         return n;
     }
 
-    /// <summary>Epoch seconds; null for absent or zero.</summary>
+    /// <summary>Parses seconds since the Unix epoch. Returns null if the text is absent or zero.</summary>
     public static DateTimeOffset? Epoch(string? text)
     {
         if (Number(text) is > 0 and < 253402300800 and long n)

@@ -3,12 +3,15 @@ using System.Text.RegularExpressions;
 namespace Buoy.Service.Guessing;
 
 /// <summary>
-/// Tells from the names of programs whether a service has no data, so that two nodes may serve it for a moment. What is
-/// not known counts as having data.
+/// Guesses from program names whether a service is stateless, so that two nodes may serve it for a moment. An unknown
+/// service counts as stateful.
 /// </summary>
 public static partial class KnownServices
 {
-    /// <summary>The proxy, web server or DNS server that a text names; null: none, or also a data store.</summary>
+    /// <summary>
+    /// Returns the proxy, web server or DNS server that a text names. Returns null if it names none, or also names a
+    /// data store.
+    /// </summary>
     public static string? WithoutData(string text)
     {
         if (Stateless().Match(text) is { Success: true } found && !Stores().IsMatch(text))
@@ -19,7 +22,7 @@ public static partial class KnownServices
         return null;
     }
 
-    /// <summary>Whether a text names a service, with data or without.</summary>
+    /// <summary>Whether a text names a known service, stateless or not.</summary>
     public static bool IsNamedIn(string text) => Stateless().IsMatch(text) || Stores().IsMatch(text);
 
     [GeneratedRegex("(?<![a-z])(haproxy|nginx|openresty|apache2|httpd|lighttpd|caddy|traefik|envoy|varnishd?|squid"

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Buoy.Service.Guessing;
 
-/// <summary>What the text of a check or of a notify script shows about its purpose.</summary>
+/// <summary>Guesses the purpose of a check or a notify script from its text.</summary>
 public static partial class ScriptHeuristics
 {
     private static readonly string[] ShellWords =
@@ -15,29 +15,35 @@ public static partial class ScriptHeuristics
     ];
 
     /// <summary>
-    /// Whether a shell text only looks at files, links or other hosts, as that for a maintenance file does. One unknown
-    /// command is enough to say no.
+    /// Whether a shell script tests only files, network links or other hosts, as a check for a maintenance file does. A
+    /// single unknown command makes this false.
     /// </summary>
     public static bool AsksNoService(string script) => !SignOfService().IsMatch(script)
         && Separator().Split(Noise().Replace(script, " ")).Select(ProgramOf)
             .All(static program => program is null || OtherCommands.Contains(program));
 
-    /// <summary>Whether it names a known service, or asks for a process, a unit, a port or a response.</summary>
+    /// <summary>
+    /// Whether a script names a known service, or tests a process, a systemd unit, a port or a response.
+    /// </summary>
     public static bool AsksService(string script) => SignOfService().IsMatch(script) || Probe().IsMatch(script)
         || KnownServices.IsNamedIn(DirectoriesAndLogs().Replace(script, " "));
 
-    /// <summary>What a script only prints says nothing about what it asks. A message in a pipe may be a query.
+    /// <summary>
+    /// Removes the messages that a script prints, because they do not show what it tests. Text that is piped into
+    /// another program is kept, because it may be a query.
     /// </summary>
     public static string WithoutMessages(string script) => Message().Replace(script, "echo ");
 
-    /// <summary>The scripts' lines in the text of a <see cref="ScriptReader"/>, or else its command.</summary>
+    /// <summary>
+    /// Returns the script lines in the output of a <see cref="ScriptReader"/>, or the command if there are none.
+    /// </summary>
     public static string Body(string text) => text.Split('\n', 2) is [_, var lines] ? lines : text;
 
     public static bool AsksForPrimary(string script) => PrimaryQuery().IsMatch(script);
 
     /// <summary>
-    /// Whether a command fails just while a file exists, or is a converted track_file. One that needs a file may
-    /// stand for the service's health.
+    /// Whether a command fails only while a file exists, or is a converted track_file of keepalived. A command that
+    /// requires a file to exist does not count, because that file may reflect the service's health.
     /// </summary>
     public static bool IsMaintenanceFile(string command) => AsksNoService(command)
         && FileTest().Match(Noise().Replace(command, " ").Trim()).Groups["not"].Captures.Count % 2 == 1;
@@ -81,7 +87,9 @@ public static partial class ScriptHeuristics
         + @"([\s;&|]|then|else|fi|true|false|exit +\d+|2?> */dev/null)*$")]
     private static partial Regex FileTest();
 
-    /// <summary>The usual questions to Patroni, Vault, PostgreSQL and Redis.</summary>
+    /// <summary>
+    /// Matches the usual ways to ask Patroni, Vault, PostgreSQL and Redis whether they are the primary.
+    /// </summary>
     [GeneratedRegex(@":(\d+|\$\{?\w+}?)/(primary|master|leader|read-write)\b|pg_is_in_recovery|role:master"
         + @"|/v1/sys/health(?!\S*[?&]standbyok)")]
     private static partial Regex PrimaryQuery();

@@ -5,19 +5,21 @@ using Buoy.Cib;
 namespace Buoy.Service.Guessing;
 
 /// <summary>
-/// Guesses what the checks mean that clusters up to 0.6.0 have stored without a kind. Those clusters rely on today's
-/// answers, so this directory gets no new pattern: an operator corrects a wrong guess by declaring the kind.
+/// Guesses the meaning of checks that clusters up to 0.6.0 stored without a kind. Those clusters rely on the current
+/// results, so add no pattern in this directory. An operator corrects a wrong guess by declaring the kind.
 /// </summary>
 public static partial class UnclassifiedChecks
 {
-    /// <summary>The floating IP is not taken over early, which is how a conversion treats a service with data.
+    /// <summary>
+    /// Whether the service may be stateful. A conversion turns early takeover off for such a service.
     /// </summary>
     public static bool MayHaveData(CibPrimitive address) =>
         CibBoolean.OfParameter(address.Value("early_takeover")) == false;
 
     /// <summary>
-    /// The checks after whose failure clients must not stay on a node, because it may have a sick service or a demoted
-    /// primary. A conversion gives a primary's check <see cref="ServiceChecks.None"/>, so there no mark counts.
+    /// Returns the checks whose failure forbids draining connections on a node, because the node may have a broken
+    /// service or a demoted primary. A conversion sets <c>service-of</c> to <see cref="ServiceChecks.None"/> on a check
+    /// for a primary, so that attribute is ignored for such checks.
     /// </summary>
     public static IEnumerable<ServiceCheck> AgainstDrain(XElement cib, CibResources resources)
     {
@@ -30,15 +32,21 @@ public static partial class UnclassifiedChecks
             .Where(static c => !ScriptHeuristics.IsMaintenanceFile(c.Check.Value("script") ?? "")).Concat(ofPrimaries);
     }
 
-    /// <summary>The checks of which only the operator can say for certain whether they watch the service.</summary>
+    /// <summary>
+    /// Returns the checks for which only the operator knows for certain whether they test the service.
+    /// </summary>
     public static IEnumerable<ServiceCheck> Undecided(XElement cib, CibResources resources) =>
         Candidates(cib, resources).Where(static c => MayAskService(c.Check));
 
-    /// <summary>A check for a database's primary fails on a healthy standby.</summary>
+    /// <summary>
+    /// Whether a check seems to test for a database's primary. Such a check fails on a healthy passive node.
+    /// </summary>
     public static bool IsForPrimary(string id, string text, bool mayHaveData) =>
         ScriptHeuristics.AsksForPrimary(text) || (mayHaveData && Role().IsMatch($"{id} {text}"));
 
-    /// <summary>The kind of a check that has none. Null: its text does not show it.</summary>
+    /// <summary>
+    /// Guesses the kind of a check that declares none. Returns null if its text does not show the kind.
+    /// </summary>
     internal static CheckKind? Guess(XElement cib, CibResources resources, CibPrimitive check, ScriptReader read)
     {
         string command = check.Value("script") ?? $"pidof {check.Value("process")}";
@@ -57,7 +65,8 @@ public static partial class UnclassifiedChecks
 
         if (!ScriptHeuristics.AsksService(text))
         {
-            // The metrics' user must not raise an alert for a script that root reads as a replica's.
+            // The user that serves the metrics may be unable to read the script. That must not raise an alert for a
+            // check that root would recognize as failing normally on a replica.
             return script is null ? CheckKind.Preference : null;
         }
 
@@ -80,8 +89,8 @@ public static partial class UnclassifiedChecks
     }
 
     /// <summary>
-    /// The unmarked checks of floating IPs that have neither a marked one nor the built-in balancer. A mark that names
-    /// nothing, as after a typing error, counts as missing.
+    /// Returns the checks without <c>service-of</c>, for floating IPs that have neither a check with it nor the
+    /// built-in balancer. A <c>service-of</c> that names no floating IP, as after a typo, counts as missing.
     /// </summary>
     private static IEnumerable<ServiceCheck> Candidates(XElement cib, CibResources resources)
     {

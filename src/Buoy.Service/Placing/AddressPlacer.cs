@@ -4,8 +4,8 @@ using Buoy.Scheduler;
 
 namespace Buoy.Service.Placing;
 
-/// <summary>A score that the placement gives a node for a floating IP, beside those of the configuration.</summary>
-/// <param name="Node">The node's state in the CIB.</param>
+/// <summary>A location score for a floating IP that Buoy adds to the scores from the configuration.</summary>
+/// <param name="Node">The node's node_state element.</param>
 internal sealed record AddedScore(string Address, XElement Node, int Score, ScoreReason Reason);
 
 internal enum ScoreReason
@@ -13,7 +13,7 @@ internal enum ScoreReason
     AnswersAlready, Active, Healthier, Healthy, Withdrawn, ServesNobody,
 }
 
-/// <param name="Cib">What the scheduler got, without the scores.</param>
+/// <param name="Cib">The scheduler's input, without the added scores.</param>
 internal sealed record Plan(Transition Transition, XElement Cib, List<AddedScore> Scores);
 
 /// <summary>
@@ -37,7 +37,7 @@ internal sealed class AddressPlacer(PlacementFacts facts)
 
         var plan = PlaceWithPendingChecks();
 
-        // A failed check of the service stops no floating IP that no other node would start.
+        // A failed service check must not stop a floating IP that no other node would start.
         var stranded = CheckAssumptions.WithoutService(_cib, _resources).FindAll(c => !RunsAnywhere(plan, c.Resource));
         if (stranded.Count == 0)
         {
@@ -48,7 +48,8 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         return stranded.Exists(c => RunsAfter(kept, c.Resource, c.Node)) ? kept : plan;
     }
 
-    /// <summary>A copy of the CIB with a location constraint for each score; the CIB itself if there are none.
+    /// <summary>
+    /// Returns a copy of the CIB with a location constraint for each score, or the CIB itself if there are no scores.
     /// </summary>
     public static XElement WithScores(XElement cib, List<AddedScore> scores, Func<AddedScore, string>? words = null)
     {
@@ -66,7 +67,9 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         return copy;
     }
 
-    /// <summary>A check without a result moves nothing that runs. A rule may reward a failure, so both are tried.
+    /// <summary>
+    /// Places resources so that a check without a result yet moves nothing that is running. A rule may reward a failed
+    /// check, so both possible results are tried.
     /// </summary>
     private Plan PlaceWithPendingChecks()
     {
@@ -90,7 +93,7 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         var plan = Schedule(input, [.. TieBreaks(), .. scores[false]]);
         plan = WithBans(plan, RouteWithdrawals.Of(_cib, _resources, (address, node) => RunsAfter(plan, address, node)));
 
-        // A score of INFINITY would keep a floating IP on a node that serves nobody.
+        // Without the bans, a score of INFINITY would keep a floating IP on a node that serves no clients.
         if (scores[true].Any(ban => RunsAfter(plan, ban.Address, ban.Node)))
         {
             return WithBans(plan, [.. scores[true]]);
@@ -99,7 +102,7 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         return plan;
     }
 
-    /// <summary>Bans apply only if no resource stops for them.</summary>
+    /// <summary>Adds bans to a plan, unless they would leave a resource running nowhere.</summary>
     private Plan WithBans(Plan plan, List<AddedScore> bans)
     {
         if (bans.Count == 0)
@@ -128,7 +131,10 @@ internal sealed class AddressPlacer(PlacementFacts facts)
         where state.Id == server
         select new AddedScore(address.Id, state, 1, ScoreReason.AnswersAlready);
 
-    /// <summary>Its balancer does not run on the server, or also on another node, as only a clone should.</summary>
+    /// <summary>
+    /// Whether the balancer could pull the floating IP away from the node that serves it: the balancer does not run on
+    /// that node, or also runs on another one although it is not a clone.
+    /// </summary>
     private bool MayPullAway(string address, string server)
     {
         if (facts.BalancerOf(address) is not { } balancer)

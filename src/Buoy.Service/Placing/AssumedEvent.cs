@@ -4,18 +4,22 @@ using Buoy.Control;
 
 namespace Buoy.Service.Placing;
 
-/// <summary>Something that has not happened, as the facts that the daemon would have afterwards.</summary>
+/// <summary>
+/// A hypothetical event. It is applied to the placement's inputs to find out what the daemon would do.
+/// </summary>
 public sealed record AssumedEvent
 {
-    /// <summary>This node loses its power.</summary>
+    /// <summary>The name of a node that is assumed to lose power.</summary>
     public string? Lost { get; init; }
 
     public string? Standby { get; init; }
 
-    /// <summary>These checks pass on all nodes, as after a service has promoted another one.</summary>
+    /// <summary>
+    /// The checks that are assumed to pass on all nodes, as after a service has promoted another node.
+    /// </summary>
     public IReadOnlyList<string> Passing { get; init; } = [];
 
-    /// <summary>These nodes no longer wait before they take clients.</summary>
+    /// <summary>The nodes that are assumed to have finished waiting before they take clients.</summary>
     public IReadOnlyList<string> Ready { get; init; } = [];
 
     internal PlacementFacts After(PlacementFacts facts)
@@ -56,7 +60,8 @@ public sealed record AssumedEvent
             return facts;
         }
 
-        // The members count the votes again only with a new view, so the CIB may not know of one that was added.
+        // Members recount the votes only when the membership changes, so the CIB may not yet have a vote that was
+        // added.
         foreach (var state in States(cib).Where(state => ring.Member(NameOf(state)) is { Present: true }))
         {
             NodeState.SetVotes(state, ring.Member(NameOf(state))!.Votes, ring.ExpectedVotes);
@@ -73,8 +78,9 @@ public sealed record AssumedEvent
     }
 
     /// <summary>
-    /// A node that serves nobody passes a floating IP on to one that proves to be healthier. The others give that
-    /// proof only when they are asked, after the failover. So each is taken to pass what it does not report as failed.
+    /// A node that serves no clients gives a floating IP to a node that proves to be healthier. The other nodes give
+    /// that proof only on request, after the failover. So this assumes that each passes every check that it does not
+    /// report as failed.
     /// </summary>
     private static void AssumeProofs(XElement cib)
     {
@@ -100,7 +106,8 @@ public sealed record AssumedEvent
             return witness.Members.Any(member => member.Node != node && member.Reaches);
         }
 
-        // The scheduler does not ignore quorum beside a witness. While that does not decide, the daemon claims quorum.
+        // With a witness configured, the scheduler does not apply no-quorum-policy=ignore. While the witness is not
+        // deciding, the daemon reports quorum instead.
         return ring.IsQuorateWithout(node)
             || (ring.Witness is not null && ClusterProperties.Value(cib, "no-quorum-policy") == "ignore");
     }

@@ -4,19 +4,19 @@ using Buoy.Cib;
 namespace Buoy.Service.Placing;
 
 /// <summary>
-/// The nodes on which the operator lets no floating IP start. It reads only what holds without a rule, so a node that
-/// it does not name may be barred too. Such a node is treated as one that could take over.
+/// Finds the nodes on which the configuration forbids a floating IP to start. Rules are not evaluated, so a node that
+/// is not reported may still be banned. Such a node is treated as able to take over.
 /// </summary>
 public sealed class BannedNodes(XElement cib)
 {
     private readonly CibResources _resources = new(cib);
 
-    /// <summary>The cluster neither starts nor stops any floating IP.</summary>
+    /// <summary>Whether the cluster neither starts nor stops any floating IP.</summary>
     public static bool IsAllUnmanaged(XElement cib) => IsInMaintenance(cib)
         || (new CibResources(cib).Primitives.Where(static p => p.IsBuiltInFloatingIp).ToList() is [_, ..] all
             && all.TrueForAll(IsUnmanaged));
 
-    /// <summary>The cluster neither starts nor stops this resource.</summary>
+    /// <summary>Whether the cluster neither starts nor stops this resource.</summary>
     public static bool IsUnmanaged(XElement cib, CibPrimitive p) => IsInMaintenance(cib) || IsUnmanaged(p);
 
     /// <summary>The names of all configured nodes.</summary>

@@ -3,10 +3,13 @@ using Buoy.Cib;
 
 namespace Buoy.Service.Placing;
 
-/// <summary>A node with what it lacks for one floating IP, to be compared with the other nodes.</summary>
+/// <summary>A node and its impairments for one floating IP, for comparison with the other nodes.</summary>
 internal sealed class Candidate(XElement state, string balancer, List<NodeImpairment> impairments, bool isRecovering)
 {
-    /// <summary>A broken file does not harm a running balancer, so that is no reason to leave a node.</summary>
+    /// <summary>
+    /// The impairments with which the node serves no clients. A balancer that could not start is left out: a broken
+    /// file does not harm a running balancer, so it is no reason to leave a node.
+    /// </summary>
     private readonly HashSet<(string Resource, string Kind)> _total = [.. impairments
         .Where(static l => l.ServesNobody)
         .Select(static l => (l.Check ?? ResourceIds.WithoutInstance(l.Resource), l.Kind))
@@ -16,18 +19,19 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
 
     public bool IsOnline => (string?)state.Attribute("in_ccm") is not "false";
 
-    /// <summary>It has a balancer or can start one, and no move to it was taken back.</summary>
+    /// <summary>Whether the node runs a balancer or can start one, and no move to it has been reverted.</summary>
     public bool CanServe => !impairments.Exists(l => l.Kind == NodeImpairment.Clients
         || (l.ServesNobody && (ResourceIds.WithoutInstance(l.Resource), l.Kind) == (balancer, NodeImpairment.Start)));
 
-    /// <summary>Another node has proved to be healthier, now or a short while ago, or it has just returned.
+    /// <summary>
+    /// Whether another node has proved to be healthier, now or a short while ago, or this node has just returned.
     /// </summary>
     public bool IsRecovering => isRecovering;
 
     public bool IsImpaired =>
         _total.Count > 0 || impairments.Exists(static l => l.Kind != NodeImpairment.Start) || isRecovering;
 
-    /// <summary>A check has shown that it serves nobody.</summary>
+    /// <summary>Whether a check has shown that the node serves no clients.</summary>
     public bool IsChecked => _total.Any(static l => l.Kind != NodeImpairment.Start);
 
     private string? Id => state.Id;
@@ -42,7 +46,11 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
         || impairments.Exists(l => l.Partial?.Contains(other.Id) == true
             && (l.Kind == NodeImpairment.Clients || (other._total.IsSubsetOf(_total) && !other.IsPartlyImpaired)));
 
-    /// <summary>Whether it can announce is each node's own finding, also in earlier releases.</summary>
+    /// <summary>
+    /// Whether the other node is proved to be healthier. Failed starts (such as a floating IP that cannot be
+    /// announced), restarts and stalls need no proof from the other node, because each node detects its own. Earlier
+    /// releases also report a failed announcement themselves.
+    /// </summary>
     public bool HasProofOf(Candidate other) => impairments.Exists(l => l.ServesNobody && l.Fitter.Contains(other.Id))
         || _total.Except(other._total)
             .Any(static l => l.Kind is NodeImpairment.Start or NodeImpairment.Restarts or NodeImpairment.Stalls);

@@ -4,16 +4,18 @@ using Buoy.Cib;
 namespace Buoy.Service.Placing;
 
 /// <summary>A check on a node that runs a resource, where the check's result must not stop that resource.</summary>
-/// <param name="Node">The node's state in the CIB.</param>
+/// <param name="Node">The node's node_state element.</param>
 internal sealed record CheckedResource(string Resource, XElement Node, string Check);
 
 /// <summary>
-/// Results of checks that the scheduler is given in place of the real ones. That overrides a location rule without
-/// knowing what it says. fitness.md, "Your own service", has the two cases.
+/// Gives the scheduler assumed check results in place of the real ones. This overrides a location rule without having
+/// to interpret it. fitness.md, "Your own service", has the two cases.
 /// </summary>
 internal static class CheckAssumptions
 {
-    /// <summary>What runs on a node where a check that its location rules name has no result yet.</summary>
+    /// <summary>
+    /// Returns the resources that run on a node where a check named in their location rules has no result yet.
+    /// </summary>
     public static List<CheckedResource> WithoutResult(XElement cib, CibResources resources) =>
     [
         .. from location in cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
@@ -26,7 +28,9 @@ internal static class CheckAssumptions
            select new CheckedResource(placed.Id, node, check),
     ];
 
-    /// <summary>The floating IPs that run on a node where a marked check of their service has failed.</summary>
+    /// <summary>
+    /// Returns the floating IPs that run on a node where a check with <c>service-of</c> has failed for them.
+    /// </summary>
     public static List<CheckedResource> WithoutService(XElement cib, CibResources resources) =>
     [
         .. from impairment in NodeImpairment.Certain(cib)
@@ -38,7 +42,9 @@ internal static class CheckAssumptions
            select new CheckedResource(impairment.Resource, node, impairment.Check!),
     ];
 
-    /// <summary>A copy of the CIB in which these checks have this result; the CIB itself if there are none.</summary>
+    /// <summary>
+    /// Returns a copy of the CIB in which these checks have this result, or the CIB itself if there are no checks.
+    /// </summary>
     public static XElement With(XElement cib, List<CheckedResource> checks, string result)
     {
         if (checks.Count == 0)
@@ -56,7 +62,10 @@ internal static class CheckAssumptions
         return copy;
     }
 
-    /// <summary>Such a command often restarts the service, and runs only once the floating IP has stopped.</summary>
+    /// <summary>
+    /// Whether a notify resource has an <c>on_fault</c> command for the check. Such a command often restarts the
+    /// service, and runs only after the floating IP has stopped.
+    /// </summary>
     private static bool HandlesFault(CibPrimitive notify, string check) =>
         notify is { Provider: "buoy", Type: "Notify" } && notify.Value("on_fault") is not null
         && (notify.Value("checks") ?? "").Split(' ').Contains(check);

@@ -4,29 +4,39 @@ using Buoy.Cib;
 namespace Buoy.Service.Placing;
 
 /// <summary>
-/// Whether the configuration lets a floating IP move before the cluster has decided. Only the built-in balancer may be
-/// tied to it: two that forward connections do little harm, and two that write do.
+/// Decides whether the configuration allows an early takeover, in which a floating IP moves before the cluster has
+/// decided. The rules are applied in this order:
+/// 1. Refuse if fencing is on, or if a rule could turn it on.
+/// 2. Refuse if there are more than <see cref="MaxResources"/> resources.
+/// 3. Of the resources that groups or constraints tie to the floating IP, ignore checks and stateless clones.
+/// 4. Refuse if any other of them is neither a built-in floating IP nor the built-in balancer. Two balancers that
+///    forward connections at once do little harm, but two services that write do.
+/// 5. Refuse if one of them is in a bundle or a clone, except for a plain clone of the balancer or of a shared floating
+///    IP.
+/// 6. Refuse if more than one balancer is tied to the floating IP. Otherwise allow it.
 /// </summary>
 public static class EarlyTakeoverRules
 {
     public const string Parameter = "early_takeover";
 
-    /// <summary>Each node foresees what the cluster would do, after every change, on its loop.</summary>
+    /// <summary>
+    /// The limit exists because each node predicts the cluster's decision after every change, on its event loop.
+    /// </summary>
     private const int MaxResources = 500;
 
-    /// <summary>What in the configuration forbids it; null: nothing.</summary>
+    /// <summary>Returns why the configuration forbids an early takeover, or null if it allows one.</summary>
     public static string? Refusal(XElement cib, string address, out string balancer) =>
         Refusal(cib, new CibResources(cib), new ResourceDependencies(cib).Of(address), out balancer);
 
     public static bool IsWanted(CibPrimitive? p) => p is { IsBuiltInFloatingIp: true } && IsOn(p, Parameter);
 
-    /// <summary>The parameter is not off, in the spellings that the agent takes.</summary>
+    /// <summary>Whether a parameter is unset or true, in any spelling that the agent accepts.</summary>
     public static bool IsOn(CibPrimitive p, string parameter) =>
         p.Value(parameter) is not { } value || CibBoolean.OfParameter(value) == true;
 
     /// <summary>
-    /// It is part of a plain clone that the user has declared to have no data. Being a clone is not enough: two
-    /// primaries of a database are one too.
+    /// Whether a resource is part of a plain clone that the user has declared stateless. Being a clone is not enough,
+    /// because a database with two primaries is a clone too.
     /// </summary>
     public static bool IsStateless(CibPrimitive? p) => p is { IsBuiltInFloatingIp: false, IsCloudAgent: false }
         && !IsBuiltInBalancer(p) && p.Element.Ancestors("clone").Any(static clone => !IsSpecial(clone))

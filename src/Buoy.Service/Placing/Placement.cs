@@ -5,24 +5,28 @@ using Buoy.Scheduler;
 
 namespace Buoy.Service.Placing;
 
-/// <summary>What decides where the floating IPs go.</summary>
-/// <param name="Schedule">The scheduler alone.</param>
+/// <summary>The inputs that decide where the floating IPs run.</summary>
+/// <param name="Schedule">Runs the scheduler without any added scores.</param>
 public sealed record PlacementFacts(
     XElement Cib, DateTimeOffset Now, Func<XElement, DateTimeOffset, Transition> Schedule)
 {
-    /// <summary>The id of the member that answers for a floating IP. The CIB learns of a takeover later.</summary>
+    /// <summary>
+    /// Returns the id of the member that currently owns a floating IP. The CIB records a takeover only later.
+    /// </summary>
     public Func<string, uint?> ServerOf { get; init; } = static _ => null;
 
-    /// <summary>The balancer that is tied to a floating IP. A probe that fails makes that count as running.</summary>
+    /// <summary>
+    /// Returns the balancer that is tied to a floating IP. After a failed probe, that balancer counts as running.
+    /// </summary>
     public Func<string, string?> BalancerOf { get; init; } = static _ => null;
 
-    /// <summary>Null: quorum is taken to stay as the CIB has it.</summary>
+    /// <summary>The current membership. If it is null, quorum is assumed to stay as recorded in the CIB.</summary>
     public MembershipReport? Ring { get; init; }
 
-    /// <summary>Null: those that the CIB proves.</summary>
+    /// <summary>The nodes' impairments. If this is null, they are read from the CIB.</summary>
     public IReadOnlyList<NodeImpairment>? Impairments { get; init; }
 
-    /// <summary>The facts as a tool gets them.</summary>
+    /// <summary>Builds the inputs for a command-line tool, from the CIB and the daemon's membership report.</summary>
     public static PlacementFacts Of(
         XElement cib, DateTimeOffset now, PatternMatcher patterns, MembershipReport? ring = null) =>
         new(cib, now, (input, at) => Scheduler.Scheduler.Compute(input, at, patterns))
@@ -39,18 +43,25 @@ public enum NodeReason
     Standby,
     Maintenance,
 
-    /// <summary>It could not serve. It may get the floating IP all the same, if no better node may.</summary>
+    /// <summary>
+    /// The node cannot serve clients. It may still get the floating IP if no better node is eligible.
+    /// </summary>
     Impaired,
     NoQuorum,
 
-    /// <summary>It has returned or recovered, and takes clients only after its checks, scripts and delay.</summary>
+    /// <summary>
+    /// The node has returned or recovered, and takes clients only after its checks, notify scripts and delay.
+    /// </summary>
     Waiting,
 
     /// <summary>Constraints, failures or scores favour another node.</summary>
     Constraints,
 }
 
-/// <summary>Where each resource goes. The daemon acts on it, and every tool asks it; fitness.md, "Placement".</summary>
+/// <summary>
+/// Computes where each resource runs. The daemon acts on the result, and all tools use it too (fitness.md,
+/// "Placement").
+/// </summary>
 public sealed class Placement
 {
     private readonly PlacementFacts _present, _facts;
@@ -60,10 +71,10 @@ public sealed class Placement
 
     public Transition Transition => Plan.Transition;
 
-    /// <summary>The members have quorum, or the configuration lets them serve without.</summary>
+    /// <summary>Whether the members have quorum, or the configuration lets them serve without it.</summary>
     public bool MayServe => Status.HasQuorum || Status.IgnoresQuorum;
 
-    /// <summary>By task, such as start or stop.</summary>
+    /// <summary>The planned resource actions by task, such as start or stop.</summary>
     public ILookup<string, (string Id, string Node)> Actions => field ??= Transition.Synapses
         .Select(static s => s.Action).Where(static a => a.Kind == ActionKind.Resource).ToLookup(
             static a => a.Task == "migrate_from" ? "start" : a.Task,
@@ -101,7 +112,8 @@ public sealed class Placement
         _ => NodeReason.Constraints,
     };
 
-    /// <summary>What would keep the clients of a floating IP from being served on a node. Null: nothing shows that.
+    /// <summary>
+    /// Returns the impairment that would keep a node from serving a floating IP's clients, or null if none is known.
     /// </summary>
     public NodeImpairment? ImpairmentOf(string address, string node)
     {
@@ -119,7 +131,9 @@ public sealed class Placement
         };
     }
 
-    /// <summary>The next placement, if this one is carried out and the configuration then becomes another.</summary>
+    /// <summary>
+    /// Returns the placement that follows if this one is carried out and the configuration is then replaced.
+    /// </summary>
     public Placement Then(XElement configuration)
     {
         var (cib, _) = Simulation.Execute(_facts.Cib, Transition, _facts.Now);

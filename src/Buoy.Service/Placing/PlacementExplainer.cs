@@ -5,7 +5,8 @@ using Buoy.Service.Verdicts;
 
 namespace Buoy.Service.Placing;
 
-/// <summary>The scheduler's explanation of the daemon's placement, with the nodes' health in an operator's words.
+/// <summary>
+/// Explains the daemon's placement to an operator. It adds the nodes' health to the scheduler's explanation.
 /// </summary>
 public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patterns)
 {
@@ -17,7 +18,7 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
     public IReadOnlyList<Explanation>? Of(string id) =>
         Scores(_now, id, facts.Now, patterns)?.Select(Complete).ToList();
 
-    /// <summary>Only what the scheduler has weighed.</summary>
+    /// <summary>Returns only the scheduler's own explanation of the scores.</summary>
     internal static IReadOnlyList<Explanation>? Scores(
         Placement placement, string id, DateTimeOffset now, PatternMatcher patterns) =>
         Explain.Of(AddressPlacer.WithScores(placement.Plan.Cib, placement.Plan.Scores, DescribeScore), now, patterns,
@@ -102,7 +103,10 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
         };
     }
 
-    /// <summary>A move leaves no constraint, so it is advised only where the floating IP would stay.</summary>
+    /// <summary>
+    /// Suggests a command that moves the floating IP. <c>buoy move</c> leaves no constraint behind, so it is suggested
+    /// only if the floating IP would stay on the target.
+    /// </summary>
     private IEnumerable<string> Advice(CibPrimitive address, string from, string to)
     {
         var pinned = AddressPlacer.WithScores(facts.Cib, [new(address.Id,

@@ -4,11 +4,12 @@ using Buoy.Cib;
 namespace Buoy.Service.Placing;
 
 /// <summary>
-/// The nodes that must not announce a floating IP which all nodes have. fitness.md, "All nodes active", has the rules.
+/// Finds the nodes that must not announce the route of a shared floating IP. fitness.md, "All nodes active", has the
+/// rules.
 /// </summary>
 internal static class RouteWithdrawals
 {
-    /// <param name="wouldRun">Whether the scheduler by itself gives a node that address.</param>
+    /// <param name="wouldRun">Whether the scheduler would run the address on a node without these bans.</param>
     public static List<AddedScore> Of(
         XElement cib, CibResources resources, Func<string, XElement, bool> wouldRun) =>
     [
@@ -30,13 +31,16 @@ internal static class RouteWithdrawals
         return withdrawn.Count < nodes.Count ? withdrawn : [];
     }
 
-    /// <summary>It takes a proof to withdraw a route, but none to leave it withdrawn.</summary>
+    /// <summary>
+    /// Whether a node's route stays withdrawn. Withdrawing a route requires proof that another node is healthier, but
+    /// leaving it withdrawn does not.
+    /// </summary>
     private static bool WaitsFor(Candidate node, Candidate active) =>
         (node.IsRecovering && !node.ServesMoreThan(active)) || (node.IsChecked && active.ServesMoreThan(node));
 
     /// <summary>
-    /// After a mandatory order, a clone without interleave restarts on all nodes when one node's address returns.
-    /// Orders form chains, so each one among the tied resources counts.
+    /// Whether the return of one node's address would restart resources on all nodes, as a mandatory order does with a
+    /// clone without interleave. Orders form chains, so every order among the tied resources counts.
     /// </summary>
     private static bool RestartsOtherNodes(XElement cib, List<CibPrimitive> tied)
     {
@@ -54,7 +58,7 @@ internal static class RouteWithdrawals
         return later.Any(resource => !CibBoolean.IsTrue(resource.Meta("interleave") ?? byDefault));
     }
 
-    /// <summary>Empty: the configuration lets no lack move this address.</summary>
+    /// <summary>Returns an empty list if the configuration does not let impairments move this address.</summary>
     private static List<Candidate> Candidates(XElement cib, CibResources resources, CibPrimitive address)
     {
         bool isWanted = EarlyTakeoverRules.IsOn(address, HealthScores.Parameter)
@@ -70,7 +74,7 @@ internal static class RouteWithdrawals
             return [];
         }
 
-        // What concerns the whole node, such as a full disk, keeps no client from being served.
+        // Impairments of the whole node, such as a full disk, do not keep it from serving clients.
         string[] concerned = balancer.Length > 0 ? [address.Id, balancer] : [address.Id];
         var impairments = NodeImpairment.Certain(cib)
             .Where(l => concerned.Contains(ResourceIds.WithoutInstance(l.Resource)))

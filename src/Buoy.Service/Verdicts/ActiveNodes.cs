@@ -2,16 +2,22 @@ using Buoy.Cib;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>A node of a cluster in which all are active. The JSON of <c>buoy status</c> has these properties.</summary>
-/// <param name="Share">Its part of the last minute's new TCP clients, from 0 to 1. Null: unknown, or none came.</param>
-/// <param name="Open">Its open TCP connections. Null: they are not counted, because protection is off.</param>
-/// <param name="WouldEnd">Those of them that its crash would end.</param>
+/// <summary>A node of an active/active cluster. These properties appear in the JSON of <c>buoy status</c>.</summary>
+/// <param name="Share">
+/// Its share of the last minute's new TCP clients, from 0 to 1. Null if that is unknown or there were none.
+/// </param>
+/// <param name="Open">
+/// The number of its open TCP connections. Null if they are not counted because connection protection is off.
+/// </param>
+/// <param name="WouldEnd">How many of those connections would be lost if the node crashed.</param>
 public sealed record ActiveNode(string Name, bool Serves, double? Share, int? Open, int? WouldEnd)
 {
-    /// <summary>All of that in words, which follow the name.</summary>
+    /// <summary>A description of the node's state, printed after its name.</summary>
     public string Text { get; init; } = "";
 
-    /// <summary>What would make it serve, or protect its connections; null: nothing is missing.</summary>
+    /// <summary>
+    /// What would make the node serve clients or protect its connections. Null if nothing is missing.
+    /// </summary>
     public string? Advice { get; init; }
 }
 
@@ -40,7 +46,10 @@ public sealed class ActiveNodes
     private IEnumerable<string> Fronts =>
         (_layout.Shared.Count > 0 ? _layout.Shared : _layout.Single).Select(static p => p.Id);
 
-    /// <summary>Every node, also one that does not serve now. Empty: the cluster has one active node.</summary>
+    /// <summary>
+    /// Describes every node, including those that do not serve now. Returns an empty list for an active/passive
+    /// cluster.
+    /// </summary>
     internal static IReadOnlyList<ActiveNode> Of(ClusterFacts facts, StatusView view, ServiceModel model)
     {
         if (model.Layout is null)
@@ -52,7 +61,7 @@ public sealed class ActiveNodes
             .Select(new ActiveNodes(facts, view, model).Describe)];
     }
 
-    /// <summary>A sentence for each node, and then what to do.</summary>
+    /// <summary>Returns one sentence for each node, followed by the advice.</summary>
     public static IEnumerable<string> Lines(IReadOnlyList<ActiveNode> nodes) => nodes
         .Select(static n => $"{n.Name} {n.Text}").Concat(nodes.Select(static n => n.Advice).OfType<string>());
 
@@ -80,7 +89,7 @@ public sealed class ActiveNodes
         };
     }
 
-    /// <summary>Null: it serves.</summary>
+    /// <summary>Returns why a node serves no clients, or null if it serves some.</summary>
     private (string Why, string? Advice)? WhyIdle(NodeView node)
     {
         var impairments = _model.Impairments.Where(l => l.Node == node.Name && !l.IsMinor).ToList();
@@ -125,7 +134,9 @@ public sealed class ActiveNodes
         return Math.Round(reports.Where(r => r.Node == node).Sum(static r => r.ClientRate ?? 0) / all, 3);
     }
 
-    /// <summary>Its balancer has a backend that it would protect with one.</summary>
+    /// <summary>
+    /// Whether the node's balancer has a backend whose connections it would protect if the node had a return address.
+    /// </summary>
     private bool LacksReturnAddress(string node)
     {
         var details = _facts.Membership.ProtectionDetails;

@@ -57,7 +57,10 @@ internal sealed class AddressFindings(ClusterOverview o)
         };
     }
 
-    /// <summary>How to end an operator's setting by which nothing starts on any node.</summary>
+    /// <summary>
+    /// Returns the command that ends maintenance or standby if that keeps resources from starting anywhere, or else
+    /// null.
+    /// </summary>
     private string? Pause()
     {
         if (o.View.Status.MaintenanceMode)
@@ -77,7 +80,10 @@ internal sealed class AddressFindings(ClusterOverview o)
     private string? FailingChecks() => o.Model.FailedChecks.GroupBy(static c => c.Check, static c => c.Node)
         .Select(static g => $"The check {g.Key} fails on {And(g)}. {CheckFindings.Advice(g.Key)}").FirstOrDefault();
 
-    /// <summary>Clients can still arrive by a static route, or by what a cloud provider was told before.</summary>
+    /// <summary>
+    /// Reports floating IPs that no node announces. Clients may still arrive through a static route, or through a cloud
+    /// provider's earlier setting.
+    /// </summary>
     private IEnumerable<Finding> Unannounced()
     {
         var obstacles = o.Model.Impairments.Where(static l => l.Kind == NodeImpairment.Start)
@@ -115,8 +121,9 @@ internal sealed class AddressFindings(ClusterOverview o)
     }
 
     /// <summary>
-    /// Beside a service of your own, a floating IP without any constraint follows no check. Only marked checks count,
-    /// so that an upgrade does not turn a healthy cluster's status into a warning.
+    /// Reports floating IPs that have no constraint and so follow no check, in a cluster that runs the user's own
+    /// service. Only checks with <c>service-of</c> count, so that an upgrade does not turn a healthy cluster's status
+    /// into a warning.
     /// </summary>
     private IEnumerable<Finding> Unchecked()
     {

@@ -19,7 +19,9 @@ internal sealed class BalancerFindings(ClusterOverview o)
     public IEnumerable<Finding> Problems() =>
         [.. DeadProcesses(), .. MissingListeners(), .. MissingAddresses(), .. FailedStandbys(), .. Pauses()];
 
-    /// <summary>Why a balancer would not serve on a node that takes over. Null: nothing shows that.</summary>
+    /// <summary>
+    /// Returns why a balancer would not serve on a node that takes over, or null if no reason is known.
+    /// </summary>
     public string? Obstacle(string node, string resource)
     {
         var all = o.Balancers.Where(b => b.Balancer.Resource == resource).ToList();
@@ -32,7 +34,10 @@ internal sealed class BalancerFindings(ClusterOverview o)
             .Select(static b => $"{b.Place} binds {b.Address}, which is no floating IP").FirstOrDefault();
     }
 
-    /// <summary>A waiting balancer cannot bind what another agent than ours brings only at the failover.</summary>
+    /// <summary>
+    /// Whether a bind error is normal on a passive node: its balancer cannot bind an address that a third-party agent
+    /// adds only at failover.
+    /// </summary>
     public bool IsExpected(string error) => Managed.Where(static a => !a.Any(static r => r.IsBuiltInFloatingIp))
         .Any(a => error.Contains($"[{a.Key}:", StringComparison.Ordinal)
             || error.Contains($"[{a.Key}]", StringComparison.Ordinal));
@@ -53,7 +58,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
     private IEnumerable<BindDiagnostics> Missing(BalancerDiagnostics balancer) =>
         (balancer.Binds ?? []).Where(b => b.IsMissing && !Managed.Contains(IPAddress.Parse(b.Address)));
 
-    /// <summary>In maintenance no monitor runs, so the CIB goes on calling a dead balancer started.</summary>
+    /// <summary>No monitor runs in maintenance, so the CIB keeps showing a dead balancer as started.</summary>
     private IEnumerable<Finding> DeadProcesses() =>
         from b in o.Balancers
         where !b.Balancer.Listens && o.ActiveNames.Contains(b.Node) && !o.Clients.AreServed
@@ -62,7 +67,10 @@ internal sealed class BalancerFindings(ClusterOverview o)
             "The cluster does not restart a resource that is unmanaged or in maintenance.",
             o.View.Status.MaintenanceMode ? TakeoverForecast.EndMaintenance : null);
 
-    /// <summary>One floating IP without a listener can be a gateway. If none has one, nobody can be served.</summary>
+    /// <summary>
+    /// Reports a balancer that listens on none of its floating IPs. A single floating IP without a listener is not
+    /// reported, because it may be a gateway address.
+    /// </summary>
     private IEnumerable<Finding> MissingListeners() =>
         from b in o.Balancers
         where b.Balancer.Binds is not null

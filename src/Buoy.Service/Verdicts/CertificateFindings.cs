@@ -4,7 +4,7 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Certificates that clients get, and that have expired, will soon, are not renewed, or are damaged.</summary>
+/// <summary>Reports certificates in use that have expired, will expire soon, fail to renew or are damaged.</summary>
 internal static class CertificateFindings
 {
     public static IEnumerable<Finding> Of(ClusterOverview o) => [.. Renewals(o), .. Expiries(o), .. Damage(o)];
@@ -24,7 +24,10 @@ internal static class CertificateFindings
             "Correct that. The order is repeated by itself, and at once after a reload.")
             with { Quote = c.RenewalError, IsCause = !c.IsValid(o.Now.ToUnixTimeSeconds()) };
 
-    /// <summary>One that no client gets harms nobody. Before the first client, a balancer needs a good one.</summary>
+    /// <summary>
+    /// Reports invalid and expiring certificates. One that no client gets does no harm and is skipped, except that a
+    /// balancer without clients so far must have a good one.
+    /// </summary>
     private static IEnumerable<Finding> Expiries(ClusterOverview o)
     {
         long now = o.Now.ToUnixTimeSeconds();

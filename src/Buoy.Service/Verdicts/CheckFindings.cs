@@ -2,7 +2,9 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Checks that prove neither the service nor its failure. A proved failure is a <see cref="NodeImpairment"/>.
+/// <summary>
+/// Reports checks that prove neither that the service works nor that it has failed. A proved failure is a
+/// <see cref="NodeImpairment"/>.
 /// </summary>
 internal static class CheckFindings
 {
@@ -12,7 +14,9 @@ internal static class CheckFindings
     public static string AskForKind(string check) => $"{Advice(check)} To say what it checks, with KIND as "
         + $"{CheckKinds.Expected}: crm resource meta {check} set {CheckKinds.Attribute} KIND";
 
-    /// <summary>For the first line: the failing checks whose meaning is a guess. A replica's is its normal state.
+    /// <summary>
+    /// Lists the failing checks whose kind is only guessed, for the first line of the status. A role check that fails
+    /// on a replica is normal and is left out.
     /// </summary>
     public static string Undeclared(ClusterOverview o) => string.Concat(
         from check in o.Model.Checks

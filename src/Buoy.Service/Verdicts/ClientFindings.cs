@@ -3,7 +3,7 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What the counters of real clients say, in an operator's words.</summary>
+/// <summary>Turns the traffic counters of real clients into findings for the operator.</summary>
 public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
 {
     public const string CheckServers = "Check the servers and the way to them; buoy top has each check's result.";
@@ -12,7 +12,7 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
 
     public bool AreServed => reports.Any(static r => r.IsServed);
 
-    /// <summary>Why nothing is known of real clients; null: something is.</summary>
+    /// <summary>Why nothing is known about real clients, or null if their traffic has been measured.</summary>
     public string? Unmeasured
     {
         get
@@ -31,14 +31,14 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         }
     }
 
-    /// <summary>The worst first.</summary>
+    /// <summary>The counters of each port, the worst state first.</summary>
     public IEnumerable<(TrafficReport At, PortReport Counts)> Ports =>
         from at in reports
         from port in at.Ports ?? []
         orderby port.State descending
         select (at, port with { State = port.Shown });
 
-    /// <summary>For the console.</summary>
+    /// <summary>The summary that the console shows as a card.</summary>
     public Finding Card
     {
         get
@@ -89,7 +89,7 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         return $"{at.Address}:{port}";
     }
 
-    /// <summary>As the JSON and the metrics have it.</summary>
+    /// <summary>Returns the state's name in the JSON and the metrics.</summary>
     public static string Name(PortState state) => state switch
     {
         PortState.Served => "served",
@@ -126,7 +126,9 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         "Requests that need a new connection fail, or go to another server. The servers are not the cause.",
         LimitAdvice(at)) with { IsCause = true };
 
-    /// <summary>What to do if a limit of the balancer keeps clients from their servers. Null: none does.</summary>
+    /// <summary>
+    /// Returns what to do if a limit of the balancer keeps clients from their servers, or null if none does.
+    /// </summary>
     private static string? LimitAdvice(TrafficReport at)
     {
         if (at.WithoutPorts is not null)

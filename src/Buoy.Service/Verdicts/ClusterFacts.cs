@@ -4,11 +4,13 @@ using Buoy.Scheduler;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What the verdict needs from the machine, and may not do itself.</summary>
+/// <summary>
+/// The functions that access the local machine. They are passed in because the status evaluation may do no I/O itself.
+/// </summary>
 public sealed record NodeReaders(PatternMatcher Patterns, ScriptReader Scripts);
 
-/// <summary>What a daemon has reported when it was asked once.</summary>
-/// <param name="Failovers">Oldest first.</param>
+/// <summary>One snapshot of the reports from a daemon.</summary>
+/// <param name="Failovers">The recorded failovers, oldest first.</param>
 public sealed record ClusterFacts(
     MembershipReport Membership, CibDocument Cib, IReadOnlyList<FailoverRecord> Failovers,
     IReadOnlyList<DrainReport> Drains, IReadOnlyList<FencingReport> Fencings, NodeReaders Readers)

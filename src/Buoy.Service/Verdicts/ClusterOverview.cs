@@ -5,8 +5,8 @@ using Buoy.Service.Placing;
 namespace Buoy.Service.Verdicts;
 
 /// <summary>
-/// What a pair's operator asks first: who holds the address, can another node take it, what happened last, and what is
-/// draining. It follows from the facts and the time alone.
+/// Answers an operator's first questions: which node owns each address, whether another node can take over, what
+/// happened last, and what is draining. It depends only on the facts and the time.
 /// </summary>
 public sealed class ClusterOverview
 {
@@ -61,7 +61,7 @@ public sealed class ClusterOverview
     /// <summary>One finding for each floating address.</summary>
     public IReadOnlyList<Finding> Addresses { get; }
 
-    /// <summary>One finding for each node that holds an address.</summary>
+    /// <summary>One failover forecast for each node that owns an address.</summary>
     public IReadOnlyList<Finding> Takeover { get; }
 
     /// <inheritdoc cref="ActiveNodes.Of"/>
@@ -74,22 +74,25 @@ public sealed class ClusterOverview
 
     public ProbeFindings Probes => field ??= new(this);
 
-    /// <summary>What each node reports of each built-in balancer that is configured.</summary>
+    /// <summary>Each node's report on each configured built-in balancer.</summary>
     public IReadOnlyList<(string Node, BalancerDiagnostics Balancer)> Balancers { get; }
 
     /// <summary>The primitives by their id in the configuration.</summary>
     internal ILookup<string, ResourceView> Instances { get; }
 
-    /// <summary>By floating IP's resource, the online nodes that have it.</summary>
+    /// <summary>The online nodes that own each floating IP, by resource id.</summary>
     public ILookup<string, string> Owners { get; }
 
     /// <summary>The nodes that have a floating IP.</summary>
     internal IReadOnlyList<string> ActiveNames { get; }
 
-    /// <summary>By active node, what would happen if it failed.</summary>
+    /// <summary>What would happen if an active node failed, by node name.</summary>
     public IReadOnlyDictionary<string, Finding> Forecasts { get; }
 
-    /// <summary>The checks by which an active node serves nobody. It may be active for another service only.</summary>
+    /// <summary>
+    /// The failed checks that keep an active node from serving clients. A node counts only if it is active for the
+    /// affected service.
+    /// </summary>
     internal IEnumerable<NodeImpairment> ActiveImpairments =>
         Model.Impairments.Where(l => NodesThatNeed(l.Resource).Contains(l.Node)
         && l is { ServesNobody: true,
@@ -127,14 +130,16 @@ public sealed class ClusterOverview
         _ => new(Health.Neutral, "Not compared", "No other node reports its files."),
     };
 
-    /// <summary>From the first sign until the cluster was at rest, ms.</summary>
+    /// <summary>Returns the milliseconds from the first sign of a failover until the cluster was idle.</summary>
     public static double Duration(FailoverRecord record) =>
         record.Steps.LastOrDefault(static s => s.What == "idle")?.Milliseconds
         ?? record.Steps.Select(static s => s.Milliseconds).DefaultIfEmpty().Max();
 
     public static string Milliseconds(double ms) => ms < 1000 ? $"{ms:0}\u00a0ms" : $"{ms / 1000:0.00}\u00a0s";
 
-    /// <summary>Why a node could not serve a floating IP in that placement. Null: nothing shows that.</summary>
+    /// <summary>
+    /// Returns why a node could not serve a floating IP in that placement, or null if no reason is known.
+    /// </summary>
     public string? Obstacle(Placement placement, string address, string node) =>
         placement.ReasonFor(address, node) switch
         {
@@ -149,7 +154,8 @@ public sealed class ClusterOverview
                   select $"{node} cannot run {b.Balancer.Resource} ({error})").FirstOrDefault(),
         };
 
-    /// <summary>Returns the node that has started a floating IP while its previous owner still answers, or null.
+    /// <summary>
+    /// Returns the node that has started a floating IP while the previous owner is still serving it, or null.
     /// </summary>
     public string? Handover(string address)
     {
@@ -163,7 +169,9 @@ public sealed class ClusterOverview
         return only.Node.Name;
     }
 
-    /// <summary>Where an event left the addresses; its cause alone does not say that.</summary>
+    /// <summary>
+    /// Describes which nodes got the addresses in a failover. The recorded cause does not include that.
+    /// </summary>
     public string Outcome(FailoverRecord record) => string.Join(' ', record.Steps
         .Select(static s => s.What.Split(" start done on "))
         .Where(w => w.Length == 2 && Resources.Any(r => r.Id == w[0] && IsAddress(r)))
@@ -185,7 +193,10 @@ public sealed class ClusterOverview
     internal bool IsBalancer(string resource) =>
         Model.Resources.Find(resource) is { IsBalancer: true } or { IsBalancerService: true };
 
-    /// <summary>The node that answers, while the CIB names another or none: that lasts until the token.</summary>
+    /// <summary>
+    /// Returns the node that serves a floating IP while the CIB still names another node or none, or else null. That
+    /// state lasts until the token timeout.
+    /// </summary>
     internal string? Unconfirmed(ResourceView r)
     {
         if (Facts.Membership.Serving?.GetValueOrDefault(r.Id) is { } serving
@@ -198,7 +209,9 @@ public sealed class ClusterOverview
         return null;
     }
 
-    /// <summary>The nodes whose clients depend on a floating IP or on its service. For all else, all active nodes.
+    /// <summary>
+    /// Returns the nodes whose clients depend on a floating IP or on a resource of its service. For any other resource,
+    /// returns all active nodes.
     /// </summary>
     private IEnumerable<string> NodesThatNeed(string instance)
     {

@@ -3,7 +3,7 @@ using Buoy.Control;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Buoy's own faults, in an operator's words.</summary>
+/// <summary>Reports Buoy's own internal faults to the operator.</summary>
 public static class FaultFindings
 {
     private const int RecentSeconds = 600;
@@ -14,7 +14,10 @@ public static class FaultFindings
         select $"{f.Part} on {f.Node}: {f.Count}, last at {Cib.CibTime.FromUnix(f.At).ToLocalTime():MM-dd HH:mm:ss}: "
             + f.Text.ReplaceLineEndings(" ");
 
-    /// <summary>A restart, a polled directory and a replaced file are over when they are counted.</summary>
+    /// <summary>
+    /// Reports faults that are recent or have disabled a component. A daemon restart, a directory that is polled
+    /// instead of watched, and a replaced file are left out, because they are already resolved when they are counted.
+    /// </summary>
     public static IEnumerable<Finding> Problems(ClusterFacts facts, DateTimeOffset now) =>
         from f in facts.Membership.Faults ?? []
         where f.IsOff || (now.ToUnixTimeSeconds() - f.At < RecentSeconds
@@ -27,8 +30,8 @@ public static class FaultFindings
         };
 
     /// <summary>
-    /// Runs something that uses the scheduler, and returns why that fails; null: it does not. What has failed in the
-    /// daemon is not tried, because it may end the process.
+    /// Runs code that uses the scheduler. Returns the error message, or null on success. If the scheduler has already
+    /// failed in the daemon, the code is not run, because it might crash this process.
     /// </summary>
     public static string? SchedulerFailure(MembershipReport? membership, Action use)
     {
@@ -48,7 +51,7 @@ public static class FaultFindings
         }
     }
 
-    /// <summary>The answer of <c>buoy status</c>, also if the scheduler fails.</summary>
+    /// <summary>Builds the result of <c>buoy status</c>, even if the scheduler fails.</summary>
     public static ServiceSummary Summarize(ClusterFacts facts, DateTimeOffset now, IReadOnlyList<ServerRow> rows)
     {
         ServiceSummary? summary = null;

@@ -4,8 +4,15 @@ using Buoy.Control;
 namespace Buoy.Service.Verdicts;
 
 /// <summary>
-/// Whether a lost node would be fenced, without which nothing fails over. The daemon reports what it would try, and
-/// the resources' states show which of those devices have failed.
+/// Predicts whether a lost node would be fenced. With fencing on, nothing fails over until it is. The rules are applied
+/// in this order:
+/// 1. If fencing is off, there is no obstacle.
+/// 2. If the daemon has not reported which devices it would try for the node, only the configuration counts: it must
+///    have a watchdog or a fence device.
+/// 3. If there is a watchdog, or a fencing level in which no device has failed, there is no obstacle. The resources'
+///    states show which devices have failed.
+/// 4. If no fence device is configured, that is the obstacle.
+/// 5. Otherwise the obstacle is the devices that have failed, are stopped or cannot be used for the node.
 /// </summary>
 internal sealed class FencingForecast(ClusterOverview overview)
 {

@@ -22,19 +22,19 @@ public sealed record Finding(Health Health, string Title, string Text)
 
     public Forecast Forecast { get; init; }
 
-    /// <summary>It holds on every node, so a failover would not help.</summary>
+    /// <summary>Whether the problem exists on every node, so that a failover would not help.</summary>
     public bool DeniesFailover { get; init; }
 
-    /// <summary>Other findings follow from it, so during an outage it is printed before them.</summary>
+    /// <summary>Whether other findings follow from this one. During an outage it is printed before them.</summary>
     public bool IsCause { get; init; }
 
-    /// <summary>An agent's own message. It can quote a configuration file, so not every reader gets it.</summary>
+    /// <summary>An agent's own message. It can quote a configuration file, so it is not shown to every user.</summary>
     public string? Quote { get; init; }
 
     /// <summary>What to do, where the text does not say it.</summary>
     public string? Advice { get; init; }
 
-    /// <summary>The reason as the JSON and the metrics have it.</summary>
+    /// <summary>The name of the reason in the JSON and the metrics.</summary>
     public string Label => JsonNamingPolicy.SnakeCaseLower.ConvertName(Reason.ToString());
 
     /// <summary>Title, text and quote on one line.</summary>
@@ -47,7 +47,7 @@ public sealed record Finding(Health Health, string Title, string Text)
         }
     }
 
-    /// <summary>Something needs attention, and clients are served all the same.</summary>
+    /// <summary>Creates a finding that needs attention although clients are still served.</summary>
     public static Finding Warning(Reason reason, string title, string text = "", string? advice = null) =>
         new(Health.Warning, title, text) { Reason = reason, Advice = advice };
 

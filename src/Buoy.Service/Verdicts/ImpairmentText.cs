@@ -3,7 +3,7 @@ using Buoy.Cib;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What a node lacks for serving, in an operator's words.</summary>
+/// <summary>Describes a node's impairments to the operator.</summary>
 public static class ImpairmentText
 {
     public static IEnumerable<(NodeImpairment First, string Title)> Grouped(ServiceModel model) => model.Impairments
@@ -24,7 +24,9 @@ public static class ImpairmentText
         _ => $"Correct that on {impairment.Node}; it checks again by itself.",
     };
 
-    /// <summary>For a passive node. SNAT to the floating IP sends the responses to its checks to the active one.
+    /// <summary>
+    /// Returns the advice for a passive node. Its server checks can fail because SNAT to the floating IP sends their
+    /// responses to the active node.
     /// </summary>
     public static string StandbyAdvice(NodeImpairment impairment, ServiceModel model)
     {
@@ -38,7 +40,7 @@ public static class ImpairmentText
             return Advice(impairment);
         }
 
-        // Without a way out of its segment, a node misses the servers whether or not there is SNAT.
+        // A node that cannot reach beyond its own segment cannot reach the servers, with or without SNAT.
         if (model.Impairments.FirstOrDefault(
             l => l.Node == impairment.Node && l.Kind is "route" or "gateway" or "segment")
             is { } network)
@@ -55,7 +57,10 @@ public static class ImpairmentText
 
     public static string Sentence(NodeImpairment impairment) => $"{Title(impairment)} ({impairment.Reason})";
 
-    /// <summary>Why a node's attribute moves a floating IP, for the history. Null: it is none of Buoy's own.</summary>
+    /// <summary>
+    /// Describes for the failover history why a change of a node attribute moves a floating IP. Returns null if the
+    /// attribute is not one of Buoy's own.
+    /// </summary>
     public static string? Change(XElement cib, string node, string attribute, string? value)
     {
         if (value is ServiceChecks.Passed or ServiceChecks.Failed

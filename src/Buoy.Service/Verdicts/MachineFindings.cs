@@ -4,7 +4,7 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What on a machine keeps its node from serving, now or after its next boot.</summary>
+/// <summary>Reports problems on a machine that keep its node from serving, now or after the next boot.</summary>
 public static class MachineFindings
 {
     public static IEnumerable<Finding> Of(ClusterOverview o)
@@ -19,7 +19,10 @@ public static class MachineFindings
         ];
     }
 
-    /// <summary>The user's own check can pass although the unit of <c>buoy init --service</c> does not run.</summary>
+    /// <summary>
+    /// Reports a stopped systemd unit that was given to <c>buoy init --service</c>. The user's own check can pass even
+    /// though the unit does not run.
+    /// </summary>
     public static IEnumerable<Finding> StoppedServices(ClusterOverview o, string node)
     {
         // The built-in balancer may have replaced the unit, and a failed check has a finding of its own.
@@ -47,7 +50,9 @@ public static class MachineFindings
         });
     }
 
-    /// <summary>Without a marked check, a notify script or a resource may start the service only at a failover.
+    /// <summary>
+    /// Whether the user's service is expected to run on a node. Without a check that has <c>service-of</c>, a notify
+    /// script or a resource may start the service on a passive node only at failover.
     /// </summary>
     public static bool ShouldRunService(ClusterOverview o, string node)
     {

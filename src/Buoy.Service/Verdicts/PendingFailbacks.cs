@@ -2,10 +2,10 @@ using Buoy.Service.Placing;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>The moves that only wait for a node that has returned or recovered.</summary>
+/// <summary>Lists the failbacks that wait only for a returned or recovered node to become ready.</summary>
 public static class PendingFailbacks
 {
-    /// <summary>One sentence for each such node.</summary>
+    /// <summary>Returns one sentence for each node that will get floating IPs once it is ready.</summary>
     public static List<string> Of(PlacementFacts facts, ServiceModel model)
     {
         var waiting = model.Recovering.Where(node => model.Impairments.All(l => l.Node != node || l.IsMinor)).ToList();

@@ -3,7 +3,7 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>A probe as the JSON has it, so no property is ever renamed.</summary>
+/// <summary>The results of one probe. The properties appear in the JSON, so they must never be renamed.</summary>
 /// <param name="WaitsOn">The nodes that run it and have no result yet.</param>
 public sealed record ProbeSummary(string Url, string Address, string Expected,
     IReadOnlyList<string> PassesOn, IReadOnlyList<string> FailsOn, IReadOnlyList<string> WaitsOn)
@@ -17,7 +17,7 @@ public sealed record ProbeSummary(string Url, string Address, string Expected,
     }
 }
 
-/// <summary>What the nodes' probes say together.</summary>
+/// <summary>Combines the probe results of all nodes.</summary>
 public sealed class ProbeFindings(ClusterOverview o)
 {
     public const string FilesAdvice = "The files of --ca and --cert must be on every node. Renew an expired one there.";
@@ -27,11 +27,11 @@ public sealed class ProbeFindings(ClusterOverview o)
 
     public IEnumerable<Probe> All => _settings.Valid.Values;
 
-    /// <summary>Those that fail come first.</summary>
+    /// <summary>One summary for each probe. Failing probes come first.</summary>
     public IReadOnlyList<ProbeSummary> Summaries =>
         field ??= [.. All.Select(Summarize).OrderBy(static probe => probe.FailsOn.Count == 0)];
 
-    /// <summary>There is a probe, and each has passed on a node and fails on none.</summary>
+    /// <summary>Whether there is at least one probe, and each has passed on some node and fails on none.</summary>
     public bool Pass => Summaries.Count > 0 && Summaries.All(static p => p is { PassesOn.Count: > 0, FailsOn: [] });
 
     public IEnumerable<Finding> Problems =>
@@ -41,7 +41,10 @@ public sealed class ProbeFindings(ClusterOverview o)
             $"No node runs it: {error.Value}.", $"Correct it with crm configure edit {error.Key}, or delete it.")),
     ];
 
-    /// <summary>A URL's query stays out of it, as it does of the finding's title.</summary>
+    /// <summary>
+    /// Returns how to remove a probe. The URL's query is left out, as in the finding's title, because it can hold a
+    /// token.
+    /// </summary>
     private static string RemoveAdvice(Probe probe)
     {
         if (probe.Url.Contains('?'))
@@ -52,7 +55,7 @@ public sealed class ProbeFindings(ClusterOverview o)
         return $"Then: buoy probe remove '{probe.Url.Replace("'", @"'\''")}' --address {probe.Address}";
     }
 
-    /// <summary>The online nodes that run a probe. One with an earlier release does not.</summary>
+    /// <summary>Returns the online nodes that run a probe. Nodes with an earlier release run none.</summary>
     public IEnumerable<string> RunnersOf(Probe probe) => NodesFor(probe).Intersect(_nodes.Select(static n => n.Node));
 
     /// <summary>The online nodes that should run a probe.</summary>

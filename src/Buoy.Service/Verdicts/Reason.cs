@@ -1,9 +1,11 @@
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Why the status is not OK. The JSON and the metrics have these names, so none is ever renamed.</summary>
+/// <summary>
+/// Why the status is not OK. These names appear in the JSON and the metrics, so they must never be changed.
+/// </summary>
 public enum Reason
 {
-    /// <summary>The finding is no problem.</summary>
+    /// <summary>The finding is not a problem.</summary>
     None,
 
     // The cluster.
@@ -24,18 +26,21 @@ public enum Reason
     UnitDisabled, RingConfiguration, BindFails,
 }
 
-/// <summary>What a finding says of a failover, where the verdict depends on more than its reason.</summary>
+/// <summary>
+/// What a finding predicts for a failover, in the cases where its <see cref="Reason"/> alone does not decide the
+/// status.
+/// </summary>
 public enum Forecast
 {
     None, Impossible, Unproved, FollowsRole,
 }
 
-/// <summary>What a finding says about the claim that clients are served, the mildest first.</summary>
+/// <summary>How a finding affects the statement that clients are served, the mildest first.</summary>
 public enum Impact
 {
     None,
 
-    /// <summary>Evidence for the claim is missing, so it is not made.</summary>
+    /// <summary>There is not enough evidence to state that clients are served.</summary>
     Doubt,
 
     /// <summary>A failure was seen.</summary>

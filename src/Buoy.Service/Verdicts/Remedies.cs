@@ -4,10 +4,15 @@ using Buoy.Control;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Advice that depends on where it is read. A pod has no systemd, and gets its files from outside.</summary>
+/// <summary>
+/// Advice that depends on whether Buoy runs in a pod. A pod has no systemd, and gets its files from outside.
+/// </summary>
 internal static partial class Remedies
 {
-    /// <summary>A pod has only the program buoy, which takes a tool's name as its first word.</summary>
+    /// <summary>
+    /// Adapts the commands in an advice text for a pod. A pod has only the program <c>buoy</c>, which takes a tool's
+    /// name as its first argument.
+    /// </summary>
     public static string Spelled(this ClusterFacts facts, string advice)
     {
         if (facts.IsPod)
@@ -41,7 +46,7 @@ internal static partial class Remedies
         _ => $"crm node ready {node.Name}",
     };
 
-    /// <summary>For a node that is offline.</summary>
+    /// <summary>Returns how to bring back a node that is offline.</summary>
     public static string BringBack(this ClusterFacts facts, string node)
     {
         if ((facts.Mismatch(node) ?? facts.OwnRingError()) is { } cause)
@@ -96,7 +101,7 @@ internal static partial class Remedies
         return "On the node with the right files: buoy apply";
     }
 
-    /// <summary>Null: the problem's own text says what to do.</summary>
+    /// <summary>Returns how to fix the problem, or null if the problem's own text says what to do.</summary>
     public static string? CatchUp(this ClusterFacts facts, SharingProblem problem) => problem.Kind switch
     {
         "unloaded" when (facts.Membership.Evidence ?? []).Any(e => e.Node == problem.Node
@@ -109,8 +114,8 @@ internal static partial class Remedies
     };
 
     /// <summary>
-    /// A node whose datagrams arrive and are refused is not behind a firewall. Where corosync.conf does not give its IP
-    /// address, any sender that is no other member may be that node.
+    /// Returns advice if an absent node's datagrams arrive but are rejected, which rules out a firewall. If
+    /// corosync.conf does not give the node's IP address, any sender that is not another member may be that node.
     /// </summary>
     private static string? Mismatch(this ClusterFacts facts, string? node)
     {
@@ -131,7 +136,10 @@ internal static partial class Remedies
                     + $"and there: {facts.Restart()}");
     }
 
-    /// <summary>The others may only look absent, because this node cannot reach the ring.</summary>
+    /// <summary>
+    /// Returns advice if this node's own files keep it from joining the ring, in which case the other nodes may only
+    /// appear to be absent.
+    /// </summary>
     private static string? OwnRingError(this ClusterFacts facts)
     {
         if ((facts.Membership.Evidence ?? [])

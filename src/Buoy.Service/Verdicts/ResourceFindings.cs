@@ -4,14 +4,15 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Resources that do not run or have failed, and what nodes lack for them.</summary>
+/// <summary>Reports resources that are stopped or have failed, and the nodes' impairments for them.</summary>
 internal sealed class ResourceFindings(ClusterOverview o)
 {
-    /// <summary>Why a node that has the floating IP still does not serve.</summary>
+    /// <summary>Reports why a node that has the floating IP does not serve clients.</summary>
     /// <param name="rows">The statistics of a balancer that does not count its clients.</param>
     public IEnumerable<Finding> Outages(IReadOnlyList<ServerRow> rows)
     {
-        // Real clients outweigh a check, but for that of the servers: the balancer itself goes by it.
+        // Served clients outweigh a failed check. The check of the servers is the exception, because the balancer
+        // itself acts on it.
         var impairments = o.ActiveImpairments.Where(l => l.Kind == "servers" || !o.Clients.AreServed).ToList();
         return
         [
@@ -62,7 +63,7 @@ internal sealed class ResourceFindings(ClusterOverview o)
 
     private bool IsDown(string id) => o.Instances[id].All(static r => r.On.Count == 0 || r.Failed);
 
-    /// <summary>Null: no floating IP that runs is tied to it.</summary>
+    /// <summary>Reports a resource that is down. Returns null if no running floating IP depends on it.</summary>
     private Finding? StoppedService(IGrouping<string, ResourceView> instances)
     {
         string id = instances.Key;
@@ -83,7 +84,8 @@ internal sealed class ResourceFindings(ClusterOverview o)
             return null;
         }
 
-        // Beside others that run, it may be a minor member of the group. Only real clients can tell.
+        // If other resources still run, this may be a minor member of the group. Only real clients can show whether it
+        // matters.
         bool matters = together.Count > 0 || tied.Exists(ip => !isDisabled || HasNoService(ip));
         bool isInDoubt = matters && !tied.TrueForAll(ip => o.Clients.AreServedAt(ip.Id));
         if (!matters)
@@ -98,14 +100,19 @@ internal sealed class ResourceFindings(ClusterOverview o)
         };
     }
 
-    /// <summary>A balancer serves the floating IP, and the resource is not of its group.</summary>
+    /// <summary>
+    /// Whether a running balancer serves the floating IP, and the resource is outside that floating IP's group.
+    /// </summary>
     private bool IsHelperOf(FloatingIp ip, string id) => ip.Service.Any(s => s.IsBalancer && !IsDown(s.Id))
         && !ip.Resource.Element.Ancestors("group").Elements().Any(member => member.Id == id);
 
     private bool HasNoService(FloatingIp ip) => ip.Service.All(s => IsDown(s.Id))
         && !o.Model.Checks.Any(c => c.Kind != CheckKind.Preference && c.Addresses.Contains(ip.Id));
 
-    /// <summary>Without a mark, no weight of a check outweighs a move by hand.</summary>
+    /// <summary>
+    /// Returns advice if a manual move keeps the floating IP on the impaired node. Without <c>service-of</c>, no
+    /// check's weight outweighs such a move.
+    /// </summary>
     private string? MoveAdvice(NodeImpairment impairment) => (
         from move in o.Model.Locations
         where impairment.IsPresumed && move.Id == $"cli-prefer-{move.Resource}" && move.Node == impairment.Node

@@ -1,13 +1,18 @@
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What the servers of this node's balancer add to the active node's report of its backends.</summary>
+/// <summary>
+/// Completes the active node's report on its backends with the server states of this node's balancer.
+/// </summary>
 internal sealed class ServerFindings(ClusterOverview overview, IReadOnlyList<ServerRow> rows)
 {
     private const string Unresolved = "MAINT (resolution)";
 
     private readonly List<ServerRow> _servers = [.. rows.Where(static row => row.IsServer)];
 
-    /// <summary>One backend may be down by design. With all down, only a client or a probe shows a service.</summary>
+    /// <summary>
+    /// Whether all servers are down and neither a client nor a probe shows that the service works. A single backend may
+    /// be down by design.
+    /// </summary>
     private bool IsServiceInDoubt => _servers.Count > 0 && !_servers.Exists(static server => server.IsUp)
         && !overview.Clients.AreServed && !overview.Probes.Pass;
 
@@ -18,7 +23,9 @@ internal sealed class ServerFindings(ClusterOverview overview, IReadOnlyList<Ser
         return [.. all.Select(WithDoubt).Select(WithDnsAdvice)];
     }
 
-    /// <summary>The active node's report comes up to two seconds after its balancer's own result.</summary>
+    /// <summary>
+    /// Reports backends that are down here but not yet in the active node's report, which lags by up to two seconds.
+    /// </summary>
     private IEnumerable<Finding> Unreported()
     {
         if (!IsServiceInDoubt || !overview.ActiveNames.Contains(overview.Facts.Membership.NodeName))
@@ -41,7 +48,9 @@ internal sealed class ServerFindings(ClusterOverview overview, IReadOnlyList<Ser
         return finding;
     }
 
-    /// <summary>A server without an address gets no check, so the usual advice would lead nowhere.</summary>
+    /// <summary>
+    /// Adds advice about DNS. A server without an address is not checked, so the usual advice would not help.
+    /// </summary>
     private Finding WithDnsAdvice(Finding finding)
     {
         if (finding.Advice != ClientFindings.CheckServers)

@@ -18,13 +18,13 @@ public sealed record ServerRow(string Proxy, string Name, string State, int Sess
     /// <summary>The result of a server's last check in words.</summary>
     public string CheckText { get; init; } = "";
 
-    /// <summary>A total: HTTP requests, or in <c>mode tcp</c> connections.</summary>
+    /// <summary>The total number of HTTP requests, or of connections in <c>mode tcp</c>.</summary>
     public long Requests { get; init; }
 
-    /// <summary>The total of responses with 5xx. Null: it is in <c>mode tcp</c>.</summary>
+    /// <summary>The total number of 5xx responses, or null in <c>mode tcp</c>.</summary>
     public long? Http5xx { get; init; }
 
-    /// <summary>The total of failed connects to servers, and of responses that failed.</summary>
+    /// <summary>The total number of failed connections to servers and of failed responses.</summary>
     public long ServerErrors { get; init; }
 
     public bool IsFrontend => !IsServer && Name == "FRONTEND";

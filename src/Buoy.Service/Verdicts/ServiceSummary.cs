@@ -1,16 +1,18 @@
 namespace Buoy.Service.Verdicts;
 
-/// <param name="Nodes">The nodes that have it now.</param>
+/// <param name="Nodes">The nodes that currently have the floating IP.</param>
 public sealed record FloatingIpSummary(string Resource, string Address, IReadOnlyList<string> Nodes);
 
 /// <summary>The real clients of one port, since its floating IP came to the node.</summary>
 public sealed record ClientSummary(string At, string Node, string State, long Arrived, long Accepted, long Answered);
 
-/// <param name="Advice">What to do; null: the text says it.</param>
+/// <param name="Advice">What to do, or null if the text already says that.</param>
 /// <param name="Reason">See <see cref="Finding.Label"/>.</param>
 public sealed record ServiceProblem(ServiceState State, string Text, string? Advice, string Reason);
 
-/// <summary>What <c>buoy status</c> reports. Its JSON has these properties, so they are never renamed.</summary>
+/// <summary>
+/// The result of <c>buoy status</c>. The properties appear in its JSON, so they must never be renamed.
+/// </summary>
 public sealed record ServiceSummary(ServiceState State, string Summary)
 {
     /// <inheritdoc cref="Verdict.Served"/>
@@ -22,15 +24,15 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     /// <inheritdoc cref="ProbeFindings.Summaries"/>
     public IReadOnlyList<ProbeSummary> Probes { get; init; } = [];
 
-    /// <summary>What the answer does not rest on.</summary>
+    /// <summary>What was not checked for this status.</summary>
     public IReadOnlyList<string> NotChecked { get; init; } = [];
 
-    /// <summary>Null: unknown.</summary>
+    /// <summary>Whether a failover would work, or null if that is unknown.</summary>
     public bool? FailoverReady { get; init; }
 
     public IReadOnlyList<FloatingIpSummary> FloatingIps { get; init; } = [];
 
-    /// <summary>Each node of a cluster in which all are active. Otherwise it is empty.</summary>
+    /// <summary>The nodes of an active/active cluster. Empty for an active/passive one.</summary>
     public IReadOnlyList<ActiveNode> ActiveNodes { get; init; } = [];
 
     public IReadOnlyList<string> Failover { get; init; } = [];
@@ -40,12 +42,15 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
 
     public IReadOnlyDictionary<string, string> Nodes { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>As this node's balancer sees them; null: it has none, or the caller may not ask it.</summary>
+    /// <summary>
+    /// The number of servers that this node's balancer sees as up. Null if the node has no balancer, or the caller may
+    /// not query it.
+    /// </summary>
     public int? ServersUp { get; init; }
 
     public int? Servers { get; init; }
 
-    /// <summary>The states of the servers that stay out until <c>buoy server ready</c>.</summary>
+    /// <summary>The states of the servers that stay out of rotation until <c>buoy server ready</c>.</summary>
     public IReadOnlyDictionary<string, string> HeldServers { get; init; } = new Dictionary<string, string>();
 
     public int DrainingConnections { get; init; }
@@ -58,7 +63,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     /// <inheritdoc cref="Verdict.Problems"/>
     public IReadOnlyList<ServiceProblem> Problems { get; init; } = [];
 
-    /// <summary>The status, the console and <c>buoy top</c> begin with it.</summary>
+    /// <summary>Returns the first line of the status, the console and <c>buoy top</c>.</summary>
     public string FirstLine() => $"{State.ToString().ToUpperInvariant()}: {Summary}";
 
     /// <param name="rows">The statistics of this node's balancer.</param>

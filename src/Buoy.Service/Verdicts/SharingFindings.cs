@@ -5,7 +5,9 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What the nodes should share and do not: configuration, connections, files and runtime state.</summary>
+/// <summary>
+/// Reports what should be the same on all nodes but is not: configuration, connections, files and runtime state.
+/// </summary>
 public static class SharingFindings
 {
     public const string ConflictAdvice =
@@ -26,7 +28,10 @@ public static class SharingFindings
         return details.Lacks;
     }
 
-    /// <summary>Each node whose file is not that of the node where the resource runs, or else of the first.</summary>
+    /// <summary>
+    /// Lists each node whose copy of a file differs from the reference node's. The reference is the node that runs the
+    /// resource, or else the first node by name.
+    /// </summary>
     public static IEnumerable<(string Resource, string File, string Node, string Text)> Files(
         MembershipReport? ring, IStatusView view) =>
         from file in ring?.Sharing?.Differences ?? []

@@ -3,13 +3,28 @@ using Buoy.Service.Placing;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What would happen if a node failed now: the <see cref="Placement"/> after its loss, in words.</summary>
+/// <summary>
+/// Predicts what would happen if a node failed now, from the <see cref="Placement"/> after its loss. The first step
+/// that finds something gives the result:
+/// 1. Report a state that rules out a failover: maintenance, no other available node, or fencing that would fail.
+/// 2. Compute the placement without the node, and find its resources that would then run nowhere.
+/// 3. If a floating IP is among them, report that quorum is missing, or that it follows the service's primary, or else
+///    the scheduler's reasons.
+/// 4. If a floating IP would run only on nodes that cannot serve its clients, report the impairment.
+/// 5. If other resources would run nowhere, the failover is only partly ready.
+/// 6. If no resource would move, report that.
+/// 7. Report a successor that cannot run the balancer, has a stopped service unit, or fails a check of unknown kind.
+/// 8. Otherwise the successors are ready.
+/// </summary>
 internal sealed class TakeoverForecast(ClusterOverview overview)
 {
     public const string EndMaintenance = "crm configure property maintenance-mode=false";
     public const string CorrectFiles = "Correct that, so that the files fit all nodes. Then: buoy apply";
 
-    /// <summary>Each reason costs a run of the scheduler, and a card has room for few.</summary>
+    /// <summary>
+    /// The number of resources whose reasons are explained. Each costs a scheduler run, and a card in the console has
+    /// space for only a few.
+    /// </summary>
     private const int MaxReasons = 3;
 
     private readonly ClusterFacts _facts = overview.Facts;
@@ -98,7 +113,10 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         return No($"{why}.", $"They need a witness or another node. {_facts.AddNode()}");
     }
 
-    /// <summary>The real start of a waiting balancer knows more than any check of its files.</summary>
+    /// <summary>
+    /// Reports a successor whose standby balancer has failed to start or is missing. That real start is better evidence
+    /// than any check of its files.
+    /// </summary>
     private Finding? WithoutBalancer(List<(string Id, string Node)> starts, List<string> successors)
     {
         var balancers = new BalancerFindings(overview);
@@ -126,7 +144,10 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             $"The check {check.Id} fails on {node}, and has no kind.", CheckFindings.AskForKind(check.Id))
             with { Forecast = Forecast.Unproved }).FirstOrDefault();
 
-    /// <summary>Null: more than a check of the role keeps these resources off the other nodes.</summary>
+    /// <summary>
+    /// Reports that the floating IP follows the service's primary. Returns null if anything other than a role check
+    /// keeps these resources off the other nodes.
+    /// </summary>
     private Finding? AfterPromotion(List<ResourceView> stuck, string owner)
     {
         var roles = _model.Checks.Where(c => c is { Kind: CheckKind.Role, Resource.IsDisabled: false }
@@ -146,7 +167,9 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             $"A node takes over once {Finding.And(roles)} passes there.") { Forecast = Forecast.FollowsRole };
     }
 
-    /// <summary>The operator's settings that rule a failover out, and for which the scheduler has no plain words.
+    /// <summary>
+    /// Returns a setting or node state that rules out a failover, or null. The scheduler's explanation would not state
+    /// these clearly.
     /// </summary>
     private Finding? Obstacle(string owner)
     {
@@ -185,7 +208,9 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         return null;
     }
 
-    /// <summary>The command that removes one obstacle of resources that would not start on another node.</summary>
+    /// <summary>
+    /// Returns a command that removes one reason why these resources would not start on another node.
+    /// </summary>
     private string Release(List<ResourceView> stuck, string owner)
     {
         if (_model.FailedChecks.FirstOrDefault(c => c.Node != owner) is ({ } node, var check))
@@ -208,8 +233,9 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
     }
 
     /// <summary>
-    /// Why a floating IP has failed for good on a node, such as a link without a carrier. Null: it has not, or the
-    /// message may come from another program, which not every reader of the first line may see.
+    /// Returns why a floating IP has failed permanently on a node, such as a link without carrier. Returns null if it
+    /// has not, or if the message may come from another program, because not everyone who sees the status line may see
+    /// that.
     /// </summary>
     private string? LastingFailure(string resource, string node)
     {
@@ -225,7 +251,9 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             .MaxBy(static f => f.CallId)?.ExitReason;
     }
 
-    /// <summary>Each resource's reason: one is often stuck only because another is.</summary>
+    /// <summary>
+    /// Explains each stuck resource separately, because one is often stuck only as a result of another.
+    /// </summary>
     private string Why(Placement after, List<ResourceView> stuck, string owner) =>
         string.Join(' ', stuck.Take(MaxReasons).Select(r =>
         {

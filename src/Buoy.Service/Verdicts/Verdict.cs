@@ -12,8 +12,8 @@ public enum ServiceState
 }
 
 /// <summary>
-/// The one answer to whether clients are served and whether a failover would work. Status, metrics, console, drill and
-/// check only print it. verdict.md, "Claims", says what evidence each claim needs.
+/// Decides whether clients are served and whether a failover would work. The status, metrics, console, drill and check
+/// only print this result. verdict.md, "Claims", says what evidence each claim needs.
 /// </summary>
 public sealed class Verdict
 {
@@ -40,16 +40,18 @@ public sealed class Verdict
 
     public ServiceState State { get; }
 
-    /// <summary>Null: evidence is missing, and no failure was seen.</summary>
+    /// <summary>True or false if there is evidence. Null if evidence is missing but no failure was seen.</summary>
     public bool? Served { get; }
 
     /// <inheritdoc cref="Served"/>
     public bool? FailoverReady { get; }
 
-    /// <summary>The causes of an outage or of a missing node first, and then the worst.</summary>
+    /// <summary>
+    /// The problems, most severe first. During an outage or while a node is offline, the causes precede all others.
+    /// </summary>
     public IReadOnlyList<Finding> Problems { get; }
 
-    /// <summary>Why nothing is known of real clients; null: something is.</summary>
+    /// <summary>Why nothing is known about real clients, or null if their traffic has been measured.</summary>
     public string? Unmeasured
     {
         get
@@ -63,12 +65,13 @@ public sealed class Verdict
         }
     }
 
-    /// <summary>The first line of the status, after its first word.</summary>
+    /// <summary>The first line of the status, without the leading state such as "OK".</summary>
     public string Headline
     {
         get
         {
-            // A node that is cut off cannot tell that from the death of the others, so it still raises the alarm.
+            // A node that is cut off cannot distinguish that from a failure of the others, so it still raises the
+            // alarm.
             string absent = Finding.And(_o.View.Nodes.Where(static n => !n.Online).Select(static n => n.Name));
             bool hasClients = _o.ActiveNames.Count > 0 && _o.Clients.AreServed && !_o.ActiveImpairments.Any();
             bool mayBeCutOff = absent != "" && !hasClients && (Served == false || !_o.Facts.Membership.Quorate);
@@ -87,7 +90,10 @@ public sealed class Verdict
 
     private bool HasAddresses => _o.Resources.Any(ClusterOverview.IsAddress);
 
-    /// <summary>A node that is banned on purpose still counts as able, as long as another one takes over.</summary>
+    /// <summary>
+    /// Whether a node could take over. A node that is banned on purpose still counts, as long as another one would take
+    /// over.
+    /// </summary>
     public bool CanTakeOver(NodeView node)
     {
         bool isAvailable = node is { Online: true, Standby: false, Maintenance: false, Pending: false }
@@ -98,7 +104,9 @@ public sealed class Verdict
         return isAvailable && !isImpaired && !leavesNodeAlone;
     }
 
-    /// <summary>A stopped check keeps its last result, whatever the service does.</summary>
+    /// <summary>
+    /// Whether a resource says nothing about the service. That includes a stopped check, which keeps its last result.
+    /// </summary>
     private static bool WatchesNothing(CibPrimitive p) =>
         p.IsFloatingIp || p.Type == "Notify" || p is { IsCheck: true, IsDisabled: true };
 
@@ -151,14 +159,16 @@ public sealed class Verdict
             return false;
         }
 
-        // A probe cannot tell whether its fault would follow the floating IP.
+        // A failing probe does not show whether the fault would move with the floating IP.
         bool lacksEvidence = AreStandbysImpaired()
             || found.Exists(static f => f.DeniesFailover || f.Reason is Reason.ProbeFails or Reason.ProbeUnusable)
             || _o.Takeover.Any(static t => t.Forecast is Forecast.Unproved or Forecast.FollowsRole);
         return lacksEvidence ? null : true;
     }
 
-    /// <summary>It stands last, because scripts read the words before it.</summary>
+    /// <summary>
+    /// Returns the cause for the headline. It comes last there, because scripts parse the text before it.
+    /// </summary>
     private string MainCause()
     {
         bool ExplainsService(Finding f) => Served != true && (f.IsCause || f.Impact > Impact.None);
@@ -167,7 +177,7 @@ public sealed class Verdict
             return "";
         }
 
-        // A forecast's title only repeats the claim. Nagios takes what follows a bar for performance data.
+        // A forecast's title would only repeat the headline. Nagios treats text after a "|" as performance data.
         bool isInText = cause.Text != "" && (cause.Title == "" || _o.Takeover.Contains(cause));
         string text = isInText ? cause.Text.Split(". ")[0].TrimEnd('.') : cause.Title;
         return $"; cause: {Finding.Plain(text).Replace('|', '/')}";
@@ -190,7 +200,8 @@ public sealed class Verdict
             return $"some clients may not be served; active: {Finding.And(_o.ActiveNames)}";
         }
 
-        // Beside a shared address, a node can have only a return address, or no BGP session.
+        // With a shared floating IP, an active node may still not serve: it may have only a return address, or no BGP
+        // session.
         var serving = _o.ActiveNames.Where(name => _o.Shared.Count == 0
             || _o.Active.Any(n => n.Name == name && n.Serves)).ToList();
         return $"clients are served by {Finding.And(serving.Count > 0 ? serving : _o.ActiveNames)}, {FailoverClaim()}"
@@ -206,7 +217,7 @@ public sealed class Verdict
         _ => "and a failover would work",
     };
 
-    /// <summary>Each standby lacks something that another node has.</summary>
+    /// <summary>Whether every passive node has an impairment that some other node does not have.</summary>
     private bool AreStandbysImpaired()
     {
         var standbys = _o.View.Nodes.Where(n => n.Online && !_o.ActiveNames.Contains(n.Name)).ToList();

@@ -2,7 +2,7 @@ namespace Buoy.Shell.Agents;
 
 /// <summary>An option of the cluster, or an attribute that the cluster itself reads.</summary>
 /// <param name="Type">string, boolean, integer, time, percentage, select.</param>
-/// <param name="Values">What a select may be.</param>
+/// <param name="Values">The allowed values of an option of type select.</param>
 /// <param name="Source">The daemon of Pacemaker whose meta-data names it.</param>
 public sealed record ClusterOption(
     string Name, string Type, string Default, IReadOnlyList<string> Values, string Source, string Description);
@@ -108,16 +108,16 @@ public static class ClusterOptions
         meta|allow-unhealthy-nodes|boolean|false||Whether it may run on a node of bad health
         """;
 
-    /// <summary>Those of the cluster and of fence devices.</summary>
+    /// <summary>The options of the cluster and of fence devices.</summary>
     public static IReadOnlyList<ClusterOption> All { get; } = Read(Table);
 
-    /// <summary>The meta attributes of a primitive that a living cluster takes.</summary>
+    /// <summary>The meta attributes of a primitive that a running cluster accepts.</summary>
     public static IReadOnlyList<ClusterOption> OfPrimitives => Read(PrimitiveTable);
 
-    /// <summary>Those of crm_config.</summary>
+    /// <summary>The cluster properties, which belong in crm_config.</summary>
     public static IEnumerable<ClusterOption> Properties => All.Where(o => o.Source != "fenced");
 
-    /// <summary>The one of crm_config that has this name, or had it; null: there is none.</summary>
+    /// <summary>Returns the cluster property with this current or former name, or null if there is none.</summary>
     public static ClusterOption? Property(string name) =>
         Properties.FirstOrDefault(o => Cib.ClusterProperties.Names(name).Contains(o.Name));
 

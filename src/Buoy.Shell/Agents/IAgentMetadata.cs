@@ -3,7 +3,7 @@ using Buoy.Cib;
 
 namespace Buoy.Shell.Agents;
 
-/// <summary>Where the shell learns which parameters and actions an agent has.</summary>
+/// <summary>Supplies the shell with the parameters and actions of agents.</summary>
 public interface IAgentMetadata
 {
     /// <summary>The agent's meta-data document (OCF resource agent API), or null where there is no such
@@ -43,10 +43,10 @@ public sealed class AgentDescription
     public sealed record Parameter(string Name, bool Required, string Type, string? Default, string ShortDescription,
         string LongDescription, bool Unique);
 
-    /// <summary>One action with the values it advises.</summary>
+    /// <summary>One action, with the values that the agent recommends.</summary>
     public sealed record AgentAction(string Name, string? Timeout, string? Interval, string? Role, string? Depth);
 
-    /// <summary>Reads a meta-data document; null where it is not one.</summary>
+    /// <summary>Parses a meta-data document. Returns null if the text is not one.</summary>
     public static AgentDescription? Parse(string? xml)
     {
         if (string.IsNullOrWhiteSpace(xml))

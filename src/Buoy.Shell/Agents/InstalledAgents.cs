@@ -6,18 +6,20 @@ using Buoy.Catalog;
 namespace Buoy.Shell.Agents;
 
 /// <summary>
-/// The agents of this machine: the built-in ones (<see cref="BuiltInAgents"/>) and the scripts under OCF_ROOT
-/// (/usr/lib/ocf), which are asked with <c>meta-data</c>; answers are kept.
+/// The agents on this machine: the built-in ones (<see cref="BuiltInAgents"/>) and the scripts under OCF_ROOT
+/// (/usr/lib/ocf). The result of a script's <c>meta-data</c> action is cached.
 /// </summary>
 public sealed class InstalledAgents : IAgentMetadata
 {
-    // As for the executor's meta-data: a busy machine is no reason to say that there is no such agent.
+    // The limit is generous, as in the executor, so that an agent on a busy machine is not reported as missing.
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<string, string?> _known = [];
     private readonly string _root;
 
-    /// <param name="root">Folder that has resource.d; default OCF_ROOT or /usr/lib/ocf.</param>
+    /// <param name="root">
+    /// The directory that contains resource.d. The default is OCF_ROOT, or else /usr/lib/ocf.
+    /// </param>
     public InstalledAgents(string? root = null) =>
         _root = root ?? (Environment.GetEnvironmentVariable("OCF_ROOT") is { Length: > 0 } r ? r : "/usr/lib/ocf");
 
@@ -29,7 +31,7 @@ public sealed class InstalledAgents : IAgentMetadata
     public string? MetaData(string name) => _known.GetOrAdd(
         name, n => BuiltInAgents.Find(n)?.MetaData() ?? SystemAgents.MetaData(n) ?? Ask(n));
 
-    /// <summary>The kinds of agents that this machine has.</summary>
+    /// <summary>The agent classes available on this machine.</summary>
     public IReadOnlyList<string> Standards { get; } =
         ["ocf", "lsb", "service", .. SystemAgents.HasSystemd ? ["systemd"] : Array.Empty<string>(), "stonith"];
 
@@ -48,7 +50,8 @@ public sealed class InstalledAgents : IAgentMetadata
     }
 
     /// <summary>
-    /// Class, provider and type of a name as a user writes it; a bare type is looked for among the providers.
+    /// Splits an agent name as the user wrote it into class, provider and type. For a bare type, the providers are
+    /// searched.
     /// </summary>
     public (string Class, string? Provider, string Type) Resolve(string name)
     {
@@ -90,9 +93,9 @@ public sealed class InstalledAgents : IAgentMetadata
             .Where(f => !f.StartsWith('.'));
     }
 
-    /// <summary>Runs an agent's action here and now, past the cluster.</summary>
+    /// <summary>Runs an agent's action directly on this machine, bypassing the cluster.</summary>
     /// <param name="agent">CLASS:[PROVIDER:]TYPE.</param>
-    /// <param name="rsc">The resource's name; null where none is meant.</param>
+    /// <param name="rsc">The resource's name, or null if the action is not for a configured resource.</param>
     public AgentRunResult Run(
         string agent, string action, string? rsc, IReadOnlyDictionary<string, string> parameters, TimeSpan limit)
     {
@@ -142,7 +145,7 @@ public sealed class InstalledAgents : IAgentMetadata
         return Execute(start, Limit) is { Status: 0 } a ? a.Output : null;
     }
 
-    /// <summary>Runs a program; null where it cannot be started or does not end in time.</summary>
+    /// <summary>Runs a program. Returns null if it cannot be started or does not exit in time.</summary>
     internal static AgentRunResult? Execute(ProcessStartInfo start, TimeSpan limit)
     {
         start.RedirectStandardOutput = start.RedirectStandardError = true;
@@ -161,17 +164,17 @@ public sealed class InstalledAgents : IAgentMetadata
         }
         catch (Win32Exception)
         {
-            // Not executable: no agent then, as for the executor.
+            // A file that is not executable does not count as an agent, just as in the executor.
             return null;
         }
     }
 }
 
-/// <summary>What an agent answered.</summary>
-/// <param name="Status">Its exit status, as OCF numbers them.</param>
+/// <summary>The result of running an agent.</summary>
+/// <param name="Status">The OCF exit code.</param>
 public sealed record AgentRunResult(int Status, string Output, string Errors)
 {
-    /// <summary>The reason it gave (ocf-exit-reason); null where it gave none.</summary>
+    /// <summary>The agent's last ocf-exit-reason, or null if it printed none.</summary>
     public string? Reason => Errors.Split('\n').LastOrDefault(l => l.StartsWith("ocf-exit-reason:",
         StringComparison.Ordinal))?["ocf-exit-reason:".Length..];
 }

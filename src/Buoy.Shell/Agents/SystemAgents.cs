@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Buoy.Shell.Agents;
 
-/// <summary>What of the system itself can be a resource: init scripts, units of systemd, fence agents.</summary>
+/// <summary>The agents that are not OCF scripts: init scripts, systemd units and fence agents.</summary>
 internal static class SystemAgents
 {
     private static readonly string[] UnitDirectories =
@@ -16,7 +16,7 @@ internal static class SystemAgents
     /// <summary>Whether systemd runs this machine.</summary>
     public static bool HasSystemd { get; } = Directory.Exists("/run/systemd/system");
 
-    /// <summary>Names of a kind, sorted; empty for a kind that is not known.</summary>
+    /// <summary>Returns the sorted agent names of a class, or an empty list for an unknown class.</summary>
     public static IReadOnlyList<string> List(string cls) => cls switch
     {
         "lsb" => Scripts(),
@@ -28,7 +28,7 @@ internal static class SystemAgents
         _ => [],
     };
 
-    /// <summary>The program behind an agent; null where it has none of its own.</summary>
+    /// <summary>Returns the path of an agent's program, or null if it has no program of its own.</summary>
     public static string? Program(string cls, string type) => cls switch
     {
         "lsb" or "service" => Path.Combine("/etc/init.d", type),
@@ -36,7 +36,7 @@ internal static class SystemAgents
         _ => null,
     };
 
-    /// <summary>Meta-data of an agent that is not OCF's, or null.</summary>
+    /// <summary>Returns the meta-data of a non-OCF agent, or null if it is not available.</summary>
     public static string? MetaData(string name)
     {
         string[] parts = name.Split(':');
@@ -78,7 +78,9 @@ internal static class SystemAgents
             """;
     }
 
-    /// <summary>Fence devices of cluster-glue: its program stonith(8) names those that it can load.</summary>
+    /// <summary>
+    /// Lists the fence devices of cluster-glue, by asking its program stonith(8) which ones it can load.
+    /// </summary>
     private static string[] Plugins()
     {
         if (Program("stonith", PluginHost) is { } program

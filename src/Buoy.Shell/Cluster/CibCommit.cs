@@ -6,20 +6,20 @@ using Buoy.Shell.Configure;
 
 namespace Buoy.Shell.Cluster;
 
-/// <summary>Hands an edited configuration to the cluster, where others may have changed it since it was read.</summary>
+/// <summary>Commits an edited configuration to the cluster, which others may have changed since it was read.</summary>
 internal static class CibCommit
 {
     private const int MaxCount = 100;
 
     /// <summary>
-    /// The changes go as they are. Only where somebody else changed the same objects they are joined with his here,
-    /// until no other writer comes between. Throws <see cref="CibException"/> where the cluster refuses them.
+    /// Sends the changes as they are. If someone else has changed the same objects, merges the two sets of changes here
+    /// and retries until no other writer intervenes. Throws <see cref="CibException"/> if the cluster rejects them.
     /// </summary>
-    /// <param name="source">Where they go.</param>
-    /// <param name="read">What the edit began with.</param>
-    /// <param name="edited">What came of it.</param>
+    /// <param name="source">The CIB to commit to.</param>
+    /// <param name="read">The CIB before the edit.</param>
+    /// <param name="edited">The CIB after the edit.</param>
     /// <param name="client">The tool's name.</param>
-    /// <returns>What both changed: then nothing was done. Empty after success.</returns>
+    /// <returns>The conflicts, in which case nothing was committed. Empty on success.</returns>
     public static IReadOnlyList<string> Apply(ICibSource source, CibDocument read, CibDocument edited, string client)
     {
         CibDocument from = read, to = edited;
@@ -64,7 +64,7 @@ internal static class CibCommit
         List<string> both = [.. conflicts.Select(Describe).Distinct()];
         if (both.Count == 0)
         {
-            // What one side removed the other one may name.
+            // One side may refer to an object that the other side removed.
             HashSet<string> known = [.. now.Validate(), .. edited.Validate()];
             both = [.. joined.Validate().Where(p => !known.Contains(p))];
         }

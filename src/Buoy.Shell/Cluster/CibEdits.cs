@@ -10,10 +10,10 @@ public enum MemberRule
 {
     All,
 
-    /// <summary>Only the direct ones.</summary>
+    /// <summary>Only the direct members, as in crm_resource.</summary>
     CrmResource,
 
-    /// <summary>All, but the members of a group keep their roles.</summary>
+    /// <summary>All members, except that members of a group keep their target-role, as in crmsh.</summary>
     Crmsh,
 }
 
@@ -39,7 +39,9 @@ public sealed class CibEdits(ICibSource source, string client)
         rsc)?.Elements(SetName(kind))
         .Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
 
-    /// <summary>The members whose own meta attribute would win over a resource's, so a change covers them.</summary>
+    /// <summary>
+    /// Returns the members whose own meta attribute would override the resource's, so that a change must include them.
+    /// </summary>
     public static List<string> Overriding(CibDocument cib, string rsc, string name, MemberRule rule) =>
     [
         .. from member in Resource(cib, rsc)?.Descendants() ?? []
@@ -50,9 +52,11 @@ public sealed class CibEdits(ICibSource source, string client)
            select id,
     ];
 
-    /// <summary>Sets an attribute of a resource. Gives the ids of pair and set; the set's is null when the pair was
-    /// there before.</summary>
-    /// <param name="ids">Ids for the set and the pair, where others than the usual ones are wanted.</param>
+    /// <summary>
+    /// Sets an attribute of a resource. Returns the ids of the nvpair and its set. The set's id is null if the nvpair
+    /// already existed.
+    /// </summary>
+    /// <param name="ids">Ids to use for the set and the nvpair instead of the default ones.</param>
     public (string Pair, string? Set) SetAttribute(
         string rsc, string kind, string name, string value, (string? Set, string? Pair) ids = default)
     {
@@ -76,7 +80,7 @@ public sealed class CibEdits(ICibSource source, string client)
         return (id, set);
     }
 
-    /// <summary>Removes an attribute of a resource; gives its id, or null where it had none.</summary>
+    /// <summary>Removes an attribute of a resource. Returns the nvpair's id, or null if it was not set.</summary>
     public string? DeleteAttribute(string rsc, string kind, string name)
     {
         CibDocument cib = source.Query();
@@ -111,7 +115,7 @@ public sealed class CibEdits(ICibSource source, string client)
         Apply(new CibOperation(CibOperationKind.Modify, "nodes", Xml: CibText.Compact(change), AllowCreate: true));
     }
 
-    /// <summary>Removes a permanent node attribute; gives its id, or null.</summary>
+    /// <summary>Removes a permanent node attribute. Returns the nvpair's id, or null if it was not set.</summary>
     public string? DeleteNodeAttribute(string node, string name, bool utilization = false)
     {
         CibDocument cib = source.Query();
@@ -141,8 +145,10 @@ public sealed class CibEdits(ICibSource source, string client)
             p.NameAttribute == name)?.ValueAttribute;
     }
 
-    /// <summary>Sets (null: removes) transient attributes of a node: <c>status-ID-NAME</c>. Gives whether anything was
-    /// there to remove.</summary>
+    /// <summary>
+    /// Sets a transient node attribute (<c>status-ID-NAME</c>), or removes it if the value is null. Returns false only
+    /// if there was nothing to remove.
+    /// </summary>
     public bool SetTransient(string node, string name, string? value)
     {
         CibDocument cib = source.Query();
@@ -155,7 +161,7 @@ public sealed class CibEdits(ICibSource source, string client)
             && pairs.Select(static p => p.NameAttribute ?? "")
                 .Where(p => p.StartsWith(name + "#", StringComparison.Ordinal)).ToList() is { Count: > 0 } operations)
         {
-            // Failures are counted by operation. Who sets the resource's count means their sum.
+            // Failures are counted per operation, so setting the resource's count sets the sum of those counts.
             for (int i = 0; i < operations.Count; i++)
             {
                 SetTransient(node, operations[i], i == 0 ? value : "0");
@@ -216,9 +222,10 @@ public sealed class CibEdits(ICibSource source, string client)
         Apply(new CibOperation(CibOperationKind.Modify, section, Xml: CibText.Compact(change), AllowCreate: true));
     }
 
-    /// <summary>The location that crm_resource --move makes: cli-prefer-RSC. A ban of the same node is
-    /// lifted.</summary>
-    /// <param name="promoted">Whether it is about the promoted role alone.</param>
+    /// <summary>
+    /// Creates the constraint of crm_resource --move, cli-prefer-RSC, and removes a ban of the same node.
+    /// </summary>
+    /// <param name="promoted">Whether the constraint applies only to the Promoted role.</param>
     public void Prefer(string rsc, string node, DateTimeOffset? until, bool promoted = false)
     {
         string id = $"cli-prefer-{rsc}";
@@ -227,8 +234,8 @@ public sealed class CibEdits(ICibSource source, string client)
             ($"cli-prefer-rule-{rsc}", $"cli-prefer-expr-{rsc}", $"cli-prefer-lifetime-end-{rsc}"))], null, client);
     }
 
-    /// <summary>The location that crm_resource --ban makes: cli-ban-RSC-on-NODE.</summary>
-    /// <param name="promoted">Whether it is about the promoted role alone.</param>
+    /// <summary>Creates the constraint of crm_resource --ban, cli-ban-RSC-on-NODE.</summary>
+    /// <param name="promoted">Whether the constraint applies only to the Promoted role.</param>
     public void Ban(string rsc, string node, DateTimeOffset? until, bool promoted = false)
     {
         string id = $"cli-ban-{rsc}-on-{node}";
@@ -239,11 +246,11 @@ public sealed class CibEdits(ICibSource source, string client)
 
     public void Unban(string rsc, string node) => source.Apply([Drop($"cli-ban-{rsc}-on-{node}")], null, client);
 
-    /// <summary>Removes the constraints of move and ban; gives their ids.</summary>
-    /// <param name="rsc">Only those of this resource; null: of all.</param>
-    /// <param name="node">Only those of this node; null: all.</param>
-    /// <param name="force">Whether the preference goes also where it is for another node.</param>
-    /// <param name="expired">Only those whose lifetime ended before this; null: all.</param>
+    /// <summary>Removes the constraints created by move and ban, and returns their ids.</summary>
+    /// <param name="rsc">The resource whose constraints are removed, or null for all resources.</param>
+    /// <param name="node">The node whose constraints are removed, or null for all nodes.</param>
+    /// <param name="force">Whether cli-prefer-RSC is removed even if it names another node.</param>
+    /// <param name="expired">If set, only constraints whose lifetime had ended by this time are removed.</param>
     public IReadOnlyList<string> Clear(string? rsc, string? node, bool force = false, DateTimeOffset? expired = null)
     {
         CibDocument cib = source.Query();
@@ -301,7 +308,10 @@ public sealed class CibEdits(ICibSource source, string client)
         return new CibOperation(CibOperationKind.Create, "constraints", Xml: CibText.Compact(e));
     }
 
-    /// <summary>A node's element. Throws (105 as Pacemaker's tools) where there is none of the name or id.</summary>
+    /// <summary>
+    /// Returns the element of the node with this name or id. If there is none, throws with exit code 105, as
+    /// Pacemaker's tools do.
+    /// </summary>
     public static XElement Node(CibDocument cib, string name) =>
         cib.Section("nodes")?.Elements("node").FirstOrDefault(n => n.NodeName == name
             || n.Id == name)
@@ -309,7 +319,9 @@ public sealed class CibEdits(ICibSource source, string client)
                 name.Equals(n.NodeName, StringComparison.OrdinalIgnoreCase))
             ?? throw new CibException(105, $"Could not map name={name} to a UUID");
 
-    /// <summary>An ISO 8601 duration (P1DT2H, PT5M) after a time; null where the text is none.</summary>
+    /// <summary>
+    /// Adds an ISO 8601 duration (P1DT2H, PT5M) to a time. Returns null if the text is not a duration.
+    /// </summary>
     public static DateTimeOffset? After(DateTimeOffset now, string duration)
     {
         try

@@ -7,13 +7,16 @@ using Buoy.Service.Verdicts;
 
 namespace Buoy.Shell.Cluster;
 
-/// <summary>What <c>--wait</c> does. Throws <see cref="CibException"/>.</summary>
+/// <summary>Implements <c>--wait</c>. Throws <see cref="CibException"/>.</summary>
 internal static class ClusterWait
 {
-    /// <summary>A long preempt-delay, or a script that hangs, must not hold up every other command.</summary>
+    /// <summary>
+    /// The wait for a failback is limited, because a long preempt-delay or a hanging script must not block every
+    /// command.
+    /// </summary>
     private const int FailbackSeconds = 30, PollMs = 250;
 
-    /// <summary>Returns when nothing moves any more, with a warning for each failback that still waits.</summary>
+    /// <summary>Waits until the cluster is idle. Returns a warning for each failback that is still pending.</summary>
     public static List<string> UntilSettled(ControlConnection daemon, double seconds, bool awaitsFailback = true)
     {
         var clock = Stopwatch.StartNew();
@@ -28,7 +31,7 @@ internal static class ClusterWait
 
         if (pending.Count == 0)
         {
-            // The end of a node's wait begins the move.
+            // The failback starts when a node's delay ends, so wait for that move too.
             AwaitIdle();
         }
 
@@ -57,7 +60,9 @@ internal static class ClusterWait
             PlacementFacts.Of(cib.Root, DateTimeOffset.Now, LocalFacts.Readers.Patterns), LocalFacts.ModelOf(cib));
     });
 
-    /// <summary>The wait itself succeeds also if an ACL hides the CIB, or the scheduler fails on it.</summary>
+    /// <summary>
+    /// Returns an empty list if an ACL hides the CIB or the scheduler fails on it, so that the wait still succeeds.
+    /// </summary>
     private static List<string> IfReadable(ControlConnection daemon, Func<List<string>> read)
     {
         List<string> found = [];

@@ -6,16 +6,16 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Cluster;
 
-/// <summary>The constraints that bear on a resource, as <c>crm_resource --constraints</c> tells them.</summary>
-/// <param name="recursive">Whether the constraints of what is placed with it are told as deep as they go.</param>
+/// <summary>Lists the constraints that affect a resource, as <c>crm_resource --constraints</c> does.</summary>
+/// <param name="recursive">Whether the constraints of colocated resources are listed too, to any depth.</param>
 internal sealed class ConstraintReport(CibDocument cib, IStatusView view, bool recursive)
 {
     private sealed record Location(string Node, string Score, string Id, XElement Element);
 
-    /// <summary>Lines, indented as a tree.</summary>
+    /// <summary>Returns the report as lines, indented as a tree.</summary>
     public IEnumerable<string> Text(string rsc) => Text(rsc, "", "", [rsc]);
 
-    /// <summary>The same as elements, without the tree.</summary>
+    /// <summary>Returns the report as a flat list of XML elements.</summary>
     public IEnumerable<XElement> Elements(string rsc)
     {
         IEnumerable<XElement> own = Locations(rsc).Select(l => new XElement("rsc_location",
@@ -42,7 +42,7 @@ internal sealed class ConstraintReport(CibDocument cib, IStatusView view, bool r
             }
         }
 
-        // Towards what it is placed with its locations count; towards what is placed with it they do not.
+        // Keep following colocations in the direction by which this resource was reached, and do not turn back.
         if (from != "with-rsc")
         {
             foreach (string line in Side(rsc, "with-rsc", "rsc", $"Resources colocated with {rsc}:", indent, seen))

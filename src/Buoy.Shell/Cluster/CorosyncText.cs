@@ -1,11 +1,13 @@
 namespace Buoy.Shell.Cluster;
 
-/// <summary>corosync.conf as lines that can be changed. Comments and layout stay as people wrote them.</summary>
+/// <summary>Edits corosync.conf line by line, preserving its comments and layout.</summary>
 internal sealed class CorosyncText(string text)
 {
     private readonly List<Line> _lines = [.. text.TrimEnd('\n').Split('\n').Select(l => new Line(l))];
 
-    /// <summary>A line keeps its identity while others come and go.</summary>
+    /// <summary>
+    /// One line of the file. It is a class so that references stay valid while other lines are added and removed.
+    /// </summary>
     internal sealed class Line(string text)
     {
         public string Text { get; set; } = text;
@@ -17,7 +19,9 @@ internal sealed class CorosyncText(string text)
         public string Value => Text.Split(':', 2)[^1].Trim();
     }
 
-    /// <param name="Path">Its name after those around it: <c>nodelist.node</c>.</param>
+    /// <param name="Path">
+    /// The section's name, prefixed with those of the enclosing sections, such as <c>nodelist.node</c>.
+    /// </param>
     internal sealed record Section(string Path, Line Begin, Line End, List<Line> Values)
     {
         public string? this[string key] => Values.FindLast(v => v.Key == key)?.Value;
@@ -52,7 +56,7 @@ internal sealed class CorosyncText(string text)
         return found;
     }
 
-    /// <param name="value">Null takes the key out.</param>
+    /// <param name="value">The new value, or null to remove the key.</param>
     public void Set(Section section, string key, string? value)
     {
         if (value is null)

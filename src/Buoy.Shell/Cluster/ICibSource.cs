@@ -11,13 +11,17 @@ public interface ICibSource
     /// <summary>False for a file.</summary>
     bool IsLive { get; }
 
-    /// <summary>The CIB as it is now. Throws <see cref="CibException"/>, 102 where no cluster runs.</summary>
-    /// <param name="user">With whose rights; null: the caller's own.</param>
+    /// <summary>
+    /// Returns the current CIB. Throws <see cref="CibException"/>, with status 102 if no cluster is running.
+    /// </summary>
+    /// <param name="user">The user whose permissions apply, or null for the caller.</param>
     CibDocument Query(string? user = null);
 
-    /// <summary>Carries out operations. Throws <see cref="CibException"/>: 103 when the CIB's admin_epoch.epoch is not
-    /// the expected one any more.</summary>
-    /// <param name="user">With whose rights; null: the caller's own.</param>
+    /// <summary>
+    /// Applies operations to the CIB. Throws <see cref="CibException"/>, with status 103 if the CIB's admin_epoch.epoch
+    /// is no longer the expected one.
+    /// </summary>
+    /// <param name="user">The user whose permissions apply, or null for the caller.</param>
     void Apply(IReadOnlyList<CibOperation> operations, CibVersion? expect, string client, string? user = null);
 }
 
@@ -90,8 +94,8 @@ public sealed class FileCibSource(string path) : ICibSource
     }
 
     /// <summary>
-    /// pcs reads the result through a descriptor that it holds open, so the file must stay the same file. It grows
-    /// first: a full disk then leaves the old content whole.
+    /// Overwrites the file in place, because pcs reads the result through a descriptor that it keeps open. The file is
+    /// extended first, so that a full disk leaves the old content intact.
     /// </summary>
     private void WriteInPlace(byte[] content)
     {
@@ -137,15 +141,15 @@ public sealed class LiveCibSource(ControlConnection connection) : ICibSource
     }
 }
 
-/// <summary>The daemon of this node; connected at the first call.</summary>
-/// <param name="socket">Null: where the daemon of this node listens.</param>
-/// <param name="patience">Longest wait for an answer; zero: for ever.</param>
+/// <summary>A connection to this node's daemon. It is opened on the first call.</summary>
+/// <param name="socket">The path of the control socket, or null for the default.</param>
+/// <param name="patience">How long to wait for a response. Zero means no limit.</param>
 public sealed class ControlConnection(string? socket, TimeSpan patience = default) : IDisposable
 {
     private ControlClient? _client;
     private string? _warned;
 
-    /// <summary>An error's message; for a missing daemon, also what to do about it.</summary>
+    /// <summary>Returns an error's message. If the daemon is not running, the message includes what to do.</summary>
     public static string Explain(CibException e)
     {
         if (e.Status == ControlStatus.NotConnected)
@@ -156,11 +160,12 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
         return e.Message;
     }
 
-    /// <summary>Whether a daemon answers.</summary>
+    /// <summary>Whether the daemon can be reached.</summary>
     public bool IsUp => (_client ??= ControlClient.TryConnect(socket, patience)) is not null;
 
-    /// <summary>Calls a command and gives its output. Throws <see cref="CibException"/> with the daemon's status and
-    /// words.</summary>
+    /// <summary>
+    /// Calls a command and returns its output. Throws <see cref="CibException"/> with the daemon's status and message.
+    /// </summary>
     public string Call(string command, string? body = null, params (string Name, string Value)[] arguments)
     {
         if (!IsUp)
@@ -171,7 +176,7 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
         ControlResponse r = _client!.Call(command, body, arguments);
         if (r is { Status: ControlStatus.Ok, Error.Length: > 0 } && r.Error != _warned)
         {
-            // One command line can make several changes.
+            // One command line can make several changes, so the same warning is printed only once.
             _warned = r.Error;
             Console.Error.Write($"WARNING: {r.Error}\n");
         }
@@ -185,8 +190,8 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
     }
 
     /// <summary>
-    /// Calls a command that is asked beside what the user wants to know. Null where the daemon does not know it: while
-    /// nodes are upgraded one by one, it may be older than the tool.
+    /// Calls a command whose result is optional. Returns null if the daemon does not know the command, because during a
+    /// rolling upgrade the daemon may be older than the tool.
     /// </summary>
     public string? CallIfKnown(string command)
     {
@@ -200,7 +205,7 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
         }
     }
 
-    /// <summary>The ring and quorum.</summary>
+    /// <summary>Returns the daemon's report on membership and quorum.</summary>
     public MembershipReport Membership() =>
         JsonSerializer.Deserialize(Call(ControlCommand.Membership), ControlJson.Default.MembershipReport)
             ?? throw new CibException(ControlStatus.Error, "the daemon's membership report is empty");

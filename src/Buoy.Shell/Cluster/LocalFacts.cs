@@ -7,7 +7,7 @@ using Buoy.Service.Verdicts;
 
 namespace Buoy.Shell.Cluster;
 
-/// <summary>Collects on this node what the verdict is made from.</summary>
+/// <summary>Collects the inputs of the <see cref="Verdict"/> on this node.</summary>
 public static class LocalFacts
 {
     public static NodeReaders Readers { get; } = new(PosixRegex.Match, ScriptFiles.TryText);

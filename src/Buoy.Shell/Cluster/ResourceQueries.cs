@@ -8,7 +8,7 @@ using Buoy.Shell.Status;
 namespace Buoy.Shell.Cluster;
 
 /// <summary>
-/// Answers about resources in crm_resource(8)'s words; the tool and the shell's resource level share them.
+/// Queries about resources, with the output of crm_resource(8). That tool and the shell's resource level share them.
 /// </summary>
 public static class ResourceQueries
 {
@@ -29,8 +29,8 @@ public static class ResourceQueries
         + $"\tThis will be the case even if {node} is the last node in the cluster\n";
 
     /// <summary>
-    /// Where a resource runs, and in the promoted role or not; instances of clones last first, as crm_resource names
-    /// them.
+    /// Returns the nodes on which a resource runs, and whether it is promoted there. Clone instances are listed in
+    /// reverse order, as crm_resource does.
     /// </summary>
     public static IReadOnlyList<(string Node, bool Promoted)> Places(IStatusView view, string rsc)
     {
@@ -61,8 +61,8 @@ public static class ResourceQueries
             or "master" or "bundle").Attribute("id")?.Value ?? rsc;
 
     /// <summary>
-    /// The value that counts for a resource: its own, its template's, for meta attributes also that of what it is in
-    /// and of rsc_defaults. Null where none is set.
+    /// Returns the effective value of a resource's attribute, or null if it is not set. It comes from the resource or
+    /// its template, and for a meta attribute also from its parents and from rsc_defaults.
     /// </summary>
     public static string? Effective(CibDocument cib, XElement element, string kind, string name)
     {
@@ -92,7 +92,7 @@ public static class ResourceQueries
 
     public static string Count(string count) => count == "1000000" ? "INFINITY" : count;
 
-    /// <summary>Recorded operations of resources that are known, narrowed by resource and node.</summary>
+    /// <summary>Returns the recorded operations of known resources, optionally filtered by resource and node.</summary>
     public static IEnumerable<(ResourceView Resource, OperationView Operation)> Operations(
         IStatusView view, string? rsc, string? node)
     {
@@ -117,7 +117,7 @@ public static class ResourceQueries
         }
     }
 
-    /// <summary>The constraints of a resource and of what it is placed with.</summary>
+    /// <summary>Prints the constraints of a resource and of the resources colocated with it.</summary>
     public static void Constraints(CibDocument cib, IStatusView view, string rsc, TextWriter output)
     {
         foreach (string line in new ConstraintReport(cib, view, recursive: true).Text(rsc))
@@ -127,7 +127,7 @@ public static class ResourceQueries
     }
 
     /// <summary>
-    /// set, show, delete of a resource's parameter, meta attribute or utilization. Gives the exit status.
+    /// Sets, shows or deletes a resource's parameter, meta attribute or utilization. Returns the exit status.
     /// </summary>
     public static int Value(ICibSource source, string kind, string rsc, string what, string name, string? value,
         TextWriter output, TextWriter error)
@@ -171,8 +171,8 @@ public static class ResourceQueries
     }
 
     /// <summary>
-    /// Sets how often a resource failed on a node. The cluster counts each operation on its own
-    /// (<c>fail-count-RSC#monitor_10000</c>): the first one gets the number, the others none.
+    /// Sets a resource's fail count on a node. The cluster counts per operation (<c>fail-count-RSC#monitor_10000</c>),
+    /// so the first operation gets the count and the others get 0.
     /// </summary>
     public static void SetFailCount(CibEdits edits, CibDocument cib, string node, string rsc, string count)
     {
@@ -191,7 +191,8 @@ public static class ResourceQueries
         }
     }
 
-    /// <summary>Names of a node's attributes that begin so, for the resource as a whole and for single operations.
+    /// <summary>
+    /// Returns the names of a node's attributes of the form PREFIX (for the whole resource) or PREFIX#OPERATION.
     /// </summary>
     private static List<string> FailAttributes(CibDocument cib, string node, string prefix)
     {
@@ -203,7 +204,10 @@ public static class ResourceQueries
             .Where(n => n == prefix || n.StartsWith(prefix + "#", StringComparison.Ordinal))];
     }
 
-    /// <summary>Where a ban without a node applies. Of a promotable clone the one promoted instance is meant.</summary>
+    /// <summary>
+    /// Returns the nodes to which a ban without a node applies. For a clone with exactly one promoted instance, that is
+    /// the instance's node.
+    /// </summary>
     public static List<string> NodesToLeave(IStatusView view, string rsc)
     {
         var places = Places(view, rsc);

@@ -8,7 +8,7 @@ public static partial class ScriptFiles
 {
     private const int MaxScript = 1 << 20;
 
-    /// <summary>A command with the scripts that it names, without their comment lines.</summary>
+    /// <summary>Returns a command followed by the scripts that it names, without their comment lines.</summary>
     public static string Text(string command, string? directory) =>
         string.Join('\n', Lines(command, "", directory, []).Select(static l => l.Text));
 
@@ -44,11 +44,13 @@ public static partial class ScriptFiles
             ];
     }
 
-    /// <param name="directory">Where a copy from another machine may lie. Null: nowhere.</param>
+    /// <param name="directory">A directory that may contain a copy of the file from another machine, or null.</param>
     public static string? Locate(string path, string? directory) => Array.Find<string>(
         directory is null ? [path] : [path, Path.Join(directory, Path.GetFileName(path))], File.Exists);
 
-    /// <summary>Empty for a compiled program, for data, and for the system's own scripts.</summary>
+    /// <summary>
+    /// Returns a script's lines, or nothing for a compiled program, a data file or one of the system's own scripts.
+    /// </summary>
     private static string[] Script(string path, bool isProgram)
     {
         var file = File.ResolveLinkTarget(path, returnFinalTarget: true) as FileInfo ?? new FileInfo(path);

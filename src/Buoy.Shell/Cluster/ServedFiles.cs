@@ -2,27 +2,35 @@ using Buoy.Control;
 
 namespace Buoy.Shell.Cluster;
 
-/// <summary>Finds in the nodes' responses to a stage whose files have served clients. Pure.</summary>
+/// <summary>
+/// Works out which nodes' files have served clients, from their responses to the staging step of an apply. Does no I/O.
+/// </summary>
 internal sealed class ServedFiles(List<FileResponse> staged)
 {
     private readonly List<string> _serving = [.. staged.Select(static r => r.Use?.Serving).OfType<string>()];
 
-    /// <summary>A version of what is served now. Null: it is on no disk that the apply changes.</summary>
+    /// <summary>
+    /// The version of the files that are being served. Null if none of the nodes that the apply changes has them on
+    /// disk.
+    /// </summary>
     public string? Current => staged.Find(r => r.Version is not null && IsServing(r))?.Version;
 
-    /// <summary>That, or else a version that has served before.</summary>
+    /// <summary>The current version, or else one that has served clients before.</summary>
     public string? Latest => Current ?? staged.Find(r => r.Version is not null && HasServed(r))?.Version;
 
     /// <inheritdoc cref="FileResponse.Snapshot"/>
     public string? Snapshot => staged.Find(static r => r.Snapshot is not null)?.Snapshot;
 
-    /// <summary>A node with an edit that has never served.</summary>
+    /// <summary>The response of a node with edited files that have never served clients, or null.</summary>
     public FileResponse? Edited => staged.Find(r => r.Use?.Edited is not null && !HasServed(r));
 
     /// <summary>A node that has the served files on its disk.</summary>
     public string? Intact => staged.Find(IsServing)?.Node;
 
-    /// <summary>Beside an earlier release, or while nothing is started, any files count that show no edit.</summary>
+    /// <summary>
+    /// Whether a node's files on disk are the ones being served. If a node has an earlier release, or no balancer is
+    /// started, any files that show no edit count.
+    /// </summary>
     private bool IsServing(FileResponse r)
     {
         if (r.Use is { } use && _serving.Count > 0)

@@ -4,7 +4,9 @@ using Buoy.Shell.Tools;
 
 namespace Buoy.Shell.Cluster;
 
-/// <summary>A file of this node that the daemon reads. What goes wrong is a <see cref="CibException"/>.</summary>
+/// <summary>
+/// Reads and writes a local settings file of the daemon. Errors are thrown as <see cref="CibException"/>.
+/// </summary>
 internal static class SettingsFile
 {
     public static string Read(string path)
@@ -20,7 +22,8 @@ internal static class SettingsFile
     }
 
     /// <summary>
-    /// Replaces it whole, so that a daemon never reads a part. Its mode stays, and so does a link to it.
+    /// Replaces the file atomically, so that the daemon never reads a partial one. Its mode and any symlink to it are
+    /// kept.
     /// </summary>
     public static void Write(string path, string text)
     {

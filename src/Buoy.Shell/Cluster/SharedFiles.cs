@@ -10,8 +10,8 @@ namespace Buoy.Shell.Cluster;
 /// </summary>
 public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
 {
-    /// <summary>Prints how the other nodes differ from this one; true: they do not.</summary>
-    /// <param name="namesOnly">No content is shown.</param>
+    /// <summary>Prints how the other nodes' files differ from this node's. Returns true if they are the same.</summary>
+    /// <param name="namesOnly">If true, only the names of differing files are printed.</param>
     public bool Diff(FileRequest what, bool namesOnly = false)
     {
         var responses = Require(Call(FileCommand.Compare, Pack(FileCommand.Pack, what).Request));
@@ -36,7 +36,7 @@ public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
     /// <summary>Changes corosync.conf here, and on the other nodes if they had the same file. Then all load it.
     /// </summary>
     /// <param name="leaving">The id of a node that the change removes.</param>
-    /// <returns>False: the operator must copy and load it.</returns>
+    /// <returns>False if the operator must copy the file to the other nodes and reload it.</returns>
     public bool ChangeRingFile(string path, Action write, string? leaving = null)
     {
         var what = new FileRequest { File = path };

@@ -6,8 +6,8 @@ using Buoy.Shell.Language;
 namespace Buoy.Shell.Cluster;
 
 /// <summary>
-/// Changes to a copy of the cluster's state, to learn what the cluster would do then (crm help cibstatus). Nothing of
-/// it reaches the cluster.
+/// Edits a copy of the cluster's status, to simulate what the cluster would do (crm help cibstatus). The real cluster
+/// is not affected.
 /// </summary>
 /// <param name="cib">The copy that is changed.</param>
 internal sealed class StatusEdits(CibDocument cib)
@@ -22,7 +22,7 @@ internal sealed class StatusEdits(CibDocument cib)
 
     private XElement Status => cib.Section("status")!;
 
-    /// <summary>Makes a node a member, gone in good order, or lost. Null, or what is wrong.</summary>
+    /// <summary>Sets a node to online, offline or unclean. Returns the error message, or null on success.</summary>
     public string? Node(string name, string state)
     {
         if (cib.Nodes().All(n => n.Uname != name))
@@ -44,10 +44,12 @@ internal sealed class StatusEdits(CibDocument cib)
         return null;
     }
 
-    /// <summary>Whether the partition has quorum.</summary>
+    /// <summary>Sets whether the partition has quorum.</summary>
     public void Quorum(bool has) => cib.Edit(root => root.SetAttributeValue("have-quorum", has ? "1" : "0"));
 
-    /// <summary>Grants, revokes, activates a ticket or puts it in standby. Null, or what is wrong.</summary>
+    /// <summary>
+    /// Grants, revokes or activates a ticket, or puts it in standby. Returns the error message, or null on success.
+    /// </summary>
     public string? Ticket(string id, string command)
     {
         (string Name, string Value)? to = command switch
@@ -69,7 +71,8 @@ internal sealed class StatusEdits(CibDocument cib)
     }
 
     /// <summary>
-    /// An operation's result: OPERATION RSC, then exit code, state and node in any order. Null, or what is wrong.
+    /// Sets an operation's result. The further arguments are the exit code, state and node, in any order. Returns the
+    /// error message, or null on success.
     /// </summary>
     public string? Operation(string operation, string rsc, IEnumerable<string> more)
     {

@@ -5,12 +5,14 @@ using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Configure;
 
-/// <summary>Typing errors in resources of the built-in agents, which the cluster would take without a word.</summary>
+/// <summary>Warns of typos in resources of the built-in agents, which the cluster would accept silently.</summary>
 public static class BuiltInWarnings
 {
     private static readonly string[] Interpreters = ["sh", "bash", "python3", "perl"];
 
-    /// <summary>For <c>crm resource param</c>, which stores any name. <c>crm configure</c> refuses an unknown one.
+    /// <summary>
+    /// Warns of an unknown parameter. This is for <c>crm resource param</c>, which stores any name, whereas <c>crm
+    /// configure</c> rejects an unknown one.
     /// </summary>
     public static IEnumerable<string> OfParameter(CibPrimitive resource, string name)
     {
@@ -20,7 +22,9 @@ public static class BuiltInWarnings
         }
     }
 
-    /// <summary>Null: the agent has this parameter, or is not built in.</summary>
+    /// <summary>
+    /// Returns advice for an unknown parameter, or null if the agent has the parameter or is not built in.
+    /// </summary>
     public static string? AdviceIfUnknown(CibPrimitive resource, string name)
     {
         if (BuiltInAgents.Find($"{resource.Class}:{resource.Provider}:{resource.Type}") is not { } agent)
@@ -37,7 +41,10 @@ public static class BuiltInWarnings
         return $"{NameSuggestions.DidYouMean(name, names)} crm ra info {agent.Name} lists the parameters".TrimStart();
     }
 
-    /// <summary>A check's script that is missing, or a mark that names no floating IP.</summary>
+    /// <summary>
+    /// Warns if a check's script is missing, its <c>service-of</c> names no floating IP, or its <c>check-kind</c> is
+    /// invalid or has no effect.
+    /// </summary>
     public static IEnumerable<string> OfCheck(CibResources resources, CibPrimitive check)
     {
         if (!check.IsCheck)
@@ -75,7 +82,9 @@ public static class BuiltInWarnings
         }
     }
 
-    /// <summary>The shell would change any other word before it looks for the file.</summary>
+    /// <summary>
+    /// Whether a word is an absolute path without special characters, which the shell would use unchanged.
+    /// </summary>
     private static bool IsPlainPath(string word) =>
         word.StartsWith('/') && word.All(static c => char.IsLetterOrDigit(c) || "/._-+@".Contains(c));
 }

@@ -10,13 +10,13 @@ using Buoy.Shell.Status;
 namespace Buoy.Shell.Configure;
 
 /// <summary>
-/// What crm_verify finds in a configuration that is sound in structure but cannot be meant. Each line begins with
-/// whence it comes and is an error or a warning.
+/// The checks of crm_verify for a configuration that is structurally valid but makes no sense. Each line starts with
+/// its origin in parentheses, and is an error or a warning.
 /// </summary>
 /// <param name="cib">The configuration.</param>
 /// <param name="withState">
-/// Judge also what only a cluster with a state can come to: operations, and nodes to be fenced. crmsh hands over
-/// configurations without state.
+/// Whether to include the checks that need the cluster's status: operations, and nodes to be fenced. crmsh passes
+/// configurations without a status.
 /// </param>
 internal sealed class ClusterChecks(CibDocument cib, bool withState)
 {
@@ -25,7 +25,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
     private readonly List<string> _found = [];
 
-    /// <summary>The cluster as it is; where the CIB has no state, no node is online.</summary>
+    /// <summary>The cluster's status. If the CIB has none, no node is online.</summary>
     private readonly Lazy<ClusterStatus> _status = new(() => ClusterStatus.Unpack(cib.Root, DateTimeOffset.Now));
 
     private readonly Lazy<IdIndex> _ids = new(() =>
@@ -111,7 +111,8 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
     }
 
     /// <summary>
-    /// Nodes that are lost or were never seen: with fencing, they are the first thing to be dealt with.
+    /// Reports nodes that are lost or were never seen. With fencing on, the cluster must fence them before anything
+    /// else.
     /// </summary>
     private void Unclean()
     {
@@ -137,7 +138,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         }
     }
 
-    /// <summary>What runs although nobody configured it (any more).</summary>
+    /// <summary>Reports resources that run although they are not configured.</summary>
     private void Orphans()
     {
         if (withState)
@@ -152,7 +153,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         }
     }
 
-    /// <summary>Devices that let nodes in, where nothing fences.</summary>
+    /// <summary>Warns if a device provides unfencing although fencing is disabled.</summary>
     private void Unfencing()
     {
         List<XElement> all = [.. cib.Section("resources")?.Descendants("primitive") ?? []];

@@ -8,8 +8,8 @@ using Buoy.Shell.Status;
 namespace Buoy.Shell.Configure;
 
 /// <summary>
-/// What crmsh and crm_verify check of a configuration beyond its structure. Warnings let a commit through; errors need
-/// force.
+/// The checks that crmsh and crm_verify make on a configuration beyond its structure. Warnings allow a commit, but
+/// errors require force.
 /// </summary>
 internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agents, Messages messages)
 {
@@ -30,7 +30,9 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
 
     private static readonly HashSet<string> Roles = ["Started", "Stopped", "Master", "Slave", "Promoted", "Unpromoted"];
 
-    /// <summary>What every fence device may have beside its own parameters: the cluster reads it.</summary>
+    /// <summary>
+    /// The parameters that every fence device may have in addition to its own. The cluster itself reads them.
+    /// </summary>
     private static readonly HashSet<string> FencerParameters =
         [.. ClusterOptions.All.Where(o => o.Source == "fenced").Select(o => o.Name), "priority", "stonith-timeout",
             "provides"];
@@ -41,7 +43,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
     private readonly Lazy<IdIndex> _ids = new(() =>
         new IdIndex(cib.Section("configuration") ?? new XElement("configuration"), changes: false));
 
-    /// <summary>What crm_verify says of the whole.</summary>
+    /// <summary>Runs crm_verify's checks on the whole configuration. Returns true if they find nothing.</summary>
     public bool CheckWhole()
     {
         IReadOnlyList<string> problems = new ClusterChecks(cib, withState: false).Find();
@@ -90,13 +92,16 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         return good & CheckUnique(ids);
     }
 
-    /// <summary>Every agent may have it.</summary>
+    /// <summary>Whether a parameter is allowed for every agent.</summary>
     public static bool IsCommonParameter(string name) => name is "OCF_CHECK_LEVEL" or "trace_ra" or "trace_file";
 
     /// <summary>
-    /// Values that an agent wants for one resource alone, whoever gave them: the resource or its template.
+    /// Checks that no two resources share the value of a parameter that the agent declares unique. The value may come
+    /// from the resource or its template.
     /// </summary>
-    /// <param name="looked">Ids of those that are looked at; another one's value counts, but is no news.</param>
+    /// <param name="looked">
+    /// The ids of the resources being checked. A duplicate is reported only if it involves one of them.
+    /// </param>
     private bool CheckUnique(HashSet<string> looked)
     {
         List<XElement> all = [.. cib.Section("resources")?.Descendants("primitive") ?? []];
@@ -274,7 +279,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
 
     private void Timeout(string id, string op, string? given, string? standard, string? advised)
     {
-        // What is no time is no time-out either.
+        // A timeout that cannot be parsed counts as too short.
         if (CibTime.Milliseconds(advised) is not { } min || (given ?? standard) is not { } text
             || (CibTime.Milliseconds(text) ?? -1) >= min)
         {

@@ -3,11 +3,13 @@ using Buoy.Cib;
 
 namespace Buoy.Shell.Configure;
 
-/// <summary>Changes that take several commands.</summary>
+/// <summary>The commands of <c>crm assist</c>, each of which combines several configuration changes.</summary>
 public sealed partial class ConfigureSession
 {
-    /// <summary>Resources that are together where that can be, and do not depend on each other: a set that is not
-    /// sequential beside a resource that does nothing.</summary>
+    /// <summary>
+    /// Colocates resources where possible, without making them depend on each other. This uses a non-sequential set
+    /// that is colocated with a Dummy resource.
+    /// </summary>
     public bool WeakBond(IReadOnlyList<string> resources, TextWriter output)
     {
         if (!Exist(resources))
@@ -22,7 +24,9 @@ public sealed partial class ConfigureSession
             && Define(["colocation", place, "inf:", "(", .. resources, ")", dummy]);
     }
 
-    /// <summary>One template for primitives of the same agent; what they have in common moves there.</summary>
+    /// <summary>
+    /// Creates one template for primitives of the same agent, and moves their class, provider and type into it.
+    /// </summary>
     public bool ShareTemplate(IReadOnlyList<string> resources)
     {
         if (!Exist(resources))

@@ -4,14 +4,15 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Configure;
 
-/// <summary>Checking and handing over.</summary>
+/// <summary>Verifying and committing.</summary>
 public sealed partial class ConfigureSession
 {
-    /// <summary>A configuration that the cluster refused.</summary>
+    /// <summary>The text of the last configuration whose commit was rejected.</summary>
     private string? _refused;
 
-    /// <summary>Checks the whole working copy and tells what it finds. False when a commit would be refused without
-    /// force.</summary>
+    /// <summary>
+    /// Checks the whole working copy and prints the problems. Returns false if a commit would need force.
+    /// </summary>
     public bool Verify()
     {
         bool structure = CheckStructure();
@@ -20,15 +21,16 @@ public sealed partial class ConfigureSession
         return structure && wellFormed && semantics;
     }
 
-    /// <summary>Does again what the user asked for, on the present configuration. Set where he typed one line only: it
-    /// says nothing about what others do, so it counts as if it came after their changes.</summary>
+    /// <summary>
+    /// Repeats the user's command on the current configuration after a conflict. It is set only for a one-line command,
+    /// which does not depend on an earlier view of the configuration and so can be applied after the other changes.
+    /// </summary>
     public Func<bool>? Again { get; set; }
 
     /// <summary>
-    /// Hands the changes over, which the cluster joins with what others changed meanwhile. False after an error, which
-    /// has been told.
+    /// Commits the changes, merged with those that others have made meanwhile. Returns false after printing an error.
     /// </summary>
-    /// <param name="implied">The end of the input asks for it, not the user.</param>
+    /// <param name="implied">Whether the commit is caused by the end of the input instead of a commit command.</param>
     public bool Commit(bool force, bool implied)
     {
         if (!IsChanged)
@@ -44,7 +46,7 @@ public sealed partial class ConfigureSession
 
         if (implied && _refused == Text(_cib.Section("configuration")))
         {
-            // The user has read why.
+            // The user has already seen why it was rejected.
             return false;
         }
 
@@ -53,7 +55,7 @@ public sealed partial class ConfigureSession
         bool clean = !HasResources() || (Checker().CheckWhole() & Checker().CheckObjects(Changed()));
         if (!sound)
         {
-            // Not even -F can store what has no meaning: the cluster itself would refuse it.
+            // Not even -F can store a structurally invalid configuration, because the cluster itself would reject it.
             return false;
         }
 
@@ -139,7 +141,9 @@ public sealed partial class ConfigureSession
         return problems.Count == 0;
     }
 
-    /// <summary>Without a resource there is nothing for crm_verify to find that keeps options from being set.</summary>
+    /// <summary>
+    /// Whether any resource is configured. Without one, crm_verify's findings must not keep options from being set.
+    /// </summary>
     private bool HasResources() => _cib.Section("resources")?.HasElements ?? false;
 
     private ConfigurationChecker Checker() => new(_cib, _services.Agents, _messages);

@@ -29,7 +29,7 @@ public sealed partial class ConfigureSession
             XElement? e = Find(id);
             if (e is null)
             {
-                // Another one that was deleted may have taken it along.
+                // It may have been deleted along with an earlier argument.
                 if (!known.Contains(id))
                 {
                     _messages.Error($"object {id} does not exist");
@@ -77,7 +77,7 @@ public sealed partial class ConfigureSession
             RemoveHanging(id);
         }
 
-        // Nothing is left to say with a container without members.
+        // A group, clone or bundle that has lost its last member is deleted too.
         if (parent is not null && parent.Name.LocalName is "group" or "clone" or "master" or "bundle"
             && !parent!.Elements().Any(c => c.Name.LocalName is "primitive" or "group"))
         {
@@ -95,7 +95,9 @@ public sealed partial class ConfigureSession
         return "";
     }
 
-    /// <summary>Takes a resource out of all that names it; what then says nothing any more goes too.</summary>
+    /// <summary>
+    /// Removes all references to a resource, and deletes the objects that become meaningless without them.
+    /// </summary>
     private void RemoveHanging(string id)
     {
         foreach (XElement p in (_cib.Section("resources")?.Descendants("primitive") ?? [])
@@ -147,7 +149,9 @@ public sealed partial class ConfigureSession
         DeleteObject(e);
     }
 
-    /// <summary>Sets that have two resources left say what a pair says.</summary>
+    /// <summary>
+    /// Rewrites a constraint whose sets have only two resources left as a plain constraint between the two.
+    /// </summary>
     private static void Simplify(XElement constraint)
     {
         List<XElement> refs = [.. constraint.Descendants("resource_ref")];
@@ -159,7 +163,8 @@ public sealed partial class ConfigureSession
             return;
         }
 
-        // Within one set, a colocation has the opposite direction, and members that are not sequential have none.
+        // Within a single set, a colocation has the opposite direction and non-sequential members have none, so these
+        // keep their set.
         if (refs[0].Parent == refs[1].Parent && (constraint.Name == "rsc_colocation"
             || CibBoolean.IsFalse((string?)refs[0].Parent!.Attribute("sequential") ?? "true")))
         {
@@ -215,7 +220,7 @@ public sealed partial class ConfigureSession
         e.SetAttributeValue("id", name);
         if (e.Parent?.Parent?.Name == "configuration" && Objects(_base).Any(o => IdOf(o) == old))
         {
-            // To the cluster it is a new object, so it stands last.
+            // The cluster sees a renamed object as a new one, so it moves to the end of its section.
             XElement section = e.Parent;
             e.Remove();
             section.Add(e);
@@ -237,7 +242,9 @@ public sealed partial class ConfigureSession
         return true;
     }
 
-    /// <summary>Constraints that named one resource name another.</summary>
+    /// <summary>
+    /// Updates the constraints and <c>service-of</c> attributes that refer to a resource by its old id.
+    /// </summary>
     private void Renamed(string old, string name)
     {
         foreach (XAttribute mark in SectionOf("resources").Descendants("meta_attributes").Elements("nvpair")
@@ -320,7 +327,7 @@ public sealed partial class ConfigureSession
         XElement? primitive = Resource(a[2]);
         if (member is not null || primitive is null)
         {
-            // Of a missing one crmsh only tells; the group stays as it is.
+            // For a missing resource, crmsh only prints an error and still succeeds. The group stays unchanged.
             _messages.Error(member is null ? $"{a[0]} refers to missing object {a[2]}"
                 : $"1: syntax in group: child {a[2]} listed more than once in group {a[0]} parsing 'group {a[0]} "
                     + $"{string.Join(' ', Members(group).Select(IdOf))} {a[2]}'");
@@ -423,7 +430,9 @@ public sealed partial class ConfigureSession
         }
     }
 
-    /// <summary>default-timeouts ID …: time-outs from the agents' meta-data for start, stop and monitor.</summary>
+    /// <summary>
+    /// default-timeouts ID …: sets the timeouts of start, stop and monitor from the agents' meta-data.
+    /// </summary>
     public bool DefaultTimeouts(IEnumerable<string> ids)
     {
         bool good = true;
@@ -530,7 +539,9 @@ public sealed partial class ConfigureSession
         return true;
     }
 
-    /// <summary>Without force, no edit may drop a primitive that runs.</summary>
+    /// <summary>
+    /// Returns false, after printing an error, if the changes would delete a running primitive without force.
+    /// </summary>
     private bool KeepsRunning()
     {
         static IEnumerable<string> Primitives(CibDocument cib) =>
@@ -545,7 +556,7 @@ public sealed partial class ConfigureSession
         return gone.Count == 0;
     }
 
-    /// <summary>erase: all but the nodes; erase nodes: those.</summary>
+    /// <summary>erase [nodes]: removes everything except the nodes or, with "nodes", only the nodes.</summary>
     public bool Erase(bool nodes)
     {
         foreach (XElement section in _cib.Section("configuration")!.Elements())
@@ -559,7 +570,7 @@ public sealed partial class ConfigureSession
         return true;
     }
 
-    /// <summary>xml TEXT: an element as it is.</summary>
+    /// <summary>xml TEXT: adds an object that is given as XML.</summary>
     public bool Xml(string text, bool update = false)
     {
         XElement e;

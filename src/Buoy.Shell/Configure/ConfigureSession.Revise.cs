@@ -5,11 +5,13 @@ using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Configure;
 
-/// <summary>Objects are shown to an editor or a filter, and the text that comes back takes their place.</summary>
+/// <summary>
+/// The commands edit and filter, which pass objects to a program as text and replace them with the result.
+/// </summary>
 public sealed partial class ConfigureSession
 {
-    /// <summary>edit [xml] [ID …]: the text in an editor; what comes back replaces it.</summary>
-    /// <param name="again">Asked after a mistake: whether the editor gets the text once more.</param>
+    /// <summary>edit [xml] [ID …]: opens the objects in an editor and replaces them with the edited text.</summary>
+    /// <param name="again">Called after an error. Returns whether to open the editor again.</param>
     public bool Edit(IReadOnlyList<string> arguments, string editor, Func<bool> again)
     {
         string file = Path.GetTempFileName();
@@ -50,7 +52,7 @@ public sealed partial class ConfigureSession
         }
     }
 
-    /// <summary>filter PROGRAM [ID …]: the text goes through a program.</summary>
+    /// <summary>filter PROGRAM [ID …]: pipes the objects through a program and replaces them with its output.</summary>
     public bool Filter(string program, IReadOnlyList<string> arguments)
     {
         var text = new StringWriter();
@@ -70,7 +72,7 @@ public sealed partial class ConfigureSession
         }
         catch (IOException)
         {
-            // It does not read all of its input: its exit status tells whether that is right.
+            // The program did not read all of its input. Its exit status shows whether that is an error.
         }
 
         p.WaitForExit();
@@ -83,7 +85,9 @@ public sealed partial class ConfigureSession
         return Take(reply.Result, arguments);
     }
 
-    /// <summary>Puts a changed text in place of what was shown: what it lacks is deleted.</summary>
+    /// <summary>
+    /// Replaces the objects that were shown with the edited text. Objects missing from the text are deleted.
+    /// </summary>
     private bool Take(string text, IReadOnlyList<string> arguments)
     {
         CibDocument before = _cib.Clone();
@@ -110,7 +114,7 @@ public sealed partial class ConfigureSession
         var keys = shown.Select(KeyOf).ToHashSet();
         var others = Objects(_cib).Where(o => !IsOptionSet(o)).Select(KeyOf).Except(keys).ToList();
 
-        // A container that is gone lets go of its members first, for a new one may name them.
+        // Delete removed containers first to release their members, because a new container may name them.
         List<string> lines = [.. CrmTokenizer.Lines(new StringReader(text)).Select(l => l.Item2)];
         foreach (XElement container in shown.Where(
             o => Members(o).Any() && !lines.Exists(l => DefinesContainer(l, IdOf(o)))))
@@ -118,7 +122,8 @@ public sealed partial class ConfigureSession
             DeleteObject(container);
         }
 
-        // Lines add to a set of options. One that was shown is told in full, and its options keep their ids.
+        // Loading a line only adds to an option set. The text has the full content of a set that was shown, so that set
+        // is emptied first. Its options keep their ids.
         List<(XElement Set, XElement Was)> sets = [.. shown.Where(IsOptionSet).Select(s => (s, new XElement(s)))];
         foreach ((XElement set, _) in sets)
         {
@@ -163,7 +168,8 @@ public sealed partial class ConfigureSession
             }
         }
 
-        // A member that the text has elsewhere lives on there; constraints go only with what is nowhere.
+        // A member that the text has moved elsewhere still exists. Constraints are removed only for resources that are
+        // gone entirely.
         List<string> resources = [.. units.Values.Where(u => SectionName(u.Name.LocalName) == "resources")
             .DescendantsAndSelf().Where(IsObject).Select(IdOf)];
         units.Values.Remove();
@@ -176,7 +182,9 @@ public sealed partial class ConfigureSession
         return true;
     }
 
-    /// <summary>An object that was not shown must not be written over unseen.</summary>
+    /// <summary>
+    /// Returns false, after printing an error, if the text would overwrite objects that were not shown.
+    /// </summary>
     private bool NoneOf(IEnumerable<string> unseen)
     {
         string ids = string.Join(", ", unseen);
@@ -190,7 +198,7 @@ public sealed partial class ConfigureSession
 
     private void DeleteAll(HashSet<(bool IsNode, string Id)> keys)
     {
-        // Constraints first: those that the text has dropped are not worth a word as hanging ones.
+        // Delete constraints first, so that those removed from the text are not reported as hanging.
         foreach (XElement e in Objects(_cib).Where(o => keys.Contains(KeyOf(o))).Reverse().ToList())
         {
             if (e.Parent is not null)
@@ -200,7 +208,7 @@ public sealed partial class ConfigureSession
         }
     }
 
-    /// <summary>Whether a line, of words or of XML, is that of the container with this id.</summary>
+    /// <summary>Whether a line, in crm syntax or XML, defines the container with this id.</summary>
     private static bool DefinesContainer(string line, string id) =>
         line.Split([' ', '\t'], 3, StringSplitOptions.RemoveEmptyEntries) is [var word, var name, ..]
         && (word == "xml" ? line.Contains($"id=\"{id}\"", StringComparison.Ordinal) : name.Trim('"', '\'') == id);

@@ -8,7 +8,9 @@ namespace Buoy.Shell.Configure;
 /// <summary>Showing, saving and loading.</summary>
 public sealed partial class ConfigureSession
 {
-    /// <summary>Values of these names are not shown unless others are named: they are secrets.</summary>
+    /// <summary>
+    /// The pattern of the names whose values are hidden as secrets, unless <c>obscure:</c> gives other patterns.
+    /// </summary>
     private const string Secret = "passw*";
 
     /// <summary>show [xml] [changed | ID | GLOB | type:TYPE | tag:TAG | related:ID | obscure:GLOB] [and|or …]</summary>
@@ -45,7 +47,7 @@ public sealed partial class ConfigureSession
         return true;
     }
 
-    /// <summary>The objects that filters choose; null after an error, which has been told.</summary>
+    /// <summary>Returns the objects that the filters select, or null after printing an error.</summary>
     private HashSet<XElement>? Choose(List<XElement> all, List<string> filters)
     {
         if (filters.Count == 0)
@@ -97,7 +99,9 @@ public sealed partial class ConfigureSession
     private static List<XElement> Named(List<XElement> all, HashSet<string> ids) =>
         [.. all.Where(o => ids.Contains(IdOf(o)))];
 
-    /// <summary>The working copy without the values of these names; itself where it has none.</summary>
+    /// <summary>
+    /// Returns a copy of the working CIB with the values of these names masked, or the CIB itself if it has none.
+    /// </summary>
     private CibDocument Obscured(IReadOnlyList<string> names)
     {
         if (!_cib.Section("configuration")!.Descendants("nvpair").Any(IsHidden))
@@ -120,7 +124,7 @@ public sealed partial class ConfigureSession
             && names.Any(n => FileSystemName.MatchesSimpleExpression(n, name, ignoreCase: false));
     }
 
-    /// <summary>save [xml] [FILTER …] FILE; FILE - is the output. Secrets are saved too.</summary>
+    /// <summary>save [xml] [FILTER …] FILE, where "-" means standard output. Secrets are saved too.</summary>
     public bool Save(IReadOnlyList<string> arguments, TextWriter output)
     {
         if (arguments.Count == 0)
@@ -147,8 +151,10 @@ public sealed partial class ConfigureSession
         }
     }
 
-    /// <summary>load [xml] replace|update|push FILE; FILE - is the input. replace: nothing else is left; push: objects
-    /// that the text does not name go; nodes stay in any case.</summary>
+    /// <summary>
+    /// load [xml] replace|update|push FILE, where "-" means standard input. replace erases the configuration first, and
+    /// push deletes the objects that the text does not define. Nodes are always kept.
+    /// </summary>
     public bool Load(IReadOnlyList<string> arguments, TextReader input)
     {
         bool xml = arguments.Count > 0 && arguments[0] == "xml";
@@ -245,7 +251,7 @@ public sealed partial class ConfigureSession
 
     private bool LoadXml(string text) => ConfigurationOf(text) is { } configuration && LoadXml(configuration);
 
-    /// <summary>Null after an error, which has been told.</summary>
+    /// <summary>Parses XML and returns its configuration element, or null after printing an error.</summary>
     private XElement? ConfigurationOf(string text)
     {
         try
@@ -291,7 +297,9 @@ public sealed partial class ConfigureSession
             && d.Id == id)
         || (e.Name.LocalName is "primitive" or "template" && (id == Agent(e) || id == e.TypeAttribute));
 
-    /// <summary>A member is shown in the whole that it is part of.</summary>
+    /// <summary>
+    /// Returns the top-level object that contains an element. In XML, a member is shown inside that object.
+    /// </summary>
     private static XElement UnitOf(XElement e) => e.AncestorsAndSelf()
         .First(x => x.Name == "fencing-topology" || x.Parent?.Parent?.Name == "configuration");
 

@@ -9,7 +9,8 @@ using Buoy.Shell.Status;
 namespace Buoy.Shell.Configure;
 
 /// <summary>
-/// A configure session: commands change a working copy, commit hands the changed objects and options to the cluster.
+/// A session of <c>crm configure</c>. Commands change a working copy, and commit sends the changed objects and options
+/// to the cluster.
 /// </summary>
 public sealed partial class ConfigureSession
 {
@@ -20,7 +21,7 @@ public sealed partial class ConfigureSession
     private CibDocument _cib;
     private IdIndex? _ids;
 
-    /// <summary>Reads the CIB. Throws <see cref="CibException"/> where there is none.</summary>
+    /// <summary>Reads the CIB. Throws <see cref="CibException"/> if it is not available.</summary>
     public ConfigureSession(ICibSource source, ShellServices services, Messages messages)
     {
         _source = source;
@@ -30,10 +31,10 @@ public sealed partial class ConfigureSession
         _cib = _base.Clone();
     }
 
-    /// <summary>Objects that the text which is loaded has named.</summary>
+    /// <summary>The objects that the text being loaded has defined so far.</summary>
     private readonly HashSet<(bool IsNode, string Id)> _named = [];
 
-    /// <summary>Commit in spite of warnings and complaints (-F).</summary>
+    /// <summary>Whether to commit despite warnings and errors (<c>-F</c>).</summary>
     public bool Force { get; set; }
 
     /// <summary>The working copy.</summary>
@@ -58,7 +59,7 @@ public sealed partial class ConfigureSession
         return whole;
     }
 
-    /// <summary>upgrade [force]: the newest schema.</summary>
+    /// <summary>upgrade [force]: upgrades the configuration to the newest schema.</summary>
     public bool Upgrade(bool force)
     {
         string? schema = (string?)_cib.Root.Attribute("validate-with");
@@ -75,14 +76,14 @@ public sealed partial class ConfigureSession
         return true;
     }
 
-    /// <summary>Takes one object-defining command. False after an error, which has been told.</summary>
+    /// <summary>Runs one command that defines an object. Returns false after printing an error.</summary>
     /// <param name="line">Line number for messages, where there is one.</param>
     public bool Define(IReadOnlyList<string> words, int? line = null, bool update = false)
     {
         XElement e;
         try
         {
-            // What a text tells anew keeps its ids.
+            // An object that is redefined may reuse its existing ids.
             e = CrmParser.Parse(words, Context(update && words.Count > 1 ? Find(words[1]) : null));
         }
         catch (CrmSyntaxException x)
@@ -98,7 +99,7 @@ public sealed partial class ConfigureSession
         return Put(e, words[0], update);
     }
 
-    /// <param name="replaced">An object whose ids are free.</param>
+    /// <param name="replaced">An object that is being replaced, so that its ids count as unused.</param>
     private ParseContext Context(XElement? replaced = null)
     {
         bool IsFree(XElement e) => replaced is not null && e.AncestorsAndSelf().FirstOrDefault(a => a == replaced
@@ -108,7 +109,9 @@ public sealed partial class ConfigureSession
             or "node") && !IsFree(e)), [.. _cib.Nodes()], _services.Agents.Resolve) { Reference = Referred };
     }
 
-    /// <summary>What a reference to a set or rule means: an object's name stands for the one that it has.</summary>
+    /// <summary>
+    /// Resolves a reference to an attribute set or rule. An object's id stands for that object's first such element.
+    /// </summary>
     private string Referred(string element, string id) =>
         (string?)Find(id)?.Elements(element).Attributes("id").FirstOrDefault()
             ?? id;
@@ -170,8 +173,10 @@ public sealed partial class ConfigureSession
         return true;
     }
 
-    /// <summary>What named a member names the whole from now on; what would tell of the whole and itself
-    /// goes.</summary>
+    /// <summary>
+    /// Redirects references from the members of a new group, clone or bundle to that container. Constraints that would
+    /// then relate the container only to itself are deleted.
+    /// </summary>
     private void Retarget(XElement whole)
     {
         if (whole.Name.LocalName is not ("group" or "clone" or "master" or "bundle"))
@@ -232,8 +237,8 @@ public sealed partial class ConfigureSession
         {
             _messages.Error($"syntax in {word}: Expected at least 2 arguments near <{word}> parsing '{word} {id}'");
 
-            // A person types it again. A script goes on as if it were there, so its commit must be refused: the empty
-            // container sees to that.
+            // At a terminal, the user can just retype the command. A script continues as if the object existed, so the
+            // empty container is added in order to make its commit fail.
             return !_services.IsTerminal();
         }
 
@@ -276,7 +281,7 @@ public sealed partial class ConfigureSession
             return false;
         }
 
-        // Members that the new text does not name any more stand alone from now on.
+        // Members that the new definition no longer lists become top-level resources.
         foreach (XElement left in before.Where(m => m.Parent == existing))
         {
             left.Remove();
@@ -291,7 +296,9 @@ public sealed partial class ConfigureSession
         return true;
     }
 
-    /// <summary>A command adds to what a node has; a text that is loaded tells all of it.</summary>
+    /// <summary>
+    /// Adds or updates a node. A command adds to the node's attributes, whereas a loaded text replaces them all.
+    /// </summary>
     private bool PutNode(XElement e, bool update)
     {
         string uname = e.NodeName ?? "";
@@ -300,7 +307,7 @@ public sealed partial class ConfigureSession
         if (old is null && nodes.Elements("node").FirstOrDefault(n =>
             n.Id == e.Id) is { } same)
         {
-            // The id tells which one is meant: the name that a node has is its own.
+            // The id identifies the node, and the node keeps its existing name.
             old = same;
             e.SetAttributeValue("uname", old.NodeName);
         }
@@ -316,7 +323,7 @@ public sealed partial class ConfigureSession
                 e.SetAttributeValue("type", type.Value);
             }
 
-            // An unchanged set keeps the ids it had (those of crm_attribute, for one).
+            // Keep the existing ids of a set, such as those that crm_attribute created.
             foreach (XElement set in e.Elements().ToList())
             {
                 XElement? was = old.Elements(set.Name).FirstOrDefault();
@@ -373,7 +380,7 @@ public sealed partial class ConfigureSession
             s.Id == set.Id);
         if (old is null)
         {
-            // Of an option that is given twice the last value counts.
+            // If an option is given twice, the last value counts.
             List<XElement> pairs = [.. set.Elements("nvpair")];
             pairs.ForEach(p => p.Remove());
             MergePairs(set, new XElement(set.Name, pairs));
@@ -437,7 +444,7 @@ public sealed partial class ConfigureSession
         var other => throw new CibException(78, $"<{other}> is not an object of a configuration"),
     };
 
-    /// <summary>crm's word for an element.</summary>
+    /// <summary>Returns the crm keyword for an element.</summary>
     internal static string KeywordOf(XElement e) => e.Name.LocalName switch
     {
         "template" => "rsc_template",
@@ -474,7 +481,7 @@ public sealed partial class ConfigureSession
         }
     }
 
-    /// <summary>An object that is no node, by its id.</summary>
+    /// <summary>Finds an object other than a node by its id.</summary>
     private XElement? Named(string id)
     {
         if (id == "fencing_topology")
@@ -501,7 +508,10 @@ public sealed partial class ConfigureSession
         _ => e.Id ?? "",
     };
 
-    /// <summary>A node and a resource may have the same name.</summary>
+    /// <summary>
+    /// Returns an object's unique key. The id alone is not enough, because a node and a resource may have the same
+    /// name.
+    /// </summary>
     private static (bool IsNode, string Id) KeyOf(XElement e) => (e.Name == "node", IdOf(e));
 
     /// <summary>All objects in the order that show prints them.</summary>

@@ -3,8 +3,7 @@ using Buoy.Cib;
 
 namespace Buoy.Shell.Configure;
 
-/// <summary>Elements of a configuration by their id, so that thousands of objects are not searched for each of
-/// them.</summary>
+/// <summary>Indexes a configuration's elements by id, so that a lookup does not search thousands of objects.</summary>
 internal sealed class IdIndex
 {
     private readonly Dictionary<string, List<XElement>> _elements = new(StringComparer.Ordinal);
@@ -39,7 +38,7 @@ internal sealed class IdIndex
     /// <summary>The configuration.</summary>
     public XElement Root { get; }
 
-    /// <summary>All elements with that id: references have it too.</summary>
+    /// <summary>Returns all elements with this id, including references such as resource_ref.</summary>
     public IReadOnlyList<XElement> this[string? id] => id is null ? [] : _elements.GetValueOrDefault(id, []);
 
     /// <summary>The resource, group, clone, bundle or template of that id, or null.</summary>

@@ -6,17 +6,17 @@ using Buoy.Shell.Language;
 namespace Buoy.Shell.Configure;
 
 /// <summary>
-/// Operations that contradict each other or themselves (Pacemaker Explained, "Operations"). What a failure leads to is
-/// judged only of operations that can come to pass: where a node is online, and a stop where something runs.
+/// Finds operations that contradict each other or themselves (Pacemaker Explained, "Operations"). on-fail is checked
+/// only for operations that can occur: a node must be online or, for a stop, the resource must be active.
 /// </summary>
 internal static class OperationChecks
 {
     private static readonly HashSet<string> Once = ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"];
 
     /// <param name="primitive">The resource.</param>
-    /// <param name="status">The cluster as it is.</param>
+    /// <param name="status">The cluster's current status.</param>
     /// <param name="fencing">Whether fencing is enabled.</param>
-    /// <returns>Function and text of each error.</returns>
+    /// <returns>For each error, the name of the Pacemaker function that reports it, and its text.</returns>
     public static IEnumerable<(string From, string Text)> Find(XElement primitive, ClusterStatus status, bool fencing)
     {
         string id = primitive.Id ?? "";

@@ -5,7 +5,7 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Configure;
 
-/// <summary>Runs the agents of a session's resources on this machine, past the cluster.</summary>
+/// <summary>Runs the agents of a session's resources directly on this machine, bypassing the cluster.</summary>
 internal sealed class ResourceTester(ConfigureSession session, InstalledAgents agents, Messages messages)
 {
     /// <summary>validate-all RSC: the agent itself checks the parameters.</summary>
@@ -23,7 +23,7 @@ internal sealed class ResourceTester(ConfigureSession session, InstalledAgents a
         return a.Status == 0;
     }
 
-    /// <summary>rsctest RSC …: starts and stops resources, and tells what their agents say.</summary>
+    /// <summary>rsctest RSC …: starts, monitors and stops resources, and prints their agents' results.</summary>
     public bool Test(IReadOnlyList<string> ids)
     {
         HashSet<string> running = session.Running();

@@ -3,8 +3,8 @@ using Buoy.Shell.Levels;
 namespace Buoy.Shell;
 
 /// <summary>
-/// The shell's help. Each command has how it is written, what it does, and an example that can be typed as it stands;
-/// the texts are in the other files of this folder, one table for each level.
+/// The shell's help. Each command has its syntax, a description, and an example that can be typed as it is. The texts
+/// are in the other files of this directory, one table for each level.
 /// </summary>
 internal static partial class HelpTexts
 {
@@ -71,7 +71,7 @@ internal static partial class HelpTexts
     /// <summary>How a command is written, what it does, and examples.</summary>
     private sealed record Entry(string Usage, string Text, IReadOnlyList<string> Examples);
 
-    /// <summary>The first sentence about a command; empty where there is none.</summary>
+    /// <summary>Returns the first sentence of a command's help, or an empty string if it has none.</summary>
     public static string Line(string level, string command)
     {
         if (Find(level, command) is not { } e)
@@ -85,7 +85,7 @@ internal static partial class HelpTexts
     /// <summary>help [COMMAND]</summary>
     public static bool Show(TextWriter output, Messages messages, Level level, List<string> words)
     {
-        // A path (configure primitive) leads to the command's own level.
+        // In a path such as "configure primitive", the leading words select the command's level.
         string name = level.Name;
         foreach (string word in words.SkipLast(1).Where(Levels.ContainsKey))
         {
@@ -165,7 +165,8 @@ internal static partial class HelpTexts
     }
 
     /// <summary>
-    /// Reads a table: a line at the margin is a command, indented lines are about it, those with &gt; are examples.
+    /// Parses a help table. An unindented line is a command's syntax, indented lines describe it, and lines that start
+    /// with &gt; are examples.
     /// </summary>
     private static Dictionary<string, Entry> Read(string table)
     {

@@ -2,10 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Buoy.Shell.Language;
 
-/// <summary>The short names for XPaths in access rules, as crmsh(8) lists them, both ways.</summary>
+/// <summary>Converts between XPaths in ACL rules and their shortcuts, as listed in crmsh(8).</summary>
 internal static partial class AclShortcuts
 {
-    /// <summary>The XPath of a shortcut, or null where the word is none.</summary>
+    /// <summary>Returns the XPath for a shortcut, or null if the word is not a shortcut.</summary>
     public static string? Expand(string word, string rest)
     {
         string[] parts = rest.Length == 0 ? [] : rest.Split(':');

@@ -185,7 +185,10 @@ public sealed partial class CrmParser
         }
     }
 
-    /// <summary>Two single resources outside brackets: what an attribute pair can say.</summary>
+    /// <summary>
+    /// Returns the two resources if the sets are just a pair outside brackets, which the constraint's attributes can
+    /// express. Returns null otherwise.
+    /// </summary>
     private ((string Id, string? Role) First, (string Id, string? Role) Then)? SimplePair(List<XElement> sets)
     {
         if (_setsMeant
@@ -200,12 +203,14 @@ public sealed partial class CrmParser
         return all.Count == 2 ? (all[0], all[1]) : null;
     }
 
-    /// <summary>The word that crm puts before sets which look like a pair.</summary>
+    /// <summary>The keyword that crmsh puts before resource sets that would otherwise be read as a pair.</summary>
     private const string SetsMeant = "_rsc_set_";
 
     private bool _setsMeant;
 
-    /// <summary>Takes NAME=VALUE at the line's end, where it is the constraint's own attribute.</summary>
+    /// <summary>
+    /// Consumes NAME=VALUE at the end of the line, where it is an attribute of the constraint itself.
+    /// </summary>
     private void TrailingAttributes(XElement constraint, string name)
     {
         while (_words.TryLastPair(name, v => IsAllowed(name, v)) is { } value)
@@ -215,10 +220,10 @@ public sealed partial class CrmParser
     }
 
     /// <summary>
-    /// Resources with their roles or actions in sets: neighbours of the same role share one, ( ) is not sequential, [
-    /// ] needs any one.
+    /// Parses resources with their roles or actions into sets. Adjacent resources with the same role share a set.
+    /// Parentheses mean sequential=false, and square brackets also mean require-all=false.
     /// </summary>
-    /// <param name="end">A word that ends the list; null where the line does.</param>
+    /// <param name="end">The word that ends the list, or null if it runs to the end of the line.</param>
     private List<XElement> Sets(string roleName, string? end = null)
     {
         _words.SplitBrackets();
@@ -226,7 +231,7 @@ public sealed partial class CrmParser
         _setsMeant = _words.Try(SetsMeant);
         var sets = new List<XElement>();
 
-        // The sets of the open bracket, or the one that goes on outside of brackets.
+        // The sets inside the currently open bracket, or the current set outside brackets.
         List<XElement> open = [];
         string? bracket = null;
         while (_words.Current is { } c && c != end)

@@ -24,7 +24,7 @@ public sealed partial class CrmParser
         if (set.Attribute("id") is { } made && made.Value.StartsWith(defaultId + "-", StringComparison.Ordinal)
             && _context.IsUsed(defaultId))
         {
-            // The default set exists already: the session merges into it, so its id is wanted, not a new one.
+            // The default set already exists. The session merges into it, so use its id instead of a new one.
             string was = made.Value + "-";
             made.Value = defaultId;
             foreach (XAttribute id in set.Elements("nvpair").Attributes("id")
@@ -147,7 +147,7 @@ public sealed partial class CrmParser
 
         foreach (((string Name, string Value)[] t, string devices) in levels)
         {
-            // Levels for values of one attribute are numbered on, as crmsh does: only their order counts.
+            // Levels for different values of one attribute share a counter, as in crmsh. Only their order matters.
             string key = t[0].Value;
             int n = index[key] = index.GetValueOrDefault(key) + 1;
             var level = new XElement("fencing-level", t.Select(x => new XAttribute(x.Name, x.Value)));
@@ -190,8 +190,10 @@ public sealed partial class CrmParser
         return e;
     }
 
-    /// <summary>One right to an XPath or shortcut, to an object (ref:), to a kind of element (type: or tag:) or one of
-    /// its attributes.</summary>
+    /// <summary>
+    /// Parses one permission for an XPath or shortcut, an object (ref:), or an element type (type: or tag:) or one of
+    /// its attributes.
+    /// </summary>
     private void Permissions(XElement role, string id, string kind)
     {
         string? xpath = null, reference = null, type = null, attribute = null;

@@ -180,7 +180,9 @@ public sealed partial class CrmParser
         }
     }
 
-    /// <summary>Parts of a date, and other names that may stand between them, as far as they go.</summary>
+    /// <summary>
+    /// Consumes NAME=VALUE pairs for as long as the name is a date field or one of <paramref name="others"/>.
+    /// </summary>
     private Dictionary<string, string> Fields(string[] others, int min, string expected)
     {
         var fields = new Dictionary<string, string>();

@@ -4,8 +4,8 @@ using Buoy.Cib;
 namespace Buoy.Shell.Language;
 
 /// <summary>
-/// Reads one object-defining command of crm's configure level to the CIB XML that crmsh makes of it, ids included
-/// (<c>crm configure help</c> describes each). Objects that contain others (group, clone, bundle) refer to them by
+/// Parses one object-defining command of <c>crm configure</c> into the CIB XML that crmsh generates for it, including
+/// the ids (<c>crm configure help</c> describes each command). A group, clone or bundle refers to its members by
 /// <c>crmsh-ref</c> elements, which the session resolves.
 /// </summary>
 public sealed partial class CrmParser
@@ -47,7 +47,7 @@ public sealed partial class CrmParser
         }
         catch (System.Xml.XmlException)
         {
-            // NAME of a NAME=VALUE that becomes an XML attribute.
+            // The NAME of a NAME=VALUE is not valid as the name of an XML attribute.
             throw parser._words.Error("Invalid attribute name");
         }
     }
@@ -188,7 +188,7 @@ public sealed partial class CrmParser
     private static string OrderError(string name) =>
         $"Attribute order error: {name} must appear before any instance attribute";
 
-    /// <summary>What belongs to an operation itself; all else is given to the agent.</summary>
+    /// <summary>The attributes of an operation itself. All other names are parameters for the agent.</summary>
     private static readonly HashSet<string> OperationAttributes =
     [
         "interval", "timeout", "start-delay", "interval-origin", "on-fail", "role", "enabled", "record-pending",
@@ -241,7 +241,10 @@ public sealed partial class CrmParser
         return e;
     }
 
-    /// <summary>What follows the members of a container: description, attributes; then the members' places.</summary>
+    /// <summary>
+    /// Parses the description and attributes that follow a container's members, and then adds references to the
+    /// members.
+    /// </summary>
     private void Rest(XElement e, string id, List<string> members)
     {
         Description(e);
@@ -333,7 +336,7 @@ public sealed partial class CrmParser
         }
     }
 
-    /// <summary>Parameters that follow without their keyword.</summary>
+    /// <summary>Parses parameters that are given without a keyword such as <c>params</c>.</summary>
     private void ImpliedParameters(XElement e, string id)
     {
         if (!_words.AtEnd && !IsKeyword(_words.Current))
@@ -342,8 +345,10 @@ public sealed partial class CrmParser
         }
     }
 
-    /// <summary>A keyword of <paramref name="allowed"/> with its name-value pairs, added to <paramref
-    /// name="e"/>.</summary>
+    /// <summary>
+    /// If the current word is one of <paramref name="allowed"/>, parses its name-value pairs and adds them to
+    /// <paramref name="e"/> as a set. Returns false otherwise.
+    /// </summary>
     private bool AttributeSet(XElement e, string prefix, params ReadOnlySpan<string> allowed)
     {
         string word = _words.Current?.ToLowerInvariant() ?? "";
@@ -418,13 +423,13 @@ public sealed partial class CrmParser
         }
     }
 
-    /// <summary>A parameter without a value.</summary>
+    /// <summary>Whether a word is a parameter name without a value.</summary>
     private bool IsBareName(string? word) => word is not (null or "{" or "}") && !IsKeyword(word)
         && !word.AsSpan().ContainsAny(':', '=');
 
     private XElement Pair(XElement set, string name, string? value)
     {
-        // $NAME and $ID:NAME give the pair a name that others can refer to.
+        // $NAME and $ID:NAME give the pair an id that other pairs can refer to.
         string[] named = name.StartsWith('$') ? name[1..].Split(':', 2) : [];
         var pair = new XElement("nvpair", new XAttribute("name", named.Length > 0 ? named[^1] : name));
         pair.SetAttributeValue("value", value);
@@ -433,7 +438,10 @@ public sealed partial class CrmParser
         return pair;
     }
 
-    /// <summary>Words for scores are written in small or in capital letters, those of the past as one likes.</summary>
+    /// <summary>
+    /// Translates the keywords for scores. "inf" may be all lower or all upper case, and the legacy "mandatory" and
+    /// "advisory" may be in any case.
+    /// </summary>
     private static string Score(string text) => text switch
     {
         "inf" or "INF" or "infinity" => "INFINITY",

@@ -5,13 +5,15 @@ using Buoy.Cib;
 namespace Buoy.Shell.Language;
 
 /// <summary>
-/// Prints CIB objects as crm text. What the text cannot say without loss (the line, read again, gives another element)
-/// is printed as <c>xml …</c>, as crmsh does.
+/// Prints CIB objects in crm syntax. An object that this syntax cannot express exactly, so that parsing it would give a
+/// different element, is printed as <c>xml …</c>, as crmsh does.
 /// </summary>
 public static class CrmPrinter
 {
     /// <summary>The object as crm lines, without a line feed at the end.</summary>
-    /// <param name="nodes">Nodes of the cluster: fencing levels for all of them print without targets.</param>
+    /// <param name="nodes">
+    /// The cluster's nodes. Fencing levels that are the same for all of them are printed without targets.
+    /// </param>
     public static string Print(XElement e, IReadOnlyList<(string Id, string Uname)> nodes)
     {
         if (Text(e, nodes) is { } text && RoundTrips(text, e, nodes))
@@ -27,7 +29,7 @@ public static class CrmPrinter
         var b = new StringBuilder();
         if (e.Name.LocalName is "rsc_colocation" or "rsc_order" && e.Descendants("resource_ref").Count() == 1)
         {
-            // A set of one looks like half a pair: crmsh shows it as XML.
+            // A set with one resource would look like an incomplete pair, so crmsh shows it as XML.
             return null;
         }
 
@@ -162,7 +164,7 @@ public static class CrmPrinter
         }
     }
 
-    /// <summary>An agent's name as crmsh prints it: ocf:heartbeat needs not be said.</summary>
+    /// <summary>Returns an agent's name as crmsh prints it, which omits the prefix ocf:heartbeat.</summary>
     public static string Agent(XElement e)
     {
         if (Get(e, "template") is { } template)
@@ -401,7 +403,7 @@ public static class CrmPrinter
 
                     break;
                 case "recipient":
-                    // What follows would read as the recipient's own.
+                    // Without braces, the attributes that follow would be parsed as the recipient's own.
                     bool braces = child.ElementsAfterSelf().Any(x => x.Name != "recipient");
                     b.Append(Next).Append(braces ? "to { " : "to ");
                     b.Append(CrmTokenizer.Quote(Get(child, "value") ?? ""));
@@ -570,7 +572,7 @@ public static class CrmPrinter
 
     private static string? Get(XElement e, string name) => (string?)e.Attribute(name);
 
-    /// <summary>Whether the text, read again, gives the element (generated ids aside).</summary>
+    /// <summary>Whether parsing the text gives the same element, apart from generated ids.</summary>
     private static bool RoundTrips(string text, XElement e, IReadOnlyList<(string Id, string Uname)> nodes)
     {
         try

@@ -2,11 +2,15 @@ using System.Text;
 
 namespace Buoy.Shell.Language;
 
-/// <summary>A line of crm text that cannot be read. The message is complete, in crmsh's words.</summary>
+/// <summary>
+/// Thrown for a line of crm text that cannot be parsed. The message is ready to print, and worded as in crmsh.
+/// </summary>
 public sealed class CrmSyntaxException(string message) : Exception(message);
 
-/// <summary>Splits crm lines into words: blanks separate, quotes keep together, a backslash at a line's end continues
-/// it.</summary>
+/// <summary>
+/// Splits crm lines into words. Whitespace separates words, quotes group them, and a backslash at the end of a line
+/// continues it.
+/// </summary>
 public static class CrmTokenizer
 {
     /// <summary>Words of one logical line. Throws <see cref="CrmSyntaxException"/> on an unclosed quotation.</summary>
@@ -59,7 +63,7 @@ public static class CrmTokenizer
 
     /// <summary>Logical lines of a text with the number of their first line; comments and blank lines are left
     /// out.</summary>
-    /// <param name="warn">Is told of a line that was not in UTF-8.</param>
+    /// <param name="warn">Receives a warning for each line that was not valid UTF-8.</param>
     public static IEnumerable<(int Number, string Line)> Lines(TextReader text, Action<string>? warn = null)
     {
         int number = 0;
@@ -68,7 +72,7 @@ public static class CrmTokenizer
             number++;
             int first = number;
 
-            // What some editors put before the first line is no part of it.
+            // Strip the byte order mark that some editors put before the first line.
             string trimmed = line.TrimStart('\ufeff').Trim().Replace("\t", "    ");
             if (trimmed.StartsWith('#'))
             {

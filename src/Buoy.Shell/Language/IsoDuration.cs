@@ -9,7 +9,7 @@ public sealed record IsoDuration(int Years, int Months, int Days, long Seconds)
     /// <summary>As a length of time, with months of 30 days and years of 365.</summary>
     public long Milliseconds => ((((Years * 365L) + (Months * 30L) + Days) * 86_400) + Seconds) * 1000;
 
-    /// <summary>Null where the text is none.</summary>
+    /// <summary>Returns null if the text is not a valid duration.</summary>
     public static IsoDuration? Parse(string text)
     {
         if (text.Length < 3 || text[0] != 'P')
@@ -58,7 +58,7 @@ public sealed record IsoDuration(int Years, int Months, int Days, long Seconds)
         return any ? new IsoDuration(years, months, days, seconds) : null;
     }
 
-    /// <summary>The moment after (sign 1) or before (-1) another by this duration.</summary>
+    /// <summary>Adds this duration to a time, or subtracts it if <paramref name="sign"/> is -1.</summary>
     public DateTimeOffset From(DateTimeOffset at, int sign = 1) =>
         CibTime.Add(at, sign * ((86_400.0 * Days) + Seconds), sign * Years, sign * Months);
 

@@ -1,12 +1,13 @@
 namespace Buoy.Shell.Language;
 
-/// <summary>What somebody may have meant who typed a name that there is not.</summary>
+/// <summary>Suggests names for one that was mistyped.</summary>
 public static class NameSuggestions
 {
     private const int MaxCount = 3;
 
     /// <summary>
-    /// A question for names that are one or two slips away, or that begin with what was typed; null: there is none.
+    /// Returns a "did you mean" question for the names that are one or two typos away or begin with the typed word.
+    /// Returns null if there are none.
     /// </summary>
     public static string? DidYouMean(string word, IEnumerable<string> names)
     {
@@ -19,14 +20,17 @@ public static class NameSuggestions
         return Ask(near);
     }
 
-    /// <summary>The question for these; null for none.</summary>
+    /// <summary>Returns the "did you mean" question for these names, or null if there are none.</summary>
     public static string? Ask(IReadOnlyCollection<string> names) =>
         names.Count == 0 ? null : $"did you mean {string.Join(" or ", names)}?";
 
-    /// <summary>One slip in a short word, two in a longer one.</summary>
+    /// <summary>Returns how many typos are tolerated: one in a short word, and two in a longer one.</summary>
     public static int Forgiven(string word) => word.Length <= 4 ? 1 : 2;
 
-    /// <summary>Letters to insert, drop, change or swap with their neighbour (optimal string alignment).</summary>
+    /// <summary>
+    /// Returns the number of letters to insert, delete, replace or swap with a neighbour to turn one word into the
+    /// other (optimal string alignment).
+    /// </summary>
     public static int Slips(string a, string b)
     {
         int[,] d = new int[a.Length + 1, b.Length + 1];

@@ -3,18 +3,20 @@ using System.Xml.Linq;
 namespace Buoy.Shell.Language;
 
 /// <summary>What the parser must know of the configuration that a line is added to.</summary>
-/// <param name="IsUsed">Whether another object has an id.</param>
+/// <param name="IsUsed">Whether an id is already used by another object.</param>
 /// <param name="ResolveAgent">Class, provider and type of an agent's name as written (<c>Dummy</c>,
 /// <c>ocf:heartbeat:Dummy</c>, <c>systemd:x</c>).</param>
 public sealed record ParseContext(
     Func<string, bool> IsUsed, IReadOnlyList<(string Id, string Uname)> Nodes,
     Func<string, (string Class, string? Provider, string Type)> ResolveAgent)
 {
-    /// <summary>The id that <c>$id-ref</c> means, of an element's name and the word that was written: an object's name
-    /// stands for its set or rule.</summary>
+    /// <summary>
+    /// Resolves an <c>$id-ref</c> to an id, given the element's name and the word as written. An object's id stands for
+    /// that object's set or rule.
+    /// </summary>
     public Func<string, string, string> Reference { get; init; } = static (_, id) => id;
 
-    /// <summary>A context that knows nothing: for reading text on its own.</summary>
+    /// <summary>A context without any configuration, for parsing text on its own.</summary>
     public static ParseContext Empty { get; } = new(_ => false, [], SplitAgent);
 
     /// <summary>Splits an agent's name without looking for installed agents: no class means ocf:heartbeat.</summary>
@@ -31,7 +33,7 @@ public sealed record ParseContext(
     }
 }
 
-/// <summary>Gives ids as crmsh does: the wished one, or with -0, -1 … appended where it is taken.</summary>
+/// <summary>Generates ids as crmsh does: the preferred id, with -0, -1 … appended if it is already used.</summary>
 internal sealed class IdMaker(Func<string, bool> used)
 {
     private readonly HashSet<string> _made = [];
@@ -47,10 +49,10 @@ internal sealed class IdMaker(Func<string, bool> used)
         return id;
     }
 
-    /// <summary>Takes exactly this id; false where this text has it already.</summary>
+    /// <summary>Reserves exactly this id. Returns false if this command has already used it.</summary>
     public bool TryTake(string id) => _made.Add(id);
 
-    /// <summary>An id that the text itself gave.</summary>
+    /// <summary>Reserves an id that the command gave explicitly.</summary>
     public string Take(string id)
     {
         _made.Add(id);

@@ -1,17 +1,19 @@
 namespace Buoy.Shell.Language;
 
-/// <summary>Walks over the words of one command and makes its errors in crmsh's words.</summary>
+/// <summary>Reads the words of one command in order, and builds syntax errors worded as in crmsh.</summary>
 internal sealed class WordReader(IReadOnlyList<string> given, string kind)
 {
     private readonly List<string> _words = [.. given];
     private int _at = 1;
 
-    /// <summary>The word under the reader, or null past the end.</summary>
+    /// <summary>The current word, or null past the end.</summary>
     public string? Current => _at < _words.Count ? _words[_at] : null;
 
     public bool AtEnd => _at >= _words.Count;
 
-    /// <summary>What errors call the command; the sets' parser says "role" for all.</summary>
+    /// <summary>
+    /// The command's name in error messages. While resource sets are parsed, it is "role" or "action" instead.
+    /// </summary>
     public string Kind { get; set; } = kind;
 
     /// <summary>The line as it was written.</summary>
@@ -44,7 +46,7 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
         throw Error("Expected " + what);
     }
 
-    /// <summary>Takes the word when it is this one, whatever its case.</summary>
+    /// <summary>Consumes the current word if it equals this one, ignoring case.</summary>
     public bool Try(string word)
     {
         if (Current is { } c && c.Equals(word, StringComparison.OrdinalIgnoreCase))
@@ -71,7 +73,10 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
         return false;
     }
 
-    /// <summary>Takes the line's last word where it is this name with a value that may be; the value.</summary>
+    /// <summary>
+    /// If the line's last word is NAME=VALUE with this name and an allowed value, removes it and returns the value.
+    /// Returns null otherwise.
+    /// </summary>
     public string? TryLastPair(string name, Func<string, bool> isAllowed)
     {
         if (AtEnd || !_words[^1].StartsWith(name + "=", StringComparison.Ordinal)
@@ -85,7 +90,9 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
         return value;
     }
 
-    /// <summary>Makes words of their own of the brackets at the beginnings and ends of those ahead.</summary>
+    /// <summary>
+    /// Splits brackets off the start and end of the remaining words, so that each becomes a separate word.
+    /// </summary>
     public void SplitBrackets()
     {
         for (int i = _at; i < _words.Count; i++)
@@ -104,7 +111,7 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
         }
     }
 
-    /// <summary>The command must have this many arguments.</summary>
+    /// <summary>Throws unless the command has at least this many arguments.</summary>
     public void AtLeast(int arguments)
     {
         if (given.Count <= arguments)
@@ -114,7 +121,7 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
         }
     }
 
-    /// <summary>Nothing may be left.</summary>
+    /// <summary>Throws if any words are left.</summary>
     public void End()
     {
         if (!AtEnd)

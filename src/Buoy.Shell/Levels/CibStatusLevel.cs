@@ -4,19 +4,19 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>A state of the cluster that is only supposed: see <see cref="StatusEdits"/>.</summary>
+/// <summary>A simulated cluster status. See <see cref="StatusEdits"/>.</summary>
 internal sealed class SimulatedStatus(CibDocument cib, string origin)
 {
-    /// <summary>A whole CIB; its status and quorum are what counts.</summary>
+    /// <summary>A whole CIB, of which only the status and the quorum flag are used.</summary>
     public CibDocument Cib { get; } = cib;
 
-    /// <summary>live, shadow:NAME or a file.</summary>
+    /// <summary>Where the status was loaded from: live, shadow:NAME or a file.</summary>
     public string Origin { get; } = origin;
 
-    /// <summary>What was changed since.</summary>
+    /// <summary>The commands that have changed the status since it was loaded.</summary>
     public List<string> Changes { get; } = [];
 
-    /// <summary>Puts this state in the place of another CIB's.</summary>
+    /// <summary>Replaces another CIB's status and quorum flag with the simulated ones.</summary>
     public void Lend(CibDocument other) => other.Edit(root =>
     {
         root.Element("status")?.Remove();
@@ -25,7 +25,7 @@ internal sealed class SimulatedStatus(CibDocument cib, string origin)
     });
 }
 
-/// <summary>crm cibstatus: what would the cluster do if …</summary>
+/// <summary>crm cibstatus: simulates how the cluster would react to a changed status.</summary>
 internal sealed class CibStatusLevel(Crm crm) : Level(crm)
 {
     public override string Name => "cibstatus";
@@ -90,7 +90,7 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
         }
     }
 
-    /// <summary>Runs the scheduler over a configuration, with the state that is supposed where there is one.</summary>
+    /// <summary>Runs the scheduler on a configuration, with the simulated status if there is one.</summary>
     public static bool Simulate(Crm crm, CibDocument cib, string option, IReadOnlyList<string> a)
     {
         if (crm.Services.Simulate is not { } simulate)
@@ -145,7 +145,7 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
         return true;
     }
 
-    /// <summary>Into a file that holds a CIB already only the state goes.</summary>
+    /// <summary>Saves the simulated status. If the file already holds a CIB, only its status is replaced.</summary>
     private bool Save(string to)
     {
         if (PathOf(to) is not { } file)

@@ -6,12 +6,12 @@ using Buoy.Shell.Terminal;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>What may come next on a line: commands, then what the command takes.</summary>
+/// <summary>Completes a command line: first the commands, then their arguments.</summary>
 internal sealed class Completer(Crm crm)
 {
     private static readonly string[] General = ["cd", "help", "ls", "quit", "up"];
 
-    /// <summary>Values of meta attributes that have only a few.</summary>
+    /// <summary>The known meta attributes, each with its values if it has only a few.</summary>
     private static readonly Dictionary<string, string[]> MetaValues = new()
     {
         ["target-role"] = ["Started", "Stopped", "Promoted", "Unpromoted"], ["is-managed"] = ["true", "false"],
@@ -28,7 +28,9 @@ internal sealed class Completer(Crm crm)
 
     private CibDocument Cib => crm.Top is ConfigureLevel c ? c.Cib : _cib ??= crm.Source.Query();
 
-    /// <summary>Candidates for the last word of a text, which is empty after a blank.</summary>
+    /// <summary>
+    /// Returns the completions for the last word of a text. After a trailing space, that word is empty.
+    /// </summary>
     public IReadOnlyList<Candidate> After(string text)
     {
         _cib = null;
@@ -223,7 +225,7 @@ internal sealed class Completer(Crm crm)
         return Values(word[..(equals + 1)], MetaValues.GetValueOrDefault(word[..equals]) ?? []);
     }
 
-    /// <summary>Agents by their short names, or in full after a class.</summary>
+    /// <summary>Completes agents by their short names, or by their full names once a class has been typed.</summary>
     private IEnumerable<Candidate> Agents(string word)
     {
         InstalledAgents agents = crm.Services.Agents;
@@ -250,7 +252,9 @@ internal sealed class Completer(Crm crm)
             new[] { "class", "provider", "type" }.Select(a => (string?)e.Attribute(a)).OfType<string>())));
     }
 
-    /// <summary>What follows an agent: params, meta, op … and what belongs into each.</summary>
+    /// <summary>
+    /// Completes what follows an agent: the keywords params, meta, op and utilization, and their contents.
+    /// </summary>
     private IEnumerable<Candidate> Parts(List<string> rest, string word)
     {
         int at = rest.FindLastIndex(w => w is "params" or "meta" or "utilization" or "op" or "operations");

@@ -49,7 +49,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
 
     public bool Xml(string text)
     {
-        // The text may stand in quotes, as in the shell's own show output it does not.
+        // The text may be quoted, although the output of show does not quote it.
         if (text.Length > 1 && text[0] is '\'' or '"' && text[^1] == text[0])
         {
             text = text[1..^1];
@@ -172,7 +172,10 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
         }
     }
 
-    /// <summary>Without a terminal changes are committed, as after the end of a file.</summary>
+    /// <summary>
+    /// Commits pending changes. A user at a terminal is asked first. Otherwise they are committed without asking, as at
+    /// the end of a file.
+    /// </summary>
     public override bool End()
     {
         if (Session.IsChanged && Crm.Ask("There are changes pending. Do you want to commit them") == false)
@@ -202,7 +205,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
         return true;
     }
 
-    /// <summary>get_property [-t] [NAME …]; without a name the names that there are.</summary>
+    /// <summary>get_property [-t] [NAME …]. Without a name, lists the available properties.</summary>
     private bool Property(IReadOnlyList<string> a)
     {
         bool truth = a.Any(n => n is "-t" or "--true");

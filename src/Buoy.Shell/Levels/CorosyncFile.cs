@@ -6,7 +6,7 @@ using Buoy.Shell.Tools;
 namespace Buoy.Shell.Levels;
 
 /// <summary>
-/// This node's corosync.conf. Single values are named by their sections: <c>totem.token</c>,
+/// This node's corosync.conf. A value is addressed by the path of its sections, such as <c>totem.token</c> or
 /// <c>nodelist.node.ring0_addr</c>.
 /// </summary>
 internal sealed class CorosyncFile(Crm crm)
@@ -19,7 +19,7 @@ internal sealed class CorosyncFile(Crm crm)
 
     public CorosyncText Read() => new(SettingsFile.Read(Path));
 
-    /// <summary>Writes only what the daemon would start with.</summary>
+    /// <summary>Writes the file, or throws if the daemon would not start with this content.</summary>
     public void Write(CorosyncText text)
     {
         if (crm.Services.CheckCorosyncConf(text.ToString(), Path) is { } problem)
@@ -92,7 +92,7 @@ internal sealed class CorosyncFile(Crm crm)
             return false;
         }
 
-        // Not checked: values that depend on each other are set one after the other.
+        // The result is not validated, because values that depend on each other are set one at a time.
         text.Set(sections.Find(s => s[key] is not null) ?? sections[^1], key, value);
         SettingsFile.Write(Path, text.ToString());
         return true;

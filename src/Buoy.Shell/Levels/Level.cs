@@ -8,16 +8,16 @@ internal abstract class Level(Crm crm)
 {
     protected Crm Crm { get; } = crm;
 
-    /// <summary>The level's name as messages give it.</summary>
+    /// <summary>The level's name in messages.</summary>
     public abstract string Name { get; }
 
     /// <summary>Commands and sub-levels, by their full names.</summary>
     public abstract IReadOnlyList<string> Commands { get; }
 
-    /// <summary>Older words for commands, which are taken with a warning.</summary>
+    /// <summary>Deprecated command names and their replacements. They are accepted with a warning.</summary>
     public virtual IReadOnlyDictionary<string, string> Deprecated { get; } = new Dictionary<string, string>();
 
-    /// <summary>Other words for commands.</summary>
+    /// <summary>Alternative command names and the commands they stand for.</summary>
     public virtual IReadOnlyDictionary<string, string> Aliases { get; } = new Dictionary<string, string>();
 
     public virtual string Prompt() => Name;
@@ -26,22 +26,26 @@ internal abstract class Level(Crm crm)
 
     public virtual Level MakeLevel(string command) => throw new InvalidOperationException($"{command} is no level");
 
-    /// <summary>Runs a command. False after an error, which has been told.</summary>
+    /// <summary>Runs a command. Returns false after printing an error.</summary>
     public abstract bool Run(string command, IReadOnlyList<string> arguments);
 
-    /// <summary>Enters the level. Until then it needs no cluster, so that its help can be read anywhere.</summary>
+    /// <summary>
+    /// Called when the level is entered. Before that, a level must not need a cluster, so that its help works anywhere.
+    /// </summary>
     public virtual void Begin()
     {
     }
 
-    /// <summary>Leaves the level; what is unfinished is finished.</summary>
+    /// <summary>Called when the level is left, to finish pending work. Returns false if that fails.</summary>
     public virtual bool End() => true;
 
     /// <summary>Commands of every level.</summary>
     public static IReadOnlyList<string> General { get; } = ["quit", "exit", "bye", "help", "up", "end", "cd", "ls"];
 
-    /// <summary>The command that a word names: in full, by an alias, or by an unambiguous beginning or near
-    /// spelling.</summary>
+    /// <summary>
+    /// Returns the command that a word names: in full, by an alias, or by an unambiguous prefix or abbreviation.
+    /// Returns null if there is none.
+    /// </summary>
     public string? Match(string word, Messages messages)
     {
         if (Commands.Contains(word))
@@ -61,9 +65,8 @@ internal abstract class Level(Crm crm)
             return alias;
         }
 
-        // A beginning that only one word has; else letters left out are forgiven where only one word is left that has
-        // the others in this order. Older words and those of every level count too: what could be either of two is not
-        // guessed.
+        // Accept a unique prefix, or else a unique abbreviation that only leaves letters out. Deprecated names and the
+        // commands of every level also count as candidates, so that an ambiguous word is never guessed.
         string lower = word.ToLowerInvariant();
         if (lower.Length == 0)
         {
@@ -97,7 +100,9 @@ internal abstract class Level(Crm crm)
         return at == letters.Length;
     }
 
-    /// <summary>A question for the commands nearest to a word that names none; null where none is near.</summary>
+    /// <summary>
+    /// Returns a "did you mean" question for the commands closest to an unknown word, or null if none is close.
+    /// </summary>
     public string? DidYouMean(string word)
     {
         List<string> near =
@@ -109,7 +114,7 @@ internal abstract class Level(Crm crm)
         return NameSuggestions.Ask(near);
     }
 
-    /// <summary>Says that there is no such resource, and which may have been meant.</summary>
+    /// <summary>Prints that there is no such resource, and suggests similar names. Returns false.</summary>
     protected bool NoResource(CibDocument cib, string id)
     {
         Crm.Messages.Error($"Resource not found: {id}");
@@ -118,7 +123,7 @@ internal abstract class Level(Crm crm)
             .Select(static r => r.Id ?? ""));
     }
 
-    /// <summary>Says that there is no such node, and which may have been meant.</summary>
+    /// <summary>Prints that there is no such node, and suggests similar names. Returns false.</summary>
     protected bool NoNode(CibDocument cib, string command, string name)
     {
         Crm.Messages.Error($"node.{command}: Node \"{name}\" is not a cluster node");
@@ -135,7 +140,7 @@ internal abstract class Level(Crm crm)
         return false;
     }
 
-    /// <summary>Says that a command has too few or wrong arguments.</summary>
+    /// <summary>Prints that a command has too few or wrong arguments. Returns false.</summary>
     protected bool Usage(string command, string expected, int given)
     {
         Crm.Messages.Error($"{(Name.Length > 0 ? Name + "." : "")}{command}: Expected ({expected}), takes at least "
@@ -143,10 +148,10 @@ internal abstract class Level(Crm crm)
         return false;
     }
 
-    /// <summary>Says that a command of the original is not there (yet).</summary>
+    /// <summary>Prints that a crmsh command is not supported. Returns false.</summary>
     protected bool NotSupported(string command) => Refuse(command, "not supported");
 
-    /// <summary>Says why a command is not done.</summary>
+    /// <summary>Prints why a command is refused. Returns false.</summary>
     protected bool Refuse(string command, string why)
     {
         Crm.Messages.Error($"{Name}.{command}: {why}");

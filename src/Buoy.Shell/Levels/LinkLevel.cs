@@ -102,7 +102,8 @@ internal sealed class LinkLevel(Crm crm) : Level(crm)
 
     private static string? SetAddress(CorosyncText text, int link, string word)
     {
-        // The parser takes 10.1 for 10.0.0.1.
+        // IPAddress.TryParse also accepts short forms such as 10.1 for 10.0.0.1, so an IPv4 address must be written in
+        // full.
         if (word.Split('=') is not [var name, var address] || !IPAddress.TryParse(address, out IPAddress? ip)
             || !(address.Contains(':') || ip.ToString() == address))
         {

@@ -9,8 +9,8 @@ using Buoy.Shell.Tools;
 namespace Buoy.Shell.Levels;
 
 /// <summary>
-/// crm cluster init, join and remove. crmsh logs into the other nodes; here each command acts on its own node, and a
-/// one-time code lets a new one in.
+/// crm cluster init, join and remove. crmsh logs into the other nodes, but here each command acts on its own node, and
+/// a new node joins with a one-time code.
 /// </summary>
 internal sealed class MemberCommands(Crm crm)
 {

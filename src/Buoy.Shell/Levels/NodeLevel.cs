@@ -77,7 +77,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
             && admin(["--reboot", node], Crm.Input, Crm.Output, Crm.Messages.ErrorOutput) == 0;
     }
 
-    /// <summary>The word of a person that a node is down.</summary>
+    /// <summary>Records the operator's confirmation that a node is down.</summary>
     private bool ClearState(string node)
     {
         CibDocument cib = Crm.Source.Query();
@@ -114,7 +114,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         List<string> words = [.. a.Where(w => w != lifetime)];
         if (words is [_, "on" or "off"] && Crm.Source.Query().Nodes().All(n => n.Uname != words[1]))
         {
-            // Newer versions of crmsh take the value too.
+            // Newer versions of crmsh also accept "on" or "off" after the node's name.
             if (words[1] == "off")
             {
                 return Run("online", [words[0]]);
@@ -138,7 +138,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         });
     }
 
-    /// <summary>Does it on the named nodes; on this one where none is named.</summary>
+    /// <summary>Runs an action for each named node, or for this node if none is named.</summary>
     private bool OnNodes(string command, IReadOnlyList<string> a, Action<string> what)
     {
         CibDocument cib = Crm.Source.Query();

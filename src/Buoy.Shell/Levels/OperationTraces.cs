@@ -6,7 +6,7 @@ namespace Buoy.Shell.Levels;
 /// <summary>Sets and removes <c>trace_ra</c> on the operations of a primitive.</summary>
 internal static class OperationTraces
 {
-    /// <param name="name">Null: all operations.</param>
+    /// <param name="name">The name of the operation, or null for all operations.</param>
     public static void Set(XElement primitive, string? name, bool isOn)
     {
         if (name == "probe")

@@ -9,7 +9,7 @@ using Buoy.Shell.Tools;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>crm cluster: of this node.</summary>
+/// <summary>crm cluster: shows and manages this node's part in the cluster.</summary>
 internal sealed class ClusterLevel(Crm crm) : Level(crm)
 {
     public override string Name => "cluster";
@@ -94,7 +94,7 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
         return true;
     }
 
-    /// <summary>Through the service manager, which owns the daemon.</summary>
+    /// <summary>Starts, restarts, enables or disables the daemon through systemd, which manages it.</summary>
     private bool Service(string command)
     {
         if (!SystemAgents.HasSystemd)
