@@ -97,8 +97,8 @@ public sealed record NodeImpairment(
     public static IEnumerable<string> Waits(IReadOnlyDictionary<string, string> attributes) =>
         from name in attributes.Keys
         where IsWait(name)
-        let resource = name.StartsWith(HealthierPrefix, StringComparison.Ordinal) ? name[HealthierPrefix.Length..]
-            : name[StillFailingPrefix.Length..]
+        let prefix = name.StartsWith(HealthierPrefix, StringComparison.Ordinal) ? HealthierPrefix : StillFailingPrefix
+        let resource = name[prefix.Length..]
         let failing = attributes.GetValueOrDefault(StillFailingName(resource))?.Split(' ')
         where failing?.All(check => attributes.GetValueOrDefault(check) == ServiceChecks.Failed) != true
         select resource;
@@ -123,10 +123,7 @@ public sealed record NodeImpairment(
         return from state in cib.Elements("status").Elements("node_state")
                let attributes = AttributesOf(state)
                from attribute in attributes
-               let parts = IsOfStart(attribute.Key)
-                   ? [Start, attribute.Key[StartPrefix.Length..]]
-                   : attribute.Key.StartsWith(Prefix, StringComparison.Ordinal)
-                       ? attribute.Key[Prefix.Length..].Split('-', 2) : []
+               let parts = KindAndResource(attribute.Key)
                let resource = parts.ElementAtOrDefault(1) ?? ""
                where parts.Length > 0 && resources.Value.Contains(ResourceIds.WithoutInstance(resource))
                select new NodeImpairment(state.NodeName ?? "", resource, parts[0], attribute.Value,
@@ -135,6 +132,25 @@ public sealed record NodeImpairment(
                    Partial = attributes.GetValueOrDefault(PartialName(resource, parts[0]))?.Split(' ').Except([Nobody])
                        .ToList(),
                };
+    }
+
+    /// <summary>
+    /// Splits an attribute's name into the kind and, if it names one, the resource. Returns an empty array if the
+    /// attribute is not an impairment.
+    /// </summary>
+    private static string[] KindAndResource(string name)
+    {
+        if (IsOfStart(name))
+        {
+            return [Start, name[StartPrefix.Length..]];
+        }
+
+        if (name.StartsWith(Prefix, StringComparison.Ordinal))
+        {
+            return name[Prefix.Length..].Split('-', 2);
+        }
+
+        return [];
     }
 
     /// <summary>The transient attributes in a node_state.</summary>

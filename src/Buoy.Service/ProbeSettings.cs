@@ -56,10 +56,12 @@ public sealed class ProbeSettings
         // The id is a hash. With sequential ids, probes added on the two sides of a partition would merge into one.
         byte[] digest = SHA256.HashData(Encoding.UTF8.GetBytes($"{probe.Address} {probe.Url}"));
         string id = IdPrefix + Convert.ToHexStringLower(digest[..4]);
+        string? insecure = probe.IsInsecure ? "true" : null;
+        string? local = probe.IsLocal ? "true" : null;
         string?[] values =
         [
             probe.Url, probe.Address, probe.Status?.ToString(CultureInfo.InvariantCulture), probe.Text, probe.Ca,
-            probe.Cert, $"{probe.Timeout}", probe.IsInsecure ? "true" : null, probe.IsLocal ? "true" : null,
+            probe.Cert, $"{probe.Timeout}", insecure, local,
         ];
         var pairs = from pair in Names.Zip(values)
                     where pair.Second is not null

@@ -68,7 +68,9 @@ public sealed class ServiceModel
 
     public ServiceModel(XElement cib, ScriptReader scripts)
     {
-        (_cib, _scripts, Resources) = (cib, scripts, new CibResources(cib));
+        _cib = cib;
+        _scripts = scripts;
+        Resources = new CibResources(cib);
         _nodes = [.. cib.Elements("status").Elements("node_state")
             .Select(static s => (s.NodeName ?? "", s, NodeImpairment.AttributesOf(s)))];
         Layout = AllActive.Of(cib);

@@ -100,12 +100,13 @@ public sealed class StatusView : IStatusView
     private static OperationView Operation(string node, string rsc, XElement o)
     {
         string[] key = ((string?)o.Attribute("transition-key") ?? "").Split(':');
+        int targetRc = key.Length > 2 && int.TryParse(key[2], out int target) ? target : 0;
+        string exitReason = (string?)o.Attribute("exit-reason") ?? "";
+        string operationKey = (string?)o.Attribute("operation_key") ?? o.Id ?? "";
         return new OperationView(
             node, rsc, o.Operation ?? "", Number("interval"), (int)Number("call-id"),
-            (int)Number("rc-code"), key.Length > 2 && int.TryParse(key[2], out int target) ? target : 0,
-            (int)Number("op-status"), (string?)o.Attribute("exit-reason") ?? "",
-            CibTime.FromUnix(Number("last-rc-change")), Number("exec-time"), Number("queue-time"),
-            (string?)o.Attribute("operation_key") ?? o.Id ?? "")
+            (int)Number("rc-code"), targetRc, (int)Number("op-status"), exitReason,
+            CibTime.FromUnix(Number("last-rc-change")), Number("exec-time"), Number("queue-time"), operationKey)
         {
             HasTimes = o.Attribute("exec-time") is not null,
         };

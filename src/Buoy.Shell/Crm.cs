@@ -263,7 +263,8 @@ public sealed class Crm : IDisposable
         if (interactive)
         {
             new OptionsLevel(this).Load();
-            text = _terminal = new PromptingReader(this);
+            _terminal = new PromptingReader(this);
+            text = _terminal;
         }
 
         foreach ((int _, string line) in CrmTokenizer.Lines(text, Messages.Warning))
@@ -409,7 +410,8 @@ public sealed class Crm : IDisposable
             }
 
             // The report command is a separate tool that handles --help itself.
-            bool ok = words[(i + 1)..] is ["--help" or "-h"] && name != "report"
+            bool wantsHelp = words[(i + 1)..] is ["--help" or "-h"] && name != "report";
+            bool ok = wantsHelp
                 ? HelpTexts.Show(Output, Messages, Top, [name])
                 : Guard(() => Top.Run(name, words[(i + 1)..]));
             return Leave(depth, oneShot, ok);

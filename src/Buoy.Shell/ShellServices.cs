@@ -128,7 +128,11 @@ public sealed class ShellServices
     };
 
     /// <summary>Columns of the terminal.</summary>
-    public Func<int> Width { get; init; } = () => Console.WindowWidth is > 0 and var w ? w : 80;
+    public Func<int> Width { get; init; } = () =>
+    {
+        int width = Console.WindowWidth;
+        return width > 0 ? width : 80;
+    };
 
     /// <summary>A new connection to the daemon of this node.</summary>
     public ControlConnection Connect() => new(ControlSocket);

@@ -190,10 +190,18 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        // What must not be with a bundle avoids all containers: it would flee from one to the next for ever.
-        bool paired = clone.Kind == ResourceKind.Bundle
-            ? dependent.Collection is not null && (c.Score > -Score.Infinity || dependent.IsAssigned)
-            : dependent.Collection?.Clone is { Interleave: true } mine && mine.NodeMax == clone.Clone.NodeMax;
+        bool paired;
+        if (clone.Kind == ResourceKind.Bundle)
+        {
+            // A resource that must not run with a bundle avoids all its containers. If it were paired with just one, it
+            // would move from one container's node to the next forever.
+            paired = dependent.Collection is not null && (c.Score > -Score.Infinity || dependent.IsAssigned);
+        }
+        else
+        {
+            paired = dependent.Collection?.Clone is { Interleave: true } mine && mine.NodeMax == clone.Clone.NodeMax;
+        }
+
         if (paired)
         {
             Resource? partner = NodeChoice.Partner(cluster, dependent, clone);
@@ -275,8 +283,7 @@ internal sealed class ColocationApplier(Cluster cluster)
         {
             if (instance.Leafs().First().Assigned is { } node)
             {
-                added[node.Place] = c.Score < Score.Infinity ? c.Score
-                    : clone.Bundle is null && instance.Scores[node] is > -Score.Infinity and int liking ? liking : 0;
+                added[node.Place] = ScoreToAdd(clone, instance, node, c);
             }
         }
 
@@ -306,7 +313,22 @@ internal sealed class ColocationApplier(Cluster cluster)
         }
     }
 
-    /// <summary>The instances that have a role: of a bundle, what is in the containers.</summary>
+    private static int ScoreToAdd(Resource clone, Resource instance, Node node, Colocation c)
+    {
+        if (c.Score < Score.Infinity)
+        {
+            return c.Score;
+        }
+
+        if (clone.Bundle is null && instance.Scores[node] is > -Score.Infinity and int instanceScore)
+        {
+            return instanceScore;
+        }
+
+        return 0;
+    }
+
+    /// <summary>The instances that have a role. For a bundle, these are the resources inside the containers.</summary>
     private static List<Resource> WithRoles(Resource clone) => (clone.Bundle?.Inner ?? clone).Children;
 
     private static Resource FirstLeafOf(Resource r) => r.IsLeaf ? r : r.Leafs().First();

@@ -133,7 +133,8 @@ internal static class ColocationLists
 
     private static int Compare(Colocation a, Colocation b, bool byPrimary)
     {
-        Resource x = byPrimary ? a.Primary : a.Dependent, y = byPrimary ? b.Primary : b.Dependent;
+        Resource x = byPrimary ? a.Primary : a.Dependent;
+        Resource y = byPrimary ? b.Primary : b.Dependent;
         if (x.Priority != y.Priority)
         {
             return y.Priority.CompareTo(x.Priority);

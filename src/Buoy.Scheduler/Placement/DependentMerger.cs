@@ -158,7 +158,14 @@ internal sealed class DependentMerger
             int delta = (int)Math.Round((double)(factor * best), MidpointRounding.AwayFromZero);
             if (delta == 0 && best != 0)
             {
-                delta = factor > 0 ? 1 : factor < 0 ? -1 : 0;
+                if (factor > 0)
+                {
+                    delta = 1;
+                }
+                else if (factor < 0)
+                {
+                    delta = -1;
+                }
             }
 
             int sum = Score.Add(old, Math.Clamp(delta, -Score.Infinity, Score.Infinity));

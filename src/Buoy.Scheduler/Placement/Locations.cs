@@ -118,17 +118,22 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
         }
 
         bool alone = !leaf.IsInClone || leaf.IsLeafOfUnique;
+        Resource banned = alone ? leaf : leaf.Top;
         cluster.Notes?.Add(
-            alone ? leaf : leaf.Top, node, -Score.Infinity,
+            banned, node, -Score.Infinity,
             $"it failed there {(count >= Score.Infinity ? "for good" : $"{count} times")}, and "
                 + $"{leaf.MigrationThreshold} "
             + "failures are the limit (migration-threshold)", $"crm resource cleanup {leaf.Top.XmlId}");
-        AddTo(alone ? leaf : leaf.Top, node, -Score.Infinity);
+        AddTo(banned, node, -Score.Infinity);
 
-        // Unlike a location, this reaches the later members too: their promotion scores there count for nothing.
-        foreach (Resource member in leaf is { InGroup: true, IsPromotable: true } && !alone ? leaf.Top.Leafs() : [])
+        // Unlike a location constraint, this ban also applies to the later members of a group, so that their promotion
+        // scores on the node do not count.
+        if (leaf is { InGroup: true, IsPromotable: true } && !alone)
         {
-            member.Scores.Add(node, -Score.Infinity);
+            foreach (Resource member in leaf.Top.Leafs())
+            {
+                member.Scores.Add(node, -Score.Infinity);
+            }
         }
     }
 
@@ -165,7 +170,8 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
 
         foreach ((Resource resource, string[]? match) in cluster.Resources.Zip(matches))
         {
-            if (match is null == negate)
+            bool isSelected = negate ? match is null : match is not null;
+            if (isSelected)
             {
                 Apply(e, [resource], null, match, null);
             }
@@ -223,12 +229,21 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
         }
 
         string id = e.Id ?? "";
-        string word = score <= -Score.Infinity ? "forbids" : score < 0 ? "advises against"
-            : score >= Score.Infinity ? "demands" : "prefers";
+        string verb = score switch
+        {
+            <= -Score.Infinity => "forbids",
+            < 0 => "advises against",
+            >= Score.Infinity => "demands",
+            _ => "prefers",
+        };
         string size = Math.Abs(score) < Score.Infinity ? $" (score {score})" : "";
-        string? remedy = id.StartsWith("cli-", StringComparison.Ordinal)
-            ? $"made by 'crm resource move' or 'ban'; crm resource clear {resource.Top.XmlId} takes it away" : null;
-        string text = (string?)e.Attribute(Explain.ExplanationAttribute) ?? $"constraint {id} {word} {node.Name}";
+        string? remedy = null;
+        if (id.StartsWith("cli-", StringComparison.Ordinal))
+        {
+            remedy = $"made by 'crm resource move' or 'ban'; crm resource clear {resource.Top.XmlId} takes it away";
+        }
+
+        string text = (string?)e.Attribute(Explain.ExplanationAttribute) ?? $"constraint {id} {verb} {node.Name}";
         notes.Add(resource, node, score, text + size, remedy);
     }
 
@@ -277,7 +292,8 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
         {
             if (!ByRole.TryGetValue(resource, out List<RoleLocation>? list))
             {
-                ByRole[resource] = list = [];
+                list = [];
+                ByRole[resource] = list;
             }
 
             list.Add(new RoleLocation(role.Value, node, score));
@@ -345,17 +361,26 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
 
     private static void MarkExclusive(Resource resource, Discovery mode, ResourceRole? role)
     {
-        // Containers and addresses have no roles: what is said of one does not keep them from being probed.
-        bool whole = resource.Bundle is null || role != ResourceRole.Promoted;
-        foreach (Resource part in whole ? Parts(resource) : [resource])
+        // A bundle's containers and addresses have no roles, so a constraint on the Promoted role does not keep them
+        // from being probed.
+        bool includesParts = resource.Bundle is null || role != ResourceRole.Promoted;
+        IEnumerable<Resource> affected = includesParts ? Parts(resource) : [resource];
+        foreach (Resource part in affected)
         {
             part.ExclusiveDiscovery |= mode == Discovery.Exclusive;
         }
     }
 
-    private static IEnumerable<Resource> Parts(Resource resource) => (resource.Bundle is { } bundle
-        ? bundle.Replicas.SelectMany(r => new[] { r.Container, r.Address }.OfType<Resource>())
-        : resource.Leafs()).Append(resource);
+    private static IEnumerable<Resource> Parts(Resource resource)
+    {
+        if (resource.Bundle is { } bundle)
+        {
+            return bundle.Replicas.SelectMany(r => new[] { r.Container, r.Address }.OfType<Resource>())
+                .Append(resource);
+        }
+
+        return resource.Leafs().Append(resource);
+    }
 
     private static Discovery DiscoveryOf(string? text) => text?.ToLowerInvariant() switch
     {

@@ -22,8 +22,8 @@ internal static class NodeChoice
         }
 
         bool uniqueInstance = leaf.Parent is { Kind: ResourceKind.Clone, Unique: true };
-        if (!uniqueInstance && score > 0 && best.Available && current is { Available: true }
-            && leaf.Scores[current] is int here && here == score)
+        bool mayStayOnTie = !uniqueInstance && score > 0 && best.Available;
+        if (mayStayOnTie && current is { Available: true } && leaf.Scores[current] == score)
         {
             return current;
         }

@@ -79,9 +79,18 @@ internal sealed class PromotionDecider(
             }
 
             bool stays = !instance.Managed && instance.PlannedRole() == ResourceRole.Promoted;
-            instance.AssignmentValue = NodeOf(instance) is { } node
-                ? stays ? Score.Infinity : clone.Scores[node] ?? 0
-                : -Score.Infinity;
+            if (NodeOf(instance) is not { } node)
+            {
+                instance.AssignmentValue = -Score.Infinity;
+            }
+            else if (stays)
+            {
+                instance.AssignmentValue = Score.Infinity;
+            }
+            else
+            {
+                instance.AssignmentValue = clone.Scores[node] ?? 0;
+            }
         }
 
         var ordered = instances.OrderByDescending(i => i.AssignmentValue)
@@ -235,10 +244,14 @@ internal sealed class PromotionDecider(
             return null;
         }
 
-        // A guest may keep its attributes at its host.
-        Node? at = node.Container is { } container
-            && instance.Meta.GetValueOrDefault("container-attribute-target") == "host"
-            ? container.Assigned : node;
+        // A guest node's attributes may be stored on its host.
+        Node? at = node;
+        if (node.Container is { } container
+            && instance.Meta.GetValueOrDefault("container-attribute-target") == "host")
+        {
+            at = container.Assigned;
+        }
+
         if (at is null)
         {
             return null;

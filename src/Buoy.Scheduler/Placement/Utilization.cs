@@ -67,8 +67,9 @@ internal static class Utilization
         Node? best = null;
         foreach ((Node node, int score) in nodes.Where(n => n.Node.Available))
         {
-            if (Shortfall(node, anyForAll ? needed : leaf.Utilization) is var (name, wanted, free))
+            if (Shortfall(node, anyForAll ? needed : leaf.Utilization) is { } shortfall)
             {
+                (string name, int wanted, int free) = shortfall;
                 leaf.Scores[node] = -Score.Infinity;
                 notes?.Add(leaf, node, -Score.Infinity, string.Create(
                     CultureInfo.InvariantCulture, $"the node has no room: {wanted} {name} needed, {free} free"));

@@ -89,7 +89,11 @@ internal static class DateRules
         int dash = range.IndexOf('-');
         long? low = Values.Number(dash < 0 ? range : range[..dash]);
         long? high = dash < 0 ? low : Values.Number(range[(dash + 1)..]);
-        return (low is not null || high is not null) && value >= (low ?? long.MinValue)
-            && value <= (high ?? long.MaxValue);
+        if (low is null && high is null)
+        {
+            return false;
+        }
+
+        return value >= (low ?? long.MinValue) && value <= (high ?? long.MaxValue);
     }
 }

@@ -73,10 +73,17 @@ internal sealed class FailCounts(Cluster cluster)
     /// <summary>
     /// A failure of an operation with on-fail=block never expires, unless it is recorded under an instance's number.
     /// </summary>
-    public static bool BlocksExpiry(History history, HistoryEntry entry) =>
-        entry.Status != OpStatus.Pending && history.Id == history.Resource.XmlId
-        && history.Resource.Operations is var operations && operations.Find(entry.Task, entry.IntervalMs) is not null
-        && operations.Meta(entry.Task, entry.IntervalMs).GetValueOrDefault("on-fail") == "block";
+    public static bool BlocksExpiry(History history, HistoryEntry entry)
+    {
+        if (entry.Status == OpStatus.Pending || history.Id != history.Resource.XmlId)
+        {
+            return false;
+        }
+
+        OperationTable operations = history.Resource.Operations;
+        return operations.Find(entry.Task, entry.IntervalMs) is not null
+            && operations.Meta(entry.Task, entry.IntervalMs).GetValueOrDefault("on-fail") == "block";
+    }
 
     private bool BlocksExpiry(Resource leaf, Node node) => cluster.Histories
         .Where(h => h.Resource == leaf && h.Node == node)

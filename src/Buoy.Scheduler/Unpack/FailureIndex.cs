@@ -22,7 +22,8 @@ internal sealed class FailureIndex
                 string id = WithoutNumber(name);
                 if (!_byResource.TryGetValue(id, out List<FailureAttribute>? list))
                 {
-                    _byResource[id] = list = [];
+                    list = [];
+                    _byResource[id] = list;
                 }
 
                 list.Add(new FailureAttribute(isCount, name, value));
@@ -30,10 +31,16 @@ internal sealed class FailureIndex
         }
     }
 
-    /// <summary>What is said of a resource or any instance of it.</summary>
-    public IReadOnlyList<FailureAttribute> Of(string name) =>
-        _byResource.Count > 0 && _byResource.TryGetValue(WithoutNumber(name), out List<FailureAttribute>? list)
-        ? list : [];
+    /// <summary>Returns the failure attributes of a resource and of all its instances.</summary>
+    public IReadOnlyList<FailureAttribute> Of(string name)
+    {
+        if (_byResource.Count > 0 && _byResource.TryGetValue(WithoutNumber(name), out List<FailureAttribute>? list))
+        {
+            return list;
+        }
+
+        return [];
+    }
 
     /// <summary>
     /// Returns the RSC of <c>RSC#OP_MS</c>, or null if the text after the <c>#</c> is not an operation.

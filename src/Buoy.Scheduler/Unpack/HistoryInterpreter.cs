@@ -241,9 +241,10 @@ internal sealed class HistoryInterpreter
     /// <summary>Whether the result is a failure that has expired (scheduler.md, "Failures").</summary>
     private bool Expired(HistoryEntry entry, int rc)
     {
-        if (entry.Id.EndsWith("_last_failure_0", StringComparison.Ordinal) && entry.Digest is not null
-            && !_leaf.Parameters.DependsOnHost && _node.Kind != NodeKind.Guest
-            && entry.Task is "start" or "monitor"
+        bool isLastFailure = entry.Id.EndsWith("_last_failure_0", StringComparison.Ordinal);
+        bool canCompareDigest = isLastFailure && entry.Digest is not null
+            && !_leaf.Parameters.DependsOnHost && _node.Kind != NodeKind.Guest;
+        if (canCompareDigest && entry.Task is "start" or "monitor"
             && DigestComparer.Compare(cluster, _leaf, _node, entry, secretsCount: true) != DigestVerdict.Same)
         {
             actions.ClearFailCount(_leaf, _node, "resource parameters have changed");
@@ -581,21 +582,23 @@ internal sealed class HistoryInterpreter
     private void ApplyPolicy()
     {
         bool active = _leaf.Role > ResourceRole.Stopped;
-        // A remote node is judged by its connection, where it has one that did not fail.
-        bool judged = _node.Kind != NodeKind.Remote || _node.Connection is null or { Failed: true };
-        if (active && judged && !_node.Online && !_node.Maintenance && _leaf.Managed
-            && (cluster.FencingOn || _node.Kind == NodeKind.Guest))
+        // A remote node with a connection that has not failed is not fenced here. The connection decides its state.
+        bool mayFenceHere = _node.Kind != NodeKind.Remote || _node.Connection is null or { Failed: true };
+        bool isActiveOnOfflineNode = active && !_node.Online && _leaf.Managed;
+        bool isFenceable = cluster.FencingOn || _node.Kind == NodeKind.Guest;
+        if (isActiveOnOfflineNode && mayFenceHere && !_node.Maintenance && isFenceable)
         {
             _leaf.Failed |= _node.Kind == NodeKind.Guest;
             fencing.FenceNode(_node, $"{_leaf.Id} is thought to be active there");
         }
 
-        bool unreachable = active && !judged && !_node.Online && _leaf.Managed && cluster.FencingOn;
+        bool unreachable = active && !mayFenceHere && !_node.Online && _leaf.Managed && cluster.FencingOn;
         OnFail policy = _node.Unclean || unreachable ? OnFail.Ignore : _policy;
         switch (policy)
         {
             case OnFail.Demote:
-                _leaf.Failed = _leaf.FailedByDemote = true;
+                _leaf.FailedByDemote = true;
+                _leaf.Failed = true;
                 actions.Plan(_leaf, "demote", _node, optional: false);
                 break;
             case OnFail.Fence:

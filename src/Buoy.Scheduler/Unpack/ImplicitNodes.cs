@@ -53,9 +53,8 @@ internal static class ImplicitNodes
         foreach (XElement e in reader.Cib.Elements("status").Elements("node_state").Elements("lrm")
             .Elements("lrm_resources").Elements("lrm_resource"))
         {
-            if (e.TypeAttribute == "remote" && e.AgentClass == "ocf"
-                && e.AgentProvider == "pacemaker" && e.Id is { } id
-                && !configured.Contains(id) && cluster.NodeByName(id) is null)
+            bool isConnection = e.TypeAttribute == "remote" && e.AgentClass == "ocf" && e.AgentProvider == "pacemaker";
+            if (isConnection && e.Id is { } id && !configured.Contains(id) && cluster.NodeByName(id) is null)
             {
                 Ensure(
                     cluster, id, e.Attribute("container") is null ? NodeKind.Remote : NodeKind.Guest, inBundle: false);
@@ -69,11 +68,12 @@ internal static class ImplicitNodes
     /// <summary>Whether a primitive is an ocf:pacemaker:remote, either directly or through its template.</summary>
     public static bool IsRemoteAgent(ConfigReader reader, XElement primitive)
     {
-        XElement agent = primitive.TemplateRef is { } template && primitive.Attribute("type") is null
-            ? reader.Section("resources").Elements("template")
-            .FirstOrDefault(t => t.Id == template)
-                ?? primitive
-            : primitive;
+        XElement agent = primitive;
+        if (primitive.TemplateRef is { } template && primitive.Attribute("type") is null)
+        {
+            agent = reader.Section("resources").Elements("template").FirstOrDefault(t => t.Id == template) ?? primitive;
+        }
+
         return agent.AgentClass == "ocf" && agent.AgentProvider == "pacemaker"
             && agent.TypeAttribute == "remote";
     }

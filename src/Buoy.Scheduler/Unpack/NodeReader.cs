@@ -230,7 +230,8 @@ internal static class NodeReader
         node.Attributes["#is_dc"] = node.IsDc ? "true" : "false";
         if (cluster.Options.ClusterName is { } name)
         {
-            node.Attributes["#cluster-name"] = node.Attributes["#site-name"] = name;
+            node.Attributes["#site-name"] = name;
+            node.Attributes["#cluster-name"] = name;
         }
     }
 

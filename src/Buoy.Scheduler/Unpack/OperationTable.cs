@@ -76,7 +76,10 @@ internal sealed class OperationTable
                     return o;
                 }
 
-                fallback ??= o.Name == "migrate" && name is "migrate_to" or "migrate_from" ? o : null;
+                if (o.Name == "migrate" && name is "migrate_to" or "migrate_from")
+                {
+                    fallback ??= o;
+                }
             }
         }
 

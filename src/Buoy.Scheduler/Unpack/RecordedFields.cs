@@ -55,7 +55,8 @@ internal struct RecordedFields
             return null;
         }
 
-        long state = Values.Number(_status) ?? (long)OpStatus.Invalid, every = Values.Number(_interval) ?? 0;
+        long state = Values.Number(_status) ?? (long)OpStatus.Invalid;
+        long every = Values.Number(_interval) ?? 0;
 
         // ACTION:TRANSITION:EXPECTED:UUID
         ReadOnlySpan<char> key = _transition;
@@ -104,7 +105,8 @@ internal sealed class RecordedOperations
         RecordedOperations? all = history.Annotation<RecordedOperations>();
         if (all is null)
         {
-            history.AddAnnotation(all = new RecordedOperations());
+            all = new RecordedOperations();
+            history.AddAnnotation(all);
         }
 
         return all;

@@ -173,14 +173,16 @@ internal sealed partial class ResourceReader
     {
         bool roles = shape.PromotedMax > 0;
         string Text(int n) => n.ToString(System.Globalization.CultureInfo.InvariantCulture);
+        string cloneId = bundle.Id + (roles ? "-master" : "-clone");
+        string globallyUnique = shape.PerHost > 1 ? "true" : "false";
+        string? promotable = roles ? "true" : null;
+        string? promotedMax = roles ? Text(shape.PromotedMax) : null;
         var e = new XElement(
-            "clone", new XAttribute("id", bundle.Id + (roles ? "-master" : "-clone")),
+            "clone", new XAttribute("id", cloneId),
             new XElement(
                 "meta_attributes", Pair("ordered", "true"), Pair("clone-max", Text(shape.Replicas)),
-                Pair("clone-node-max", Text(shape.PerHost)),
-                Pair("globally-unique", shape.PerHost > 1 ? "true" : "false"),
-                Pair("promotable", roles ? "true" : null),
-                Pair("promoted-max", roles ? Text(shape.PromotedMax) : null)),
+                Pair("clone-node-max", Text(shape.PerHost)), Pair("globally-unique", globallyUnique),
+                Pair("promotable", promotable), Pair("promoted-max", promotedMax)),
             new XElement(inside));
         Resource inner = ReadClone(e, bundle, [shape.Bundle]);
         bundle.Children.Add(inner);
@@ -190,8 +192,9 @@ internal sealed partial class ResourceReader
             Node guest = replica.Connection!.Connects!;
             inner.Scores[guest] = -Score.Infinity;
             replica.Child = inner.Children[replica.Number];
-            // What runs inside takes its room on the host.
-            (replica.Container.Utilization, replica.Child.Utilization) = (replica.Child.Utilization, []);
+            // The utilization of the resource inside is charged to the container, and so to the host.
+            replica.Container.Utilization = replica.Child.Utilization;
+            replica.Child.Utilization = [];
             replica.Child.Scores = new ScoreTable(cluster.Nodes) { [guest] = OwnGuestScore };
         }
     }

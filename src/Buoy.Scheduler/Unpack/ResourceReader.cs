@@ -266,7 +266,8 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     private void Finish(Resource resource)
     {
         Dictionary<string, string> meta = resource.Meta;
-        resource.Priority = resource.ConfiguredPriority = Score.Parse(meta.GetValueOrDefault("priority")) ?? 0;
+        resource.ConfiguredPriority = Score.Parse(meta.GetValueOrDefault("priority")) ?? 0;
+        resource.Priority = resource.ConfiguredPriority;
         resource.Maintenance = Bool(meta, "maintenance", false) || cluster.Options.MaintenanceMode;
         resource.Managed = !resource.Maintenance && Bool(meta, "is-managed", true);
         resource.Scores = FirstScores(resource);
@@ -389,7 +390,8 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
 
         if (!cluster.Templates.TryGetValue(name, out List<string>? users))
         {
-            cluster.Templates[name] = users = [];
+            users = [];
+            cluster.Templates[name] = users;
         }
 
         string id = e.Id ?? "";

@@ -158,8 +158,12 @@ internal sealed class StatusReader
         foreach (XElement e in status.Elements("tickets").Elements("ticket_state"))
         {
             string id = (string?)e.Attribute(Id) ?? "";
-            Ticket ticket = cluster.Tickets.TryGetValue(id, out Ticket? known)
-                ? known : cluster.Tickets[id] = new Ticket(id);
+            if (!cluster.Tickets.TryGetValue(id, out Ticket? ticket))
+            {
+                ticket = new Ticket(id);
+                cluster.Tickets[id] = ticket;
+            }
+
             ticket.Granted = CibBoolean.Parse((string?)e.Attribute("granted")) == true;
             ticket.Standby = CibBoolean.Parse((string?)e.Attribute("standby")) == true;
         }
@@ -263,10 +267,14 @@ internal sealed class StatusReader
             }
         }
 
-        chosen ??= twice ? null : free;
+        if (!twice)
+        {
+            chosen ??= free;
+        }
+
         int nodes = cluster.Nodes.Count;
-        if (chosen is not null && needsNoFencing && (!node.Online || node.Unclean) && node.Kind != NodeKind.Guest
-            && clone.Clone!.Max != nodes)
+        bool isNodeLost = (!node.Online || node.Unclean) && node.Kind != NodeKind.Guest;
+        if (chosen is not null && needsNoFencing && isNodeLost && clone.Clone!.Max != nodes)
         {
             chosen = null;
         }

@@ -19,7 +19,8 @@ internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)
         string name = (string?)e.Attribute("ticket") ?? "";
         if (!cluster.Tickets.TryGetValue(name, out Ticket? ticket))
         {
-            cluster.Tickets[name] = ticket = new Ticket(name);
+            ticket = new Ticket(name);
+            cluster.Tickets[name] = ticket;
         }
 
         string? policy = ((string?)e.Attribute("loss-policy"))?.ToLowerInvariant();
@@ -55,11 +56,7 @@ internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)
             null when role == ResourceRole.Promoted => TicketLossPolicy.Demote,
             _ => TicketLossPolicy.Stop,
         };
-        IEnumerable<Resource> resources = cluster.FindForConstraint(id) is { } one
-            ? [one]
-            : (cluster.Tags.GetValueOrDefault(id) ?? cluster.Templates.GetValueOrDefault(id) ?? [])
-                .Select(cluster.FindForConstraint).OfType<Resource>();
-        foreach (Resource resource in resources)
+        foreach (Resource resource in ResourcesNamed(id))
         {
             if (role == ResourceRole.Promoted)
             {
@@ -71,6 +68,18 @@ internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)
                 ApplyTo(ticket, part, role, loss);
             }
         }
+    }
+
+    /// <summary>Returns the resource with this id, or the resources of the tag or template with this id.</summary>
+    private IEnumerable<Resource> ResourcesNamed(string id)
+    {
+        if (cluster.FindForConstraint(id) is { } resource)
+        {
+            return [resource];
+        }
+
+        List<string> ids = cluster.Tags.GetValueOrDefault(id) ?? cluster.Templates.GetValueOrDefault(id) ?? [];
+        return ids.Select(cluster.FindForConstraint).OfType<Resource>();
     }
 
     private static IEnumerable<Resource> Parts(Resource r) => r.Children.SelectMany(Parts).Prepend(r);

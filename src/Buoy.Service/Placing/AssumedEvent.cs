@@ -70,11 +70,17 @@ public sealed record AssumedEvent
         cib.SetAttributeValue("have-quorum", IsQuorateWithout(ring, cib, node) ? "1" : "0");
         var early = (ring.Takeovers ?? []).Where(static t => t.Obstacle is null)
             .ToLookup(static t => t.Resource, t => ring.Member(t.Node)?.NodeId);
-        return facts with
+        return facts with { ServerOf = ServerAfterLoss };
+
+        uint? ServerAfterLoss(string address)
         {
-            ServerOf = address => facts.ServerOf(address) is { } server && server != ring.Member(node)?.NodeId
-                ? server : early[address].FirstOrDefault(),
-        };
+            if (facts.ServerOf(address) is { } server && server != ring.Member(node)?.NodeId)
+            {
+                return server;
+            }
+
+            return early[address].FirstOrDefault();
+        }
     }
 
     /// <summary>

@@ -39,12 +39,22 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
     public bool IsPartlyImpaired => impairments.Exists(static l => l is { Partial: not null, IsMinor: false }
         && l.Kind != NodeImpairment.Start);
 
-    /// <summary>What both lack decides nothing: without a gateway, clients on the segment are left.</summary>
+    /// <summary>
+    /// Whether this node's total impairments are a proper subset of the other's. One that both have decides nothing:
+    /// without a gateway, for example, both still serve the clients on the local segment.
+    /// </summary>
     public bool ServesMoreThan(Candidate other) => _total.IsProperSubsetOf(other._total);
 
-    public bool YieldsTo(Candidate other) => (other.ServesMoreThan(this) && HasProofOf(other))
-        || impairments.Exists(l => l.Partial?.Contains(other.Id) == true
+    public bool YieldsTo(Candidate other)
+    {
+        if (other.ServesMoreThan(this) && HasProofOf(other))
+        {
+            return true;
+        }
+
+        return impairments.Exists(l => l.Partial?.Contains(other.Id) == true
             && (l.Kind == NodeImpairment.Clients || (other._total.IsSubsetOf(_total) && !other.IsPartlyImpaired)));
+    }
 
     /// <summary>
     /// Whether the other node is proved to be healthier. Failed starts (such as a floating IP that cannot be

@@ -44,15 +44,21 @@ public static class EarlyTakeoverRules
 
     public static bool IsBuiltInBalancer(CibPrimitive p) => p.IsBalancer && p.Value("binpath") is null;
 
+    /// <summary>Returns why the configuration forbids an early takeover, or null if it allows one.</summary>
+    /// <param name="tied">The ids of the resources that groups or constraints tie to the floating IP.</param>
+    /// <param name="balancer">The id of the tied balancer. Empty if there is none, or after a refusal.</param>
     public static string? Refusal(
         XElement cib, CibResources resources, IReadOnlySet<string> tied, out string balancer)
     {
         balancer = "";
+
+        // Step 1: fencing.
         if (ClusterProperties.Fences(cib) || ClusterProperties.DependsOnRule(cib, ClusterProperties.FencingEnabled))
         {
             return "fencing is on: a failover waits until the lost node is fenced";
         }
 
+        // Step 2: the number of resources.
         if (resources.Primitives.Count > MaxResources)
         {
             return $"there are more than {MaxResources} resources";
@@ -61,17 +67,16 @@ public static class EarlyTakeoverRules
         var balancers = new List<string>();
         foreach (string id in tied)
         {
+            // Step 3: checks and stateless clones do not matter.
             var primitive = resources.Find(id);
             if (primitive is { Class: "ocf", Provider: "buoy", Type: "Check" } || IsStateless(primitive))
             {
                 continue;
             }
 
-            if (primitive is not null && IsBuiltInBalancer(primitive))
-            {
-                balancers.Add(id);
-            }
-            else if (primitive is not { IsBuiltInFloatingIp: true })
+            // Step 4: only the built-in balancer and built-in floating IPs may be tied to it.
+            bool isBalancer = primitive is not null && IsBuiltInBalancer(primitive);
+            if (primitive is null || (!isBalancer && !primitive.IsBuiltInFloatingIp))
             {
                 if (primitive is { IsCloudAgent: true })
                 {
@@ -81,19 +86,47 @@ public static class EarlyTakeoverRules
                 return $"{id} is tied to it, and may write";
             }
 
-            // A plain clone of the balancer is a standby that the cluster has started.
-            if (primitive.Element.Ancestors().Any(a => a.Name.LocalName is "master" or "bundle"
-                || (a.Name == "clone" && (!(balancers.Contains(id) || primitive.IsSharedFloatingIp) || IsSpecial(a)))))
+            // Step 5: bundles and clones.
+            if (primitive.Element.Ancestors().Any(parent => IsForbiddenParent(parent, primitive, isBalancer)))
             {
                 return $"{id} is part of a clone";
             }
+
+            if (isBalancer)
+            {
+                balancers.Add(id);
+            }
+        }
+
+        // Step 6: at most one balancer.
+        if (balancers.Count > 1)
+        {
+            return "several balancers are tied to it";
         }
 
         balancer = balancers is [var one] ? one : "";
-        return balancers.Count > 1 ? "several balancers are tied to it" : null;
+        return null;
     }
 
+    /// <summary>Whether a clone is promotable or globally unique. Any other clone is called plain here.</summary>
     public static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
         .Any(static p => p.NameAttribute is "promotable" or "globally-unique"
             && !CibBoolean.IsFalse(p.ValueAttribute));
+
+    private static bool IsForbiddenParent(XElement parent, CibPrimitive primitive, bool isBalancer)
+    {
+        if (parent.Name.LocalName is "master" or "bundle")
+        {
+            return true;
+        }
+
+        if (parent.Name != "clone")
+        {
+            return false;
+        }
+
+        // A plain clone of the balancer only means that the cluster has started it on the passive nodes too.
+        bool mayBeCloned = isBalancer || primitive.IsSharedFloatingIp;
+        return !mayBeCloned || IsSpecial(parent);
+    }
 }

@@ -66,8 +66,12 @@ public sealed class Placement
 {
     private readonly PlacementFacts _present, _facts;
 
-    private Placement(PlacementFacts present, PlacementFacts assumed) =>
-        (_present, _facts, Plan) = (present, assumed, new AddressPlacer(assumed).Place());
+    private Placement(PlacementFacts present, PlacementFacts assumed)
+    {
+        _present = present;
+        _facts = assumed;
+        Plan = new AddressPlacer(assumed).Place();
+    }
 
     public Transition Transition => Plan.Transition;
 

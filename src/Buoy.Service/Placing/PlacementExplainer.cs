@@ -69,14 +69,22 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
         string node = e.Next!;
         if (!_without.TryGetValue(node, out var after))
         {
-            _without[node] = after =
-                (Placement.Of(facts, new() { Lost = node }), Placement.Of(facts, new() { Standby = node }));
+            after = (Placement.Of(facts, new() { Lost = node }), Placement.Of(facts, new() { Standby = node }));
+            _without[node] = after;
         }
 
         string lost = Fate(after.Lost);
         string standby = Fate(after.Standby);
-        List<string> lines = lost == standby || facts.Ring is null ? [$"if {node} fails or goes to standby, {standby}"]
-            : [$"if {node} fails, {lost}", $"if {node} goes to standby, {standby}"];
+        List<string> lines;
+        if (lost == standby || facts.Ring is null)
+        {
+            lines = [$"if {node} fails or goes to standby, {standby}"];
+        }
+        else
+        {
+            lines = [$"if {node} fails, {lost}", $"if {node} goes to standby, {standby}"];
+        }
+
         if (e.IsInClone || Successor(after.Standby) is not { } target)
         {
             return e with { WouldMove = lines };
@@ -118,7 +126,9 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
         }
 
         string option = _resources.Primitives.Count(static p => p.IsFloatingIp) > 1 ? $" --address {address.Id}" : "";
-        yield return moved.Then(facts.Cib.Element("configuration")!).NodesOf(address.Id).Contains(to)
-            ? $"to move it: buoy move {to}{option}" : $"to empty {from}, which it prefers: buoy node standby {from}";
+        bool wouldStay = moved.Then(facts.Cib.Element("configuration")!).NodesOf(address.Id).Contains(to);
+        yield return wouldStay
+            ? $"to move it: buoy move {to}{option}"
+            : $"to empty {from}, which it prefers: buoy node standby {from}";
     }
 }

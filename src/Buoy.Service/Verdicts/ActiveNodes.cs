@@ -70,8 +70,9 @@ public sealed class ActiveNodes
         var counted = _facts.Membership.Protection?.Where(p => p.Node == node.Name).ToList();
         var open = counted?.Sum(static p => p.Open);
         var ending = counted?.Sum(static p => p.Open - p.Protected);
-        if (WhyIdle(node) is var (why, advice))
+        if (WhyIdle(node) is { } idle)
         {
+            (string why, string? advice) = idle;
             return new(node.Name, false, ShareOf(node.Name), open, ending) { Text = why, Advice = advice };
         }
 
@@ -117,8 +118,12 @@ public sealed class ActiveNodes
         }
 
         bool lacksAddress = _layout.Shared.Count == 0 && _layout.Single.Count < _facts.Cib.Nodes().Count();
-        return ("has no floating IP", lacksAddress ? $"{node.Name} serves once it has one of its own: {Command}"
-            : $"For the reason: buoy explain {Fronts.Last()}");
+        if (lacksAddress)
+        {
+            return ("has no floating IP", $"{node.Name} serves once it has one of its own: {Command}");
+        }
+
+        return ("has no floating IP", $"For the reason: buoy explain {Fronts.Last()}");
     }
 
     private double? ShareOf(string node)

@@ -37,7 +37,8 @@ internal sealed class AddressFindings(ClusterOverview o)
 
     private Finding Owner(ResourceView r)
     {
-        string address = o.AddressOf(r.Id), nodes = And(r.On.Select(static at => at.Node.Name));
+        string address = o.AddressOf(r.Id);
+        string nodes = And(r.On.Select(static at => at.Node.Name));
         string explain = $"For the reason: buoy explain {r.Id}";
         return r.On switch
         {
@@ -98,9 +99,12 @@ internal sealed class AddressFindings(ClusterOverview o)
             }
 
             bool isUnknown = impairments.Exists(static l => l.IsUnconfirmed);
-            string title = $"No node announces {ip.Address}", advice = ImpairmentText.Advice(impairments[0]);
-            var finding = ip.IsRouted && !isUnknown && !o.Clients.AreServedAt(ip.Id)
-                ? Outage(Reason.NotAnnounced, title, "", advice) : Doubt(Reason.NotAnnounced, title, "", advice);
+            string title = $"No node announces {ip.Address}";
+            string advice = ImpairmentText.Advice(impairments[0]);
+            bool isOutage = ip.IsRouted && !isUnknown && !o.Clients.AreServedAt(ip.Id);
+            var finding = isOutage
+                ? Outage(Reason.NotAnnounced, title, "", advice)
+                : Doubt(Reason.NotAnnounced, title, "", advice);
             if (ip.IsRouted || !o.Clients.AreServedAt(ip.Id))
             {
                 yield return finding with { Quote = impairments[0].Reason, IsCause = true };

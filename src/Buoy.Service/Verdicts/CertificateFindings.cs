@@ -37,12 +37,16 @@ internal static class CertificateFindings
                where o.ActiveNames.Contains(b.Node)
                let all = b.Balancer.Certificates ?? []
                let hasClients = o.Clients.Ports.Any()
-               let hasGoodOne = all.Any(c => !VerifiesClients(c) && !c.NeedsAttention(now))
+               let hasGoodOne = HasGoodServerCertificate(all, now)
                from c in all
                let canDoWithout = hasClients || (hasGoodOne && !VerifiesClients(c))
-               where c.NeedsAttention(now) && (used.Contains(c.File) || !canDoWithout)
+               where c.NeedsAttention(now)
+               where used.Contains(c.File) || !canDoWithout
                select Describe(c, now);
     }
+
+    private static bool HasGoodServerCertificate(IEnumerable<CertificateDiagnostics> certificates, long now) =>
+        certificates.Any(c => !VerifiesClients(c) && !c.NeedsAttention(now));
 
     private static bool VerifiesClients(CertificateDiagnostics c) =>
         c.Part is CertificateDiagnostics.ClientAuthority or CertificateDiagnostics.RevocationList;
@@ -62,8 +66,19 @@ internal static class CertificateFindings
             return Warning(Reason.CertificateExpiring, $"{title} expires at {Time(c.NotAfter)}", "", Renew);
         }
 
-        var (state, advice) = now > c.NotAfter ? ($"expired at {Time(c.NotAfter)}", Renew)
-            : ($"is not valid before {Time(c.NotBefore)}", "Check this node's clock, or go back to the previous one.");
+        string state;
+        string advice;
+        if (now > c.NotAfter)
+        {
+            state = $"expired at {Time(c.NotAfter)}";
+            advice = Renew;
+        }
+        else
+        {
+            state = $"is not valid before {Time(c.NotBefore)}";
+            advice = "Check this node's clock, or go back to the previous one.";
+        }
+
         string effect = VerifiesClients(c) ? "Clients with a certificate are rejected."
             : "Clients that verify it fail.";
         return Doubt(Reason.CertificateInvalid, $"{title} {state}", effect, advice)

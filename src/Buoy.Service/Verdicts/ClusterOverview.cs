@@ -12,7 +12,9 @@ public sealed class ClusterOverview
 {
     public ClusterOverview(ClusterFacts facts, DateTimeOffset now)
     {
-        (Facts, Now, View) = (facts, now, new StatusView(facts.Cib, now));
+        Facts = facts;
+        Now = now;
+        View = new StatusView(facts.Cib, now);
         Resources = [.. View.Resources.SelectMany(static r => r.Primitives())];
         Model = new ServiceModel(facts.Cib.Root, facts.Readers.Scripts)
         {
@@ -118,12 +120,13 @@ public sealed class ClusterOverview
             + $"{Span(TimeSpan.FromMilliseconds(d.LeftMs))}."))
         .DefaultIfEmpty(new(Health.Neutral, "Nothing", "No node reports draining connections."));
 
-    /// <summary>Whether every online node would serve the same; null: no built-in balancer is configured.</summary>
+    /// <summary>Whether all online nodes have the same files. Null if no built-in balancer is configured.</summary>
     public Finding? Files => Facts.Membership.Sharing switch
     {
         null => null,
-        { Differences: { Count: > 0 and var n } } => new(
-            Health.Warning, n == 1 ? "1 file differs" : $"{n} files differ", "A failover would change the service."),
+        { Differences: { Count: > 0 } differences } => new(
+            Health.Warning, differences.Count == 1 ? "1 file differs" : $"{differences.Count} files differ",
+            "A failover would change the service."),
         { Problems.Count: > 0 } => new(Health.Warning, "Not in step", "A failover would change the service."),
         { Nodes: { Count: > 1 } nodes, Files: var n } =>
             new(Health.Good, "In step", $"{n} file{(n == 1 ? "" : "s")}, the same on {string.Join(" and ", nodes)}."),

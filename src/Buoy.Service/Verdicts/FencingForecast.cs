@@ -23,15 +23,17 @@ internal sealed class FencingForecast(ClusterOverview overview)
 
     public static bool IsDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);
 
-    /// <summary>Returns why the node would not be fenced and what to do, or null if nothing shows that.</summary>
+    /// <summary>Returns why the node would not be fenced and what to do, or null if no obstacle is known.</summary>
     public (string Why, string Advice)? Obstacle(string node)
     {
+        // Step 1: fencing is off.
         if (!overview.View.Status.FencingEnabled)
         {
             return null;
         }
 
-        if (OutlookFor(node) is not { } outlook)
+        // Step 2: the daemon has sent no preview for this node.
+        if (PreviewFor(node) is not { } preview)
         {
             bool hasWatchdog = overview.Facts.Cib.Property("stonith-watchdog-timeout") is not (null or "0");
             if (hasWatchdog || Devices.Any())
@@ -42,44 +44,51 @@ internal sealed class FencingForecast(ClusterOverview overview)
             return (NoDevice, ConfigureDevice);
         }
 
-        if (outlook.HasWatchdog || WorkingLevels(outlook).Count > 0)
+        // Step 3: a watchdog or a working level would fence it.
+        if (preview.HasWatchdog || WorkingLevels(preview).Count > 0)
         {
             return null;
         }
 
+        // Step 4: no device is configured.
         if (!Devices.Any())
         {
             return (NoDevice, ConfigureDevice);
         }
 
-        var failed = outlook.Levels.SelectMany(static level => level).Where(HasFailed).Select(static d => d.Id)
+        // Step 5: there are devices, but they cannot fence it.
+        var failed = preview.Levels.SelectMany(static level => level).Where(HasFailed).Select(static d => d.Id)
             .Distinct().ToList();
         var stopped = Devices.Where(static d => d.Disabled).Select(static d => d.Name).Distinct().ToList();
         IEnumerable<string> causes =
         [
             .. failed.Select(static id => $"{id} has failed"),
             .. stopped.Select(static id => $"{id} has target-role=Stopped"),
-            .. outlook.Unusable,
+            .. preview.Unusable,
         ];
         return ($"No device can fence {node}: {string.Join(", ", causes)}.", Advice(node, failed, stopped));
     }
 
-    /// <summary>Returns what only a real fencing of the node would show, or null if its devices name it.</summary>
+    /// <summary>
+    /// Returns what only a real fencing would show, if every working level depends on a device with a dynamic list of
+    /// nodes. Returns null otherwise.
+    /// </summary>
     public string? Unchecked(string node)
     {
-        if (!overview.View.Status.FencingEnabled || OutlookFor(node) is not { HasWatchdog: false } outlook)
+        if (!overview.View.Status.FencingEnabled || PreviewFor(node) is not { HasWatchdog: false } preview)
         {
             return null;
         }
 
-        var levels = WorkingLevels(outlook);
-        if (levels.Count == 0 || levels.Exists(static level => !level.Any(static d => d.HasDynamicList)))
+        var levels = WorkingLevels(preview);
+        bool hasStaticLevel = levels.Exists(static level => !level.Any(static d => d.HasDynamicList));
+        if (levels.Count == 0 || hasStaticLevel)
         {
             return null;
         }
 
-        var asked = levels.SelectMany(static level => level).Where(static d => d.HasDynamicList);
-        return $"whether {string.Join(" or ", asked.Select(static d => d.Id).Distinct())} can fence {node}: "
+        var dynamicDevices = levels.SelectMany(static level => level).Where(static d => d.HasDynamicList);
+        return $"whether {string.Join(" or ", dynamicDevices.Select(static d => d.Id).Distinct())} can fence {node}: "
             + "its list of nodes is dynamic";
     }
 
@@ -98,11 +107,11 @@ internal sealed class FencingForecast(ClusterOverview overview)
         return $"A device needs {node} in its pcmk_host_list or pcmk_host_map, and must be allowed on another node.";
     }
 
-    private FencingPreview? OutlookFor(string node) =>
-        overview.Facts.Membership.Fencing?.FirstOrDefault(outlook => outlook.Node == node);
+    private FencingPreview? PreviewFor(string node) =>
+        overview.Facts.Membership.Fencing?.FirstOrDefault(preview => preview.Node == node);
 
-    private List<IReadOnlyList<FencingDevice>> WorkingLevels(FencingPreview outlook) =>
-        [.. outlook.Levels.Where(level => !level.Any(HasFailed))];
+    private List<IReadOnlyList<FencingDevice>> WorkingLevels(FencingPreview preview) =>
+        [.. preview.Levels.Where(level => !level.Any(HasFailed))];
 
     private bool HasFailed(FencingDevice device) => device.Nodes.All(node => HasFailedOn(device.Id, node));
 

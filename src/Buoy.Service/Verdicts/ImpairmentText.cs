@@ -7,7 +7,7 @@ namespace Buoy.Service.Verdicts;
 public static class ImpairmentText
 {
     public static IEnumerable<(NodeImpairment First, string Title)> Grouped(ServiceModel model) => model.Impairments
-        .GroupBy(static l => (l.Node, l.Reason, l.Kind == NodeImpairment.Start ? l.Resource : ""))
+        .GroupBy(GroupKey)
         .Select(static g => (g.First(), Title(g.First()) + (g.Count() > 1 ? $" and {g.Count() - 1} more" : "")));
 
     public static string Advice(NodeImpairment impairment) => impairment switch
@@ -18,9 +18,9 @@ public static class ImpairmentText
         { Kind: "loss" } =>
             $"Compare the traffic of {impairment.Node} with the speed of its link, and check its cable; it "
             + "checks again by itself.",
-        { Check: { } check } => $"Check the service on {impairment.Node}; crm configure show {check} has the command."
-            + (impairment.IsPresumed ? " If clients do not depend on that check: "
-                + $"crm resource meta {check} set {CheckKinds.Attribute} preference" : ""),
+        { Check: { } check, IsPresumed: true } => $"{CheckAdvice(impairment.Node, check)} If clients do not depend on "
+            + $"that check: crm resource meta {check} set {CheckKinds.Attribute} preference",
+        { Check: { } check } => CheckAdvice(impairment.Node, check),
         _ => $"Correct that on {impairment.Node}; it checks again by itself.",
     };
 
@@ -32,7 +32,8 @@ public static class ImpairmentText
     {
         if (impairment.IsPresumed)
         {
-            return $"{Advice(impairment)}. If the service only runs on the active node, use role in place of preference";
+            return $"{Advice(impairment)}. If the service only runs on the active node, use role in place of "
+                + "preference";
         }
 
         if (impairment is not { Kind: "servers", Fitter.Count: > 0 })
@@ -50,8 +51,8 @@ public static class ImpairmentText
 
         var addresses = model.FloatingIps.Values.Where(ip => ip.Service.Any(s => s.Id == impairment.Resource))
             .Select(static ip => ip.Address).ToList();
-        return $"{Advice(impairment)} If the nodes reach these servers by SNAT to the floating IP, that is the cause, and "
-            + "there is no failback. Then give the backend this line: "
+        return $"{Advice(impairment)} If the nodes reach these servers by SNAT to the floating IP, that is the cause, "
+            + "and there is no failback. Then give the backend this line: "
             + $"source {(addresses is [{ } only] ? only : "FLOATING-IP")}";
     }
 
@@ -91,6 +92,14 @@ public static class ImpairmentText
             return $"{impairment.Node} is impaired";
         }
 
-        return $"{impairment.Node} cannot {(impairment.Kind == NodeImpairment.Start ? "run" : "serve")} {impairment.Resource}";
+        string verb = impairment.Kind == NodeImpairment.Start ? "run" : "serve";
+        return $"{impairment.Node} cannot {verb} {impairment.Resource}";
     }
+
+    /// <summary>A node's impairments with the same reason form one group, but failed starts stay separate.</summary>
+    private static (string Node, string Reason, string Resource) GroupKey(NodeImpairment impairment) =>
+        (impairment.Node, impairment.Reason, impairment.Kind == NodeImpairment.Start ? impairment.Resource : "");
+
+    private static string CheckAdvice(string node, string check) =>
+        $"Check the service on {node}; crm configure show {check} has the command.";
 }

@@ -108,7 +108,8 @@ public static class MachineFindings
         // A service that the built-in balancer has replaced is disabled on purpose.
         bool hasOwnService = o.Balancers.Count == 0 && o.Model.Checks.Any(static c => c.IsMarked);
         IEnumerable<string> services = hasOwnService ? machine.DisabledServices ?? [] : [];
-        foreach (string unit in machine.IsUnitDisabled ? services.Prepend("buoy") : services)
+        IEnumerable<string> disabledUnits = machine.IsUnitDisabled ? services.Prepend("buoy") : services;
+        foreach (string unit in disabledUnits)
         {
             yield return Warning(Reason.UnitDisabled, $"The unit {unit} is not enabled on {node}",
                 "It would not start after a reboot.", $"On {node}: {Systemctl(machine, "enable", unit)}");
@@ -119,11 +120,17 @@ public static class MachineFindings
         if (machine.Keepalived?.Addresses.Select(IPAddress.Parse).Intersect(floating).FirstOrDefault() is { } address)
         {
             string advice = $"On {node}: systemctl disable --now keepalived";
-            yield return machine.Keepalived.Runs
-                ? Doubt(Reason.Keepalived, $"keepalived runs on {node}, and claims {address} too", "", advice)
-                    with { IsCause = true }
-                : Warning(Reason.Keepalived, $"keepalived is enabled on {node}",
+            if (machine.Keepalived.Runs)
+            {
+                yield return Doubt(
+                    Reason.Keepalived, $"keepalived runs on {node}, and claims {address} too", "", advice)
+                    with { IsCause = true };
+            }
+            else
+            {
+                yield return Warning(Reason.Keepalived, $"keepalived is enabled on {node}",
                     $"After a reboot it would claim {address} too.", advice);
+            }
         }
     }
 

@@ -102,7 +102,8 @@ public sealed class ProbeFindings(ClusterOverview o)
                 $"It got {failed[0].Report.Result.Got}.", FilesAdvice);
         }
 
-        string text = Describe(probe, seen), nodes = And(seen.Select(static f => f.Node));
+        string text = Describe(probe, seen);
+        string nodes = And(seen.Select(static f => f.Node));
         if (seen.Count < NodesFor(probe).Count())
         {
             return Doubt(Reason.ProbeFails, $"{name} fails on {nodes}", text,

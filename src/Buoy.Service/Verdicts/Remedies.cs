@@ -64,7 +64,8 @@ internal static partial class Remedies
 
         if (isKnown)
         {
-            return $"On {node}: systemctl start buoy. {Firewall} If it is gone for good: buoy node remove {node} --force";
+            return $"On {node}: systemctl start buoy. {Firewall} If it is gone for good: "
+                + $"buoy node remove {node} --force";
         }
 
         return $"On {node}: systemctl enable --now buoy. {Firewall} If its join was interrupted, repeat that with "
@@ -129,11 +130,15 @@ internal static partial class Remedies
             return null;
         }
 
-        return $"{sender.Address} has another "
-            + (sender.IsKey ? "authkey" : "cluster_name or crypto setting") + " than this node. "
-            + (facts.IsPod ? "Give all nodes the same manifest and key file, and restart their pods one at a time."
-                : $"Copy the cluster's {(sender.IsKey ? "authkey" : "corosync.conf")} to the node that lacks it, "
-                    + $"and there: {facts.Restart()}");
+        string setting = sender.IsKey ? "authkey" : "cluster_name or crypto setting";
+        string cause = $"{sender.Address} has another {setting} than this node. ";
+        if (facts.IsPod)
+        {
+            return cause + "Give all nodes the same manifest and key file, and restart their pods one at a time.";
+        }
+
+        string file = sender.IsKey ? "authkey" : "corosync.conf";
+        return cause + $"Copy the cluster's {file} to the node that lacks it, and there: {facts.Restart()}";
     }
 
     /// <summary>

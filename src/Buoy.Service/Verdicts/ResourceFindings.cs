@@ -48,11 +48,9 @@ internal sealed class ResourceFindings(ClusterOverview o)
            let impairment = same.First
            where o.Takeover.All(t => t.Quote != impairment.Reason)
            let isStart = impairment.Kind == NodeImpairment.Start
-           let advice = o.ActiveNames.Contains(impairment.Node) ? ImpairmentText.Advice(impairment)
-               : ImpairmentText.StandbyAdvice(impairment, o.Model)
-           select Warning(ReasonOf(impairment),
-               isStart ? $"{impairment.Node} could not start {impairment.Resource} now" : same.Title, "",
-               advice) with { Quote = impairment.Reason, IsCause = isStart && IsDown(impairment.Resource) },
+           let title = isStart ? $"{impairment.Node} could not start {impairment.Resource} now" : same.Title
+           select Warning(ReasonOf(impairment), title, "", AdviceFor(impairment))
+               with { Quote = impairment.Reason, IsCause = isStart && IsDown(impairment.Resource) },
     ];
 
     private static Reason ReasonOf(NodeImpairment impairment) =>
@@ -60,6 +58,16 @@ internal sealed class ResourceFindings(ClusterOverview o)
 
     private static Finding Stopped(string id) =>
         Outage(Reason.ResourceStopped, $"{id} is stopped", $"For the reason: buoy explain {id}");
+
+    private string AdviceFor(NodeImpairment impairment)
+    {
+        if (o.ActiveNames.Contains(impairment.Node))
+        {
+            return ImpairmentText.Advice(impairment);
+        }
+
+        return ImpairmentText.StandbyAdvice(impairment, o.Model);
+    }
 
     private bool IsDown(string id) => o.Instances[id].All(static r => r.On.Count == 0 || r.Failed);
 

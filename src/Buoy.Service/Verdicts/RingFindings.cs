@@ -29,10 +29,15 @@ internal static class RingFindings
 
         foreach (var node in view.Nodes.Where(static n => !n.Online))
         {
-            yield return node.Unclean
-                ? Warning(Reason.NodeOffline, $"{node.Name} is lost", "It has not been fenced yet.",
-                    $"If it is off: crm node clearstate {node.Name}") with { Health = Health.Critical, IsCause = true }
-                : Warning(Reason.NodeOffline, $"{node.Name} is offline", "", facts.BringBack(node));
+            if (node.Unclean)
+            {
+                yield return Warning(Reason.NodeOffline, $"{node.Name} is lost", "It has not been fenced yet.",
+                    $"If it is off: crm node clearstate {node.Name}") with { Health = Health.Critical, IsCause = true };
+            }
+            else
+            {
+                yield return Warning(Reason.NodeOffline, $"{node.Name} is offline", "", facts.BringBack(node));
+            }
         }
 
         foreach (string voter in facts.UnknownVoters)

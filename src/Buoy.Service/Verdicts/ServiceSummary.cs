@@ -87,8 +87,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
             NotChecked = [.. Unchecked(o, verdict)],
             Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
             Failback = PendingFailbacks.Of(o.PlacementFacts, o.Model),
-            Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, static n =>
-                !n.Online ? "offline" : n.Standby ? "standby" : n.Maintenance ? "maintenance" : "online"),
+            Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, StateOf),
             Servers = servers.Count > 0 ? servers.Count : null,
             ServersUp = servers.Count > 0 ? servers.Count(static isUp => isUp) : null,
             HeldServers = o.Facts.Membership.Sharing?.HeldServers ?? new Dictionary<string, string>(),
@@ -96,10 +95,23 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
             LastEvent = o.Facts.Failovers is [.., var last]
                 ? Finding.Plain($"{o.LastEvent.Title}: {last.Cause}") : null,
             Faults = [.. FaultFindings.Lines(o.Facts.Membership)],
-            Problems = [.. verdict.Problems.Select(p => new ServiceProblem(
-                p.Health == Health.Critical ? ServiceState.Critical : ServiceState.Warning, p.Sentence,
-                p.Advice is null ? null : o.Facts.Spelled(p.Advice), p.Label))],
+            Problems = [.. verdict.Problems.Select(p => ToProblem(p, o.Facts))],
         };
+    }
+
+    private static string StateOf(NodeView node) => node switch
+    {
+        { Online: false } => "offline",
+        { Standby: true } => "standby",
+        { Maintenance: true } => "maintenance",
+        _ => "online",
+    };
+
+    private static ServiceProblem ToProblem(Finding finding, ClusterFacts facts)
+    {
+        var state = finding.Health == Health.Critical ? ServiceState.Critical : ServiceState.Warning;
+        string? advice = finding.Advice is null ? null : facts.Spelled(finding.Advice);
+        return new ServiceProblem(state, finding.Sentence, advice, finding.Label);
     }
 
     private static IEnumerable<string> Unchecked(ClusterOverview o, Verdict verdict)

@@ -42,11 +42,26 @@ public static class SharingFindings
         from node in nodes
         where file.Digests[node] != file.Digests[reference]
         select (file.Resource, file.File, node,
-            file.Digests[node] == "" ? $"is on {reference}, and missing or unused on {node}"
-            : file.Digests[reference] == "" ? $"is on {node}, and missing or unused on {reference}"
-            : $"on {node} differs from {reference}'s");
+            DescribeDifference(node, file.Digests[node], reference, file.Digests[reference]));
 
-    /// <summary>Why lost servers do not move the floating IP, as they would with the same files.</summary>
+    private static string DescribeDifference(string node, string digest, string reference, string referenceDigest)
+    {
+        if (digest == "")
+        {
+            return $"is on {reference}, and missing or unused on {node}";
+        }
+
+        if (referenceDigest == "")
+        {
+            return $"is on {node}, and missing or unused on {reference}";
+        }
+
+        return $"on {node} differs from {reference}'s";
+    }
+
+    /// <summary>
+    /// Reports that the loss of the servers does not move the floating IP, because the passive node's files differ.
+    /// </summary>
     internal static IEnumerable<Finding> WithheldMove(ClusterOverview o)
     {
         bool filesDiffer = o.Facts.Membership.Sharing is { } sharing

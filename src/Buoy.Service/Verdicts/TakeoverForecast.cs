@@ -34,56 +34,112 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
     /// <param name="owner">The node that fails.</param>
     public Finding Without(string owner)
     {
+        // Step 1: states that rule out any failover.
         if (Obstacle(owner) is { } obstacle)
         {
             return obstacle;
         }
 
-        // Of the clones, only a floating IP that all nodes have is needed elsewhere.
+        // Step 2: the placement without the node.
         var after = Placement.Of(overview.PlacementFacts, new() { Lost = owner });
-        var needed = _view.Resources.SelectMany(static top => top.Primitives(), static (top, r) => (top.Kind, r))
-            .Where(p => p.Kind is "primitive" or "group" || overview.Shared.Contains(p.r.Name)).Select(static p => p.r)
-            .Where(r => r.On.Any(at => at.Node.Name == owner) && !FencingForecast.IsDevice(r)).ToList();
+        var needed = NeededElsewhere(owner);
         var stuck = needed.FindAll(r => !after.NodesOf(r.Name).Any());
+
+        // Step 3: a floating IP would run nowhere.
         if (stuck.Exists(ClusterOverview.IsAddress))
         {
-            return WithoutQuorum(after, owner) ?? AfterPromotion(stuck, owner)
+            return WithoutQuorum(after, owner)
+                ?? AfterPromotion(stuck, owner)
                 ?? No(Why(after, stuck, owner), Release(stuck, owner));
         }
 
-        // Beside a shared address, the others are only for the servers' responses.
+        // Step 4: a floating IP would run only on impaired nodes. If there is a shared floating IP, only that counts,
+        // because the others just receive the servers' responses.
         var shared = needed.FindAll(r => overview.Shared.Contains(r.Name));
-        var fronts = shared.Count > 0 ? shared : needed;
-        bool Serves(ResourceView r, string node) => after.ReasonFor(r.Name, node) == NodeReason.Serves;
-        if (fronts.Find(r => ClusterOverview.IsAddress(r) && after.NodesOf(r.Name).All(node => !Serves(r, node)))
-            is { } unserved
-                && after.ImpairmentOf(unserved.Name, after.NodesOf(unserved.Name).First()) is { } impairment)
+        if (WithImpairedSuccessor(after, shared.Count > 0 ? shared : needed) is { } impaired)
         {
-            return No($"{ImpairmentText.Title(impairment)}.", ImpairmentText.StandbyAdvice(impairment, _model))
-                with { Quote = impairment.Reason };
+            return impaired;
         }
 
+        // Step 5: other resources would run nowhere.
         if (stuck.Count > 0)
         {
-            return Finding.Warning(Reason.NoFailover, "Partly ready", Why(after, stuck, owner),
-                Release(stuck, owner));
+            return Finding.Warning(Reason.NoFailover, "Partly ready", Why(after, stuck, owner), Release(stuck, owner));
         }
 
-        List<string> successors = shared.Count == 0 ? [.. needed.SelectMany(r => after.NodesOf(r.Name)).Distinct()]
-            : [.. shared.SelectMany(r => after.NodesOf(r.Name).Where(node => Serves(r, node))).Distinct()
-                .Order(StringComparer.Ordinal)];
+        // Step 6: nothing would move.
+        var successors = Successors(after, needed, shared);
         if (successors.Count == 0)
         {
             return new(Health.Neutral, "Nothing would move", $"{owner} runs only clones.");
         }
 
-        // A preference with a weight bans no node.
+        // Step 7: problems of the successors that the placement does not show.
+        List<(string Id, string Node)> starts = [.. after.Actions["start"]];
+        var problem = WithoutBalancer(starts, successors) ?? WithStoppedUnit(successors) ?? WithUnknownCheck(starts);
+        if (problem is not null)
+        {
+            return problem;
+        }
+
+        // Step 8: the successors are ready.
+        return Ready(successors, owner);
+    }
+
+    private static bool Serves(Placement after, ResourceView resource, string node) =>
+        after.ReasonFor(resource.Name, node) == NodeReason.Serves;
+
+    /// <summary>Returns the nodes that would take over. With shared floating IPs, those that would serve one.</summary>
+    private static List<string> Successors(Placement after, List<ResourceView> needed, List<ResourceView> shared)
+    {
+        if (shared.Count == 0)
+        {
+            return [.. needed.SelectMany(r => after.NodesOf(r.Name)).Distinct()];
+        }
+
+        return [.. shared.SelectMany(r => after.NodesOf(r.Name).Where(node => Serves(after, r, node))).Distinct()
+            .Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>
+    /// Returns the node's resources that must run on another node after its loss. Fence devices are left out, and so
+    /// are clones, except for shared floating IPs.
+    /// </summary>
+    private List<ResourceView> NeededElsewhere(string owner) =>
+    [
+        .. from top in _view.Resources
+           from resource in top.Primitives()
+           where top.Kind is "primitive" or "group" || overview.Shared.Contains(resource.Name)
+           where resource.On.Any(at => at.Node.Name == owner) && !FencingForecast.IsDevice(resource)
+           select resource,
+    ];
+
+    private Finding? WithImpairedSuccessor(Placement after, List<ResourceView> resources)
+    {
+        var unserved = resources.Find(
+            r => ClusterOverview.IsAddress(r) && after.NodesOf(r.Name).All(node => !Serves(after, r, node)));
+        if (unserved is null)
+        {
+            return null;
+        }
+
+        string successor = after.NodesOf(unserved.Name).First();
+        if (after.ImpairmentOf(unserved.Name, successor) is not { } impairment)
+        {
+            return null;
+        }
+
+        return No($"{ImpairmentText.Title(impairment)}.", ImpairmentText.StandbyAdvice(impairment, _model))
+            with { Quote = impairment.Reason };
+    }
+
+    private Finding Ready(List<string> successors, string owner)
+    {
+        // A failing check that only has a weight bans no node, so it is merely mentioned.
         string failing = string.Concat(_model.FailedChecks.Where(c => successors.Contains(c.Node)).Take(1)
             .Select(static c => $", but the check {c.Check} fails on {c.Node}"));
-        List<(string Id, string Node)> starts = [.. after.Actions["start"]];
-        return WithoutBalancer(starts, successors) ?? WithStoppedUnit(successors) ?? WithUnknownCheck(starts)
-            ?? new(Health.Good, $"{Finding.And(successors)} {(successors.Count == 1 ? "is" : "are")} ready",
-                $"to take over if {owner} fails{failing}");
+        string verb = successors.Count == 1 ? "is" : "are";
+        return new(Health.Good, $"{Finding.And(successors)} {verb} ready", $"to take over if {owner} fails{failing}");
     }
 
     private static Finding No(string why, string? advice) =>
@@ -200,9 +256,9 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             return No($"{owner} is in maintenance.", $"crm node ready {owner}");
         }
 
-        if (new FencingForecast(overview).Obstacle(owner) is var (why, advice))
+        if (new FencingForecast(overview).Obstacle(owner) is { } fencing)
         {
-            return No(why, advice);
+            return No(fencing.Why, fencing.Advice);
         }
 
         return null;

@@ -25,17 +25,11 @@ public sealed class Verdict
         _o = overview;
         bool needsRows = !_o.Clients.AreCounted && _o.ActiveNames.Contains(_o.Facts.Membership.NodeName);
         var found = new ServerFindings(_o, rows).Complete(Collect(needsRows ? rows : []));
-        Served = _o.ActiveNames.Count == 0 ? false : found.Select(static f => f.Impact).DefaultIfEmpty().Max() switch
-        {
-            Impact.Outage => false,
-            Impact.Doubt => null,
-            _ => true,
-        };
+        Served = AreClientsServed(found);
         FailoverReady = Readiness(found);
-        bool isCritical = (HasAddresses && Served == false) || found.Exists(static f => f.Health == Health.Critical);
-        State = isCritical ? ServiceState.Critical : found.Count > 0 ? ServiceState.Warning : ServiceState.Ok;
-        bool isShaken = Served != true || _o.View.Nodes.Any(static n => !n.Online);
-        Problems = [.. found.OrderByDescending(f => f.IsCause && isShaken).ThenByDescending(f => f.Health)];
+        State = StateOf(found);
+        bool putsCausesFirst = Served != true || _o.View.Nodes.Any(static n => !n.Online);
+        Problems = [.. found.OrderByDescending(f => f.IsCause && putsCausesFirst).ThenByDescending(f => f.Health)];
     }
 
     public ServiceState State { get; }
@@ -147,6 +141,31 @@ public sealed class Verdict
         return [.. main.Union(further.Where(f => !said.Contains(f.Sentence, StringComparison.Ordinal)))];
     }
 
+    private bool? AreClientsServed(List<Finding> found)
+    {
+        if (_o.ActiveNames.Count == 0)
+        {
+            return false;
+        }
+
+        return found.Select(static f => f.Impact).DefaultIfEmpty().Max() switch
+        {
+            Impact.Outage => false,
+            Impact.Doubt => null,
+            _ => true,
+        };
+    }
+
+    private ServiceState StateOf(List<Finding> found)
+    {
+        if ((HasAddresses && Served == false) || found.Exists(static f => f.Health == Health.Critical))
+        {
+            return ServiceState.Critical;
+        }
+
+        return found.Count > 0 ? ServiceState.Warning : ServiceState.Ok;
+    }
+
     private bool? Readiness(List<Finding> found)
     {
         if (_o.ActiveNames.Count == 0 || found.Exists(static f => f.Reason == Reason.NoFailover))
@@ -204,8 +223,14 @@ public sealed class Verdict
         // session.
         var serving = _o.ActiveNames.Where(name => _o.Shared.Count == 0
             || _o.Active.Any(n => n.Name == name && n.Serves)).ToList();
-        return $"clients are served by {Finding.And(serving.Count > 0 ? serving : _o.ActiveNames)}, {FailoverClaim()}"
-            + (!_o.Probes.Pass && Unmeasured is { } why ? $" (not checked: {why})" : "");
+        string nodes = Finding.And(serving.Count > 0 ? serving : _o.ActiveNames);
+        string claim = $"clients are served by {nodes}, {FailoverClaim()}";
+        if (!_o.Probes.Pass && Unmeasured is { } why)
+        {
+            return $"{claim} (not checked: {why})";
+        }
+
+        return claim;
     }
 
     private string FailoverClaim() => FailoverReady switch

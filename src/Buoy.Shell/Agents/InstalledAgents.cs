@@ -140,7 +140,8 @@ public sealed class InstalledAgents : IAgentMetadata
 
         var start = new ProcessStartInfo(script, "meta-data");
         start.Environment["OCF_ROOT"] = _root;
-        start.Environment["OCF_RESOURCE_TYPE"] = start.Environment["OCF_RESOURCE_INSTANCE"] = parts[2];
+        start.Environment["OCF_RESOURCE_INSTANCE"] = parts[2];
+        start.Environment["OCF_RESOURCE_TYPE"] = parts[2];
         start.Environment["OCF_RESOURCE_PROVIDER"] = parts[1];
         return Execute(start, Limit) is { Status: 0 } a ? a.Output : null;
     }
@@ -148,7 +149,8 @@ public sealed class InstalledAgents : IAgentMetadata
     /// <summary>Runs a program. Returns null if it cannot be started or does not exit in time.</summary>
     internal static AgentRunResult? Execute(ProcessStartInfo start, TimeSpan limit)
     {
-        start.RedirectStandardOutput = start.RedirectStandardError = true;
+        start.RedirectStandardError = true;
+        start.RedirectStandardOutput = true;
         try
         {
             using Process p = Process.Start(start)!;

@@ -22,7 +22,8 @@ internal static class CibCommit
     /// <returns>The conflicts, in which case nothing was committed. Empty on success.</returns>
     public static IReadOnlyList<string> Apply(ICibSource source, CibDocument read, CibDocument edited, string client)
     {
-        CibDocument from = read, to = edited;
+        CibDocument from = read;
+        CibDocument to = edited;
         for (int attempt = 0; attempt < MaxCount; attempt++)
         {
             CibChanges changes = CibChanges.Between(from, to);

@@ -47,10 +47,16 @@ public sealed class CibEdits(ICibSource source, string client)
         .. from member in Resource(cib, rsc)?.Descendants() ?? []
            let id = member.Id
            where member.Name.LocalName is "primitive" or "group" && Attribute(cib, id, "meta", name) is not null
-           where rule != MemberRule.CrmResource || member.Parent!.Id == rsc
-           where rule != MemberRule.Crmsh || name != "target-role" || member.Parent!.Name != "group"
+           where Covers(rule, member, rsc, name)
            select id,
     ];
+
+    private static bool Covers(MemberRule rule, XElement member, string rsc, string name) => rule switch
+    {
+        MemberRule.CrmResource => member.Parent!.Id == rsc,
+        MemberRule.Crmsh => name != "target-role" || member.Parent!.Name != "group",
+        _ => true,
+    };
 
     /// <summary>
     /// Sets an attribute of a resource. Returns the ids of the nvpair and its set. The set's id is null if the nvpair
@@ -137,10 +143,16 @@ public sealed class CibEdits(ICibSource source, string client)
         false)
     {
         XElement n = Node(cib, node);
-        IEnumerable<XElement> sets = transient
-            ? State(cib, n.Id!)?.Elements("transient_attributes").Elements("instance_attributes")
-                ?? []
-            : n.Elements(utilization ? "utilization" : "instance_attributes");
+        IEnumerable<XElement> sets;
+        if (transient)
+        {
+            sets = State(cib, n.Id!)?.Elements("transient_attributes").Elements("instance_attributes") ?? [];
+        }
+        else
+        {
+            sets = n.Elements(utilization ? "utilization" : "instance_attributes");
+        }
+
         return sets.Elements("nvpair").FirstOrDefault(p =>
             p.NameAttribute == name)?.ValueAttribute;
     }

@@ -72,8 +72,13 @@ internal sealed class ConstraintReport(CibDocument cib, IStatusView view, bool r
         foreach (XElement x in all)
         {
             string name = (string?)x.Attribute(other) ?? "";
-            string role = (string?)x.Attribute("with-rsc-role") is { } r and not "Started"
-                ? $"{(other == "rsc" ? "needs" : "with")} role={r}, " : "";
+            string role = "";
+            if ((string?)x.Attribute("with-rsc-role") is { } primaryRole and not "Started")
+            {
+                string relation = other == "rsc" ? "needs" : "with";
+                role = $"{relation} role={primaryRole}, ";
+            }
+
             yield return $"{indent}  * {name} (score={x.Score}, {role}"
                 + $"id={x.Id})";
             if (!seen.Add(name))
@@ -82,11 +87,18 @@ internal sealed class ConstraintReport(CibDocument cib, IStatusView view, bool r
             }
 
             string deeper = indent + "    ";
-            IEnumerable<string> lines = recursive ? Text(name, deeper, other, seen).ToList()
-                : own == "rsc" && Locations(name) is { Count: > 0 } there
-                    ? there.Select(l => $"{deeper}  * Node {l.Node} (score={l.Score}, id={l.Id}, rsc={name})")
-                        .Prepend($"{deeper}* Locations:")
-                : [];
+            IEnumerable<string> lines = [];
+            if (recursive)
+            {
+                lines = Text(name, deeper, other, seen).ToList();
+            }
+            else if (own == "rsc" && Locations(name) is { Count: > 0 } there)
+            {
+                // The locations of a primary are listed, but not those of a dependent.
+                lines = there.Select(l => $"{deeper}  * Node {l.Node} (score={l.Score}, id={l.Id}, rsc={name})")
+                    .Prepend($"{deeper}* Locations:");
+            }
+
             foreach (string line in lines)
             {
                 yield return line;

@@ -77,7 +77,8 @@ internal sealed class CorosyncText(string text)
 
     public Section Add(Section parent, string name)
     {
-        Line begin = new($"{IndentIn(parent)}{name} {{"), end = new(IndentIn(parent) + "}");
+        Line begin = new($"{IndentIn(parent)}{name} {{");
+        Line end = new(IndentIn(parent) + "}");
         _lines.InsertRange(_lines.IndexOf(parent.End), [begin, end]);
         return new Section($"{parent.Path}.{name}", begin, end, []);
     }

@@ -55,7 +55,8 @@ public sealed class FileCibSource(string path) : ICibSource
             throw new CibException(ControlStatus.OldData, $"the CIB is at {v} now, not at {e}");
         }
 
-        string before = CibText.Compact(cib.Root), configuration = Configuration(cib);
+        string before = CibText.Compact(cib.Root);
+        string configuration = Configuration(cib);
         HashSet<string> known = [.. cib.Problems().Select(p => (p with { Line = 0 }).ToString())];
         cib.Apply(operations);
         if (CibText.Compact(cib.Root) == before)

@@ -15,14 +15,16 @@ public static class LocalFacts
     public static ServiceModel ModelOf(CibDocument cib) => new(cib.Root, Readers.Scripts);
 
     /// <summary>Asks the daemon of this node. Throws <see cref="CibException"/>.</summary>
-    public static ClusterFacts Ask(ControlConnection daemon) => new(
-        daemon.Membership(), CibDocument.Parse(daemon.Call(ControlCommand.CibQuery)),
-        JsonSerializer.Deserialize(daemon.Call(ControlCommand.History), ControlJson.Default.ListFailoverRecord) ?? [],
-        JsonSerializer.Deserialize(daemon.CallIfKnown(ControlCommand.Drain) ?? "[]",
-            ControlJson.Default.ListDrainReport) ?? [],
-        JsonSerializer.Deserialize(daemon.CallIfKnown(FencingCommand.History) ?? "[]",
-            FencingJson.Default.ListFencingReport) ?? [], Readers)
+    public static ClusterFacts Ask(ControlConnection daemon)
     {
-        IsPod = ControlPaths.IsPod,
-    };
+        var membership = daemon.Membership();
+        var cib = CibDocument.Parse(daemon.Call(ControlCommand.CibQuery));
+        var failovers = JsonSerializer.Deserialize(
+            daemon.Call(ControlCommand.History), ControlJson.Default.ListFailoverRecord) ?? [];
+        var drains = JsonSerializer.Deserialize(
+            daemon.CallIfKnown(ControlCommand.Drain) ?? "[]", ControlJson.Default.ListDrainReport) ?? [];
+        var fencings = JsonSerializer.Deserialize(
+            daemon.CallIfKnown(FencingCommand.History) ?? "[]", FencingJson.Default.ListFencingReport) ?? [];
+        return new(membership, cib, failovers, drains, fencings, Readers) { IsPod = ControlPaths.IsPod };
+    }
 }

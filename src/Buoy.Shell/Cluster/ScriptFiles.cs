@@ -54,12 +54,18 @@ public static partial class ScriptFiles
     private static string[] Script(string path, bool isProgram)
     {
         var file = File.ResolveLinkTarget(path, returnFinalTarget: true) as FileInfo ?? new FileInfo(path);
-        bool isNamedSo = Path.GetExtension(path) is ".sh" or ".py";
-        if (file is not { Exists: true, Length: > 0 and < MaxScript }
-            || !(isProgram || isNamedSo || file.UnixFileMode.HasFlag(UnixFileMode.UserExecute))
-            || (!isProgram && !isNamedSo && Path.GetDirectoryName(path) is "/bin" or "/usr/bin" or "/usr/sbin"))
+        if (file is not { Exists: true, Length: > 0 and < MaxScript })
         {
             return [];
+        }
+
+        if (!isProgram && Path.GetExtension(path) is not (".sh" or ".py"))
+        {
+            bool isExecutable = file.UnixFileMode.HasFlag(UnixFileMode.UserExecute);
+            if (!isExecutable || Path.GetDirectoryName(path) is "/bin" or "/usr/bin" or "/usr/sbin")
+            {
+                return [];
+            }
         }
 
         string text = File.ReadAllText(path);

@@ -81,9 +81,13 @@ internal sealed class StatusEdits(CibDocument cib)
         string? node = null;
         foreach (string word in more)
         {
-            if (int.TryParse(word, out int number) || (number = Array.IndexOf(Codes, word)) >= 0)
+            if (int.TryParse(word, out int number))
             {
                 code = number;
+            }
+            else if (Codes.Contains(word))
+            {
+                code = Array.IndexOf(Codes, word);
             }
             else if (word == "pending" || Array.IndexOf(States, word) >= 0)
             {
@@ -107,8 +111,12 @@ internal sealed class StatusEdits(CibDocument cib)
 
         string[] name = operation.Split(':');
         string task = name[0] == "probe" ? "monitor" : name[0];
-        long? interval = name[0] == "probe" || task != "monitor" ? 0
-            : name.Length > 1 ? CibTime.Milliseconds(name[1]) : null;
+        long? interval = 0;
+        if (name[0] == "monitor")
+        {
+            interval = name.Length > 1 ? CibTime.Milliseconds(name[1]) : null;
+        }
+
         XElement? resource = Status.Elements("node_state")
             .Where(n => node is null || n.NodeName == node).Descendants("lrm_resource")
             .Where(r => r.Id?.Split(':')[0] == rsc)

@@ -62,8 +62,8 @@ public static class BuiltInWarnings
         foreach (string id in ServiceChecks.NamesIn(check.Meta(ServiceChecks.MetaAttribute))
             .Where(id => !ServiceChecks.AddressesIn(resources, id).Any()))
         {
-            yield return $"{check.Id}: {ServiceChecks.MetaAttribute} has \"{id}\", expected a floating IP, a group with one, "
-                + $"or {ServiceChecks.None}";
+            yield return $"{check.Id}: {ServiceChecks.MetaAttribute} has \"{id}\", expected a floating IP, "
+                + $"a group with one, or {ServiceChecks.None}";
         }
 
         if (check.Meta(CheckKinds.Attribute) is not { } text)

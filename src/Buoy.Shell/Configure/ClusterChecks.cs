@@ -62,7 +62,13 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
     {
         foreach (ClusterOption o in ClusterOptions.Properties.Where(o => o.Source == "schedulerd"))
         {
-            if (ClusterProperties.Find(cib.Root, o.Name) is var (name, value) && !IsValid(o, value))
+            if (ClusterProperties.Find(cib.Root, o.Name) is not { } property)
+            {
+                continue;
+            }
+
+            (string name, string value) = property;
+            if (!IsValid(o, value))
             {
                 Error("options", $"Using default value for cluster option '{name}' because '{value}' is invalid");
             }
@@ -203,12 +209,14 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         if (r.Name.LocalName is "primitive" or "group" or "clone" or "master" && TargetRole(r) is { } role
             && role != "#default")
         {
-            string why = !Roles.Contains(role.ToLowerInvariant()) ? "is not valid"
-                : role.ToLowerInvariant() is "started" or "stopped" || IsPromotable(r) ? ""
-                : "only makes sense for promotable clones";
-            if (why.Length > 0)
+            if (!Roles.Contains(role.ToLowerInvariant()))
             {
-                Error("resources", $"Ignoring 'target-role' for {id} because '{role}' {why}");
+                Error("resources", $"Ignoring 'target-role' for {id} because '{role}' is not valid");
+            }
+            else if (role.ToLowerInvariant() is not ("started" or "stopped") && !IsPromotable(r))
+            {
+                Error("resources",
+                    $"Ignoring 'target-role' for {id} because '{role}' only makes sense for promotable clones");
             }
         }
 
@@ -254,11 +262,14 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         }
     }
 
-    /// <summary>Its own, its template's or the default.</summary>
-    private string? TargetRole(XElement r) => Meta(r, "target-role")
-        ?? (_ids.Value[r.TemplateRef].FirstOrDefault(x => x.Name == "template") is { } template
-            ? Meta(template, "target-role") : null)
-        ?? Default("target-role");
+    /// <summary>Returns a resource's own target-role, or else its template's, or else the default.</summary>
+    private string? TargetRole(XElement r) => Meta(r, "target-role") ?? TemplateTargetRole(r) ?? Default("target-role");
+
+    private string? TemplateTargetRole(XElement r)
+    {
+        XElement? template = _ids.Value[r.TemplateRef].FirstOrDefault(x => x.Name == "template");
+        return template is null ? null : Meta(template, "target-role");
+    }
 
     private string? Default(string name) => cib.Section("rsc_defaults")?.Elements("meta_attributes")
         .Where(s => s.Element("rule") is null).Elements("nvpair")
@@ -279,19 +290,16 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             case "rsc_location" when c.Attribute("score-attribute") is { } s && c.Element("rule") is null:
                 Error("constraints", $"location '{id}': '{s.Value}' is not a score");
                 break;
-            case "rsc_order" when c.Attribute("score") is not null && c.Attribute("kind") is null:
+            case "rsc_order" when HasScoreWithoutKind(c):
                 Warning("constraints", $"order '{id}': a score is deprecated: use kind");
                 break;
             case "rsc_order" when c.Attribute("require-all") is not null && IsClone((string?)c.Attribute("first")):
                 Warning("constraints", $"order '{id}': require-all is deprecated: use clone-min of the clone");
                 break;
-            case "rsc_colocation" when (string?)c.Attribute("influence") is { } influence
-                && !CibBoolean.IsTrue(influence)
-                && !CibBoolean.IsFalse(influence):
+            case "rsc_colocation" when (string?)c.Attribute("influence") is { } influence && !IsBoolean(influence):
                 Error("unpack_influence", $"Constraint '{id}' has invalid value for influence (using default)");
                 break;
-            case "rsc_order" when (string?)c.Attribute("kind") == "Serialize"
-                && CibBoolean.IsTrue((string?)c.Attribute("symmetrical")):
+            case "rsc_order" when IsSymmetricalSerialize(c):
                 Error("constraints", $"order '{id}': what is serialized has no order that could be symmetrical");
                 break;
         }
@@ -306,6 +314,14 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             }
         }
     }
+
+    private static bool IsBoolean(string text) => CibBoolean.IsTrue(text) || CibBoolean.IsFalse(text);
+
+    private static bool HasScoreWithoutKind(XElement order) =>
+        order.Attribute("score") is not null && order.Attribute("kind") is null;
+
+    private static bool IsSymmetricalSerialize(XElement order) =>
+        (string?)order.Attribute("kind") == "Serialize" && CibBoolean.IsTrue((string?)order.Attribute("symmetrical"));
 
     private bool IsClone(string? id) => _ids.Value[id].Any(x => x.Name.LocalName is "clone" or "master");
 

@@ -323,17 +323,29 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         foreach (string name in e.Elements("meta_attributes").Elements("nvpair").Attributes("name")
             .Select(a => a.Value))
         {
-            bool known = MetaAttributes.Contains(name)
-                || (e.Name == "group" && name == "container")
-                || (e.Name.LocalName is "clone" or "master" && CloneAttributes.Contains(name))
-                || (e.Name == "master" && name is "master-max" or "master-node-max");
-            if (!known)
+            if (!IsKnownMeta(e, name))
             {
                 messages.Warning($"{e.Id}: unknown attribute '{name}'");
             }
         }
 
         return true;
+    }
+
+    private static bool IsKnownMeta(XElement e, string name)
+    {
+        if (MetaAttributes.Contains(name))
+        {
+            return true;
+        }
+
+        if (e.Name.LocalName is "clone" or "master" && CloneAttributes.Contains(name))
+        {
+            return true;
+        }
+
+        return (e.Name == "group" && name == "container")
+            || (e.Name == "master" && name is "master-max" or "master-node-max");
     }
 
     private bool CheckConstraint(XElement e)

@@ -17,7 +17,8 @@ public sealed partial class ConfigureSession
             return false;
         }
 
-        string place = Free("place-constraint"), dummy = Free("place-dummy");
+        string place = Free("place-constraint");
+        string dummy = Free("place-dummy");
         output.Write("Create weak bond / independent colocation\nThe following elements will be created:\n"
             + $"   * Colocation constraint, ID: {place}\n   * Dummy resource, ID: {dummy}\n");
         return Define(["primitive", dummy, "ocf:heartbeat:Dummy"])

@@ -15,7 +15,8 @@ public sealed partial class ConfigureSession
     /// <summary>delete [--force] ID …</summary>
     public bool Delete(IEnumerable<string> arguments)
     {
-        bool force = Force, good = true;
+        bool force = Force;
+        bool good = true;
         HashSet<string> running = Running(onlyManaged: true);
         var known = Objects(_cib).Select(IdOf).ToHashSet();
         foreach (string id in arguments)
@@ -47,7 +48,10 @@ public sealed partial class ConfigureSession
             }
 
             DeleteObject(e);
-            _deletedByForce.UnionWith(force ? running.Where(r => known.Contains(r) && Find(r) is null) : []);
+            if (force)
+            {
+                _deletedByForce.UnionWith(running.Where(r => known.Contains(r) && Find(r) is null));
+            }
         }
 
         return good;
@@ -338,23 +342,30 @@ public sealed partial class ConfigureSession
         {
             _messages.Error(primitive.Parent?.Name == "resources"
                 ? $"a group may contain only primitives; {a[2]} is {KeywordOf(primitive)}"
-                : $"Cannot create group:{a[0]}: Child {KeywordOf(primitive)}:{a[2]} already in {KeywordOf(primitive.Parent!)}:"
-                    + IdOf(primitive.Parent!));
+                : $"Cannot create group:{a[0]}: Child {KeywordOf(primitive)}:{a[2]} already in "
+                    + $"{KeywordOf(primitive.Parent!)}:{IdOf(primitive.Parent!)}");
             return false;
         }
 
         XElement? beside = null;
         if (a.Count > 3)
         {
-            beside = a.Count == 5 && a[3] is "before" or "after"
-                ? group.Elements("primitive").FirstOrDefault(p => p.Id == a[4])
-                : null;
+            if (a.Count == 4)
+            {
+                _messages.Error("configure.modgroup: Expected 'after|before <id>' (1 arguments given)");
+                return false;
+            }
+
+            if (a.Count != 5 || a[3] is not ("before" or "after"))
+            {
+                _messages.Error($"configure.modgroup: Expected after|before (found {a[3]})");
+                return false;
+            }
+
+            beside = group.Elements("primitive").FirstOrDefault(p => p.Id == a[4]);
             if (beside is null)
             {
-                _messages.Error(a.Count == 4 ? "configure.modgroup: Expected 'after|before <id>' (1 arguments given)"
-                    : a.Count == 5 && a[3] is "before" or "after"
-                    ? $"configure.modgroup: {a[4]} is not member of {a[0]}"
-                    : $"configure.modgroup: Expected after|before (found {a[3]})");
+                _messages.Error($"configure.modgroup: {a[4]} is not member of {a[0]}");
                 return false;
             }
         }

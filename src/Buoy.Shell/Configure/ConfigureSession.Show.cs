@@ -66,7 +66,9 @@ public sealed partial class ConfigureSession
             }
 
             int colon = f.IndexOf(':');
-            List<XElement> found = (colon < 0 ? f : f[..colon], colon < 0 ? "" : f[(colon + 1)..]) switch
+            string kind = colon < 0 ? f : f[..colon];
+            string argument = colon < 0 ? "" : f[(colon + 1)..];
+            List<XElement> found = (kind, argument) switch
             {
                 ("changed", "") => Named(all, [.. Changed().Select(IdOf)]),
                 ("type", var type) => [.. all.Where(o => KeywordOf(o) == type)],
@@ -179,8 +181,9 @@ public sealed partial class ConfigureSession
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _messages.Error($"could not open {a[1]}: " + (e is FileNotFoundException or DirectoryNotFoundException
-                ? $"[Errno 2] No such file or directory: '{a[1]}'" : e.Message));
+            bool isMissing = e is FileNotFoundException or DirectoryNotFoundException;
+            string reason = isMissing ? $"[Errno 2] No such file or directory: '{a[1]}'" : e.Message;
+            _messages.Error($"could not open {a[1]}: {reason}");
             return false;
         }
 
@@ -290,12 +293,26 @@ public sealed partial class ConfigureSession
         }
     }
 
-    /// <summary>Whether an object is this one, names or contains it, or is of this agent.</summary>
-    private static bool IsRelated(XElement e, string id) => IdOf(e) == id
-        || e.Attributes().Any(a => a.Name.LocalName is "rsc" or "with-rsc" or "first" or "then" && a.Value == id)
-        || e.Descendants().Any(d => d.Name.LocalName is "resource_ref" or "obj_ref" or "primitive"
-            && d.Id == id)
-        || (e.Name.LocalName is "primitive" or "template" && (id == Agent(e) || id == e.TypeAttribute));
+    /// <summary>Whether an object has this id, refers to it, contains it, or uses the agent of this name.</summary>
+    private static bool IsRelated(XElement e, string id)
+    {
+        if (IdOf(e) == id)
+        {
+            return true;
+        }
+
+        if (e.Attributes().Any(a => a.Name.LocalName is "rsc" or "with-rsc" or "first" or "then" && a.Value == id))
+        {
+            return true;
+        }
+
+        if (e.Descendants().Any(d => d.Name.LocalName is "resource_ref" or "obj_ref" or "primitive" && d.Id == id))
+        {
+            return true;
+        }
+
+        return e.Name.LocalName is "primitive" or "template" && (id == Agent(e) || id == e.TypeAttribute);
+    }
 
     /// <summary>
     /// Returns the top-level object that contains an element. In XML, a member is shown inside that object.

@@ -345,8 +345,8 @@ public sealed partial class ConfigureSession
             List<XElement> had = [.. old.Elements()];
             foreach (XElement set in e.Elements())
             {
-                XElement? was = set.Element("rule") is null && set.Attribute("id-ref") is null
-                    ? had.Find(s => s.Name == set.Name && s.Element("rule") is null) : null;
+                bool isPlainSet = set.Element("rule") is null && set.Attribute("id-ref") is null;
+                XElement? was = isPlainSet ? had.Find(s => s.Name == set.Name && s.Element("rule") is null) : null;
                 if (was is null)
                 {
                     old.Add(set);

@@ -66,7 +66,8 @@ internal sealed class IdIndex
     {
         if (!_elements.TryGetValue(id, out List<XElement>? same))
         {
-            _elements.Add(id, same = []);
+            same = [];
+            _elements.Add(id, same);
         }
 
         same.Add(e);

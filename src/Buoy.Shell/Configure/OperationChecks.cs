@@ -24,7 +24,8 @@ internal static class OperationChecks
         var seen = new Dictionary<(string Name, long Interval), string>();
         foreach (XElement op in primitive.Elements("operations").Elements("op"))
         {
-            string name = op.NameAttribute ?? "", opId = op.Id ?? "";
+            string name = op.NameAttribute ?? "";
+            string opId = op.Id ?? "";
             long interval = CibTime.Milliseconds(op.Interval) ?? 0;
             if (interval > 0 && Once.Contains(name))
             {
@@ -37,14 +38,14 @@ internal static class OperationChecks
                     + "name and interval combination more than once per resource)");
             }
 
+            bool forbidsDemote = name == "start" || (name == "monitor" && op.Role is not ("Promoted" or "Master"));
             switch ((string?)op.Attribute("on-fail"))
             {
                 case "fence" when online && !fencing && name is "start" or "monitor":
                     yield return ("unpack_operation", $"Resetting 'on-fail' for operation '{id}_{name}_{interval}' to "
                         + "'stop' because 'fence' is not valid when fencing is disabled");
                     break;
-                case "demote" when online && (name == "start" || (name == "monitor"
-                    && op.Role is not ("Promoted" or "Master"))):
+                case "demote" when online && forbidsDemote:
                     yield return ("unpack_operation_on_fail", $"Resetting 'on-fail' for {id} {name} action to default "
                         + "value because 'demote' is not allowed for it");
                     break;

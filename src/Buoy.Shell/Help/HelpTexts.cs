@@ -172,7 +172,8 @@ internal static partial class HelpTexts
     {
         var entries = new Dictionary<string, Entry>(StringComparer.Ordinal);
         string? usage = null;
-        List<string> text = [], examples = [];
+        List<string> text = [];
+        List<string> examples = [];
         foreach (string line in table.Split('\n').Append("end"))
         {
             if (line.StartsWith("  > ", StringComparison.Ordinal))

@@ -91,6 +91,7 @@ internal static partial class AclShortcuts
     [GeneratedRegex(@"^//rsc_location\[@id='cli-prefer-([^']+)' and @rsc='\1'\]$")]
     private static partial Regex LocationPath();
 
-    [GeneratedRegex(@"^//primitive\[@id='([^']+)'\]/(meta_attributes|instance_attributes|utilization)(?:/nvpair\[@name='([^']+)'\])?$")]
+    [GeneratedRegex(@"^//primitive\[@id='([^']+)'\]/(meta_attributes|instance_attributes|utilization)"
+        + @"(?:/nvpair\[@name='([^']+)'\])?$")]
     private static partial Regex SetPath();
 }

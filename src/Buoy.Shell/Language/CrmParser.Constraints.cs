@@ -340,9 +340,16 @@ public sealed partial class CrmParser
 
         string rsc = word[..colon];
         string role = word[(colon + 1)..];
-        string? known = roleName == "action"
-            ? role is "start" or "stop" or "promote" or "demote" ? role : null
-            : Roles.FirstOrDefault(r => r.Equals(role, StringComparison.OrdinalIgnoreCase));
+        string? known;
+        if (roleName == "action")
+        {
+            known = role is "start" or "stop" or "promote" or "demote" ? role : null;
+        }
+        else
+        {
+            known = Roles.FirstOrDefault(r => r.Equals(role, StringComparison.OrdinalIgnoreCase));
+        }
+
         if (known is null)
         {
             _words.Kind = _words.Words[0];

@@ -149,7 +149,8 @@ public sealed partial class CrmParser
         {
             // Levels for different values of one attribute share a counter, as in crmsh. Only their order matters.
             string key = t[0].Value;
-            int n = index[key] = index.GetValueOrDefault(key) + 1;
+            int n = index.GetValueOrDefault(key) + 1;
+            index[key] = n;
             var level = new XElement("fencing-level", t.Select(x => new XAttribute(x.Name, x.Value)));
             Attributes(level, ("index", n.ToString()), ("devices", devices), ("id", _ids.Make("fencing")));
             e.Add(level);

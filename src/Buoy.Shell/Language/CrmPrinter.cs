@@ -118,7 +118,8 @@ public static class CrmPrinter
 
     private static void Node(StringBuilder b, XElement e)
     {
-        string id = Id(e), uname = Get(e, "uname") ?? "";
+        string id = Id(e);
+        string uname = Get(e, "uname") ?? "";
         b.Append("node ");
         if (id != uname)
         {
@@ -172,7 +173,8 @@ public static class CrmPrinter
             return "@" + template;
         }
 
-        string cls = Get(e, "class") ?? "", type = Get(e, "type") ?? "";
+        string cls = Get(e, "class") ?? "";
+        string type = Get(e, "type") ?? "";
         return (cls, Get(e, "provider")) switch
         {
             ("ocf", "heartbeat") => type,
@@ -283,11 +285,14 @@ public static class CrmPrinter
             return;
         }
 
-        // Sets that would read as a pair, or as one resource, are marked; a bracket at the end says it as well.
+        // Sets that would be read as a pair or as a single resource get the keyword _rsc_set_. A pair does not need it
+        // if its last set is printed in brackets.
         int members = e.Elements("resource_set").Elements("resource_ref").Count();
         XElement? last = e.Elements("resource_set").LastOrDefault();
-        if (then is null ? members == 1 : members == 2 && Get(last!, "sequential") is null or "true"
-            && Get(last!, "require-all") is null or "true")
+        bool looksLikeOneResource = then is null && members == 1;
+        bool looksLikePair = then is not null && members == 2
+            && Get(last!, "sequential") is null or "true" && Get(last!, "require-all") is null or "true";
+        if (looksLikeOneResource || looksLikePair)
         {
             b.Append(" _rsc_set_");
         }
@@ -304,8 +309,15 @@ public static class CrmPrinter
             bool any = Get(set, "require-all") is "false";
             string suffix = Suffix(Get(set, role));
             string list = string.Join(' ', set.Elements("resource_ref").Select(r => Id(r) + suffix));
-            b.Append(' ').Append(any ? $"[ {list}{(sequential ? " sequential=true" : "")} ]" : sequential ? list
-                : $"( {list} )");
+            b.Append(' ');
+            if (any)
+            {
+                b.Append($"[ {list}{(sequential ? " sequential=true" : "")} ]");
+            }
+            else
+            {
+                b.Append(sequential ? list : $"( {list} )");
+            }
         }
 
         return b.ToString();
@@ -333,9 +345,7 @@ public static class CrmPrinter
         var targets = new List<(string Key, List<string> Devices)>();
         foreach (XElement level in e.Elements("fencing-level"))
         {
-            string key = Get(level, "target") is { } t ? t + ":"
-                : Get(level, "target-pattern") is { } p ? "pattern:" + p
-                : $"attr:{Get(level, "target-attribute")}={Get(level, "target-value")}";
+            string key = TargetOf(level);
             int at = targets.FindIndex(x => x.Key == key);
             if (at < 0)
             {
@@ -358,6 +368,21 @@ public static class CrmPrinter
         {
             b.Append(Next).Append(key).Append(' ').AppendJoin(' ', devices);
         }
+    }
+
+    private static string TargetOf(XElement level)
+    {
+        if (Get(level, "target") is { } node)
+        {
+            return node + ":";
+        }
+
+        if (Get(level, "target-pattern") is { } pattern)
+        {
+            return "pattern:" + pattern;
+        }
+
+        return $"attr:{Get(level, "target-attribute")}={Get(level, "target-value")}";
     }
 
     private static string Permission(XElement p)
@@ -620,9 +645,15 @@ public static class CrmPrinter
     }
 
     private static string Signature(XElement e, bool ids) => string.Join('\0', e.Attributes()
-        .Where(a => (a.Name != "id" || (ids && e.Name != "fencing-topology"))
-            && !(a.Name == "type" && e.Name == "expression" && a.Value == "string")
-            && !(a.Name == "boolean-op" && a.Value == "and")
-            && !(a.Name == "require-all" && a.Value == "true") && !(a.Name == "sequential" && a.Value == "true"))
-        .Select(a => $"{a.Name}={a.Value}").Order(StringComparer.Ordinal));
+        .Where(a => IsSignificant(e, a, ids)).Select(a => $"{a.Name}={a.Value}").Order(StringComparer.Ordinal));
+
+    /// <summary>Whether an attribute counts in a comparison. Generated ids and default values do not.</summary>
+    private static bool IsSignificant(XElement e, XAttribute a, bool ids) => a.Name.ToString() switch
+    {
+        "id" => ids && e.Name != "fencing-topology",
+        "type" => e.Name != "expression" || a.Value != "string",
+        "boolean-op" => a.Value != "and",
+        "require-all" or "sequential" => a.Value != "true",
+        _ => true,
+    };
 }

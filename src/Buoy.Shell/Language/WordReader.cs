@@ -61,15 +61,18 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
     /// <summary>Takes NAME=VALUE when the current word is one.</summary>
     public bool TryPair(out string name, out string value)
     {
-        if (Current is { } c && c.IndexOf('=') is > 0 and var eq)
+        string word = Current ?? "";
+        int equals = word.IndexOf('=');
+        if (equals > 0)
         {
-            name = c[..eq];
-            value = c[(eq + 1)..];
+            name = word[..equals];
+            value = word[(equals + 1)..];
             _at++;
             return true;
         }
 
-        name = value = "";
+        name = "";
+        value = "";
         return false;
     }
 

@@ -78,12 +78,12 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
 
                 return Usage(command, "operation rsc exit_code", a.Count);
             case "quorum":
-                if (a is not [("true" or "yes" or "on" or "1" or "false" or "no" or "off" or "0") and var has])
+                if (a is not ["true" or "yes" or "on" or "1" or "false" or "no" or "off" or "0"])
                 {
                     return Usage(command, "true|false", a.Count);
                 }
 
-                new StatusEdits(Now.Cib).Quorum(has is "true" or "yes" or "on" or "1");
+                new StatusEdits(Now.Cib).Quorum(a[0] is "true" or "yes" or "on" or "1");
                 return Change(command, a, null);
             default:
                 return Simulate(Crm, Crm.Source.Query(), command == "run" ? "-R" : "-S", a);

@@ -72,8 +72,9 @@ internal sealed class Completer(Crm crm)
             "configure" => Configure(command, rest, word),
             "resource" => Resource(command, rest),
             "node" => Node(command, rest),
-            "ra" => command == "list" && rest.Count == 1 ? Names(crm.Services.Agents.Providers)
-                : command == "list" ? Names(crm.Services.Agents.Standards) : Agents(word),
+            "ra" when command != "list" => Agents(word),
+            "ra" when rest.Count == 1 => Names(crm.Services.Agents.Providers),
+            "ra" => Names(crm.Services.Agents.Standards),
             "" when command == "status" => Names(StatusCommand.Options),
             "" when command == "explain" => Resources(),
             _ => [],
@@ -207,8 +208,14 @@ internal sealed class Completer(Crm crm)
         }
 
         ClusterOption? option = ClusterOptions.Properties.FirstOrDefault(o => o.Name == word[..equals]);
-        return Values(word[..(equals + 1)], option?.Type == "boolean" ? ["true", "false"]
-            : option is { Values.Count: > 0 } ? option.Values : option is null ? [] : [option.Default]);
+        IEnumerable<string> values = option switch
+        {
+            null => [],
+            { Type: "boolean" } => ["true", "false"],
+            { Values.Count: > 0 } => option.Values,
+            _ => [option.Default],
+        };
+        return Values(word[..(equals + 1)], values);
     }
 
     private static IEnumerable<Candidate> Values(string start, IEnumerable<string> values) =>

@@ -63,7 +63,12 @@ internal sealed class CorosyncFile(Crm crm)
 
             case "log":
                 string log = Values("logging.logfile").FirstOrDefault() ?? "/var/log/corosync/corosync.log";
-                foreach (string line in File.Exists(log) ? File.ReadLines(log).TakeLast(LogLines) : [])
+                if (!File.Exists(log))
+                {
+                    return false;
+                }
+
+                foreach (string line in File.ReadLines(log).TakeLast(LogLines))
                 {
                     crm.Output.Write(line + "\n");
                 }

@@ -31,22 +31,48 @@ internal sealed class MemberCommands(Crm crm)
     private static readonly OptionText JoinOptions = new(Common + "-c, --cluster-node=HOST\n--code=CODE");
     private static readonly OptionText RemoveOptions = new(Common + "-c, --cluster-node=HOST\n-F, --force");
 
-    /// <summary>Runs one of the three. False after an error, which has been told.</summary>
+    /// <summary>Runs init, join or remove. Returns false after printing an error.</summary>
     public bool Run(string command, IReadOnlyList<string> a)
     {
-        GivenOptions o =
-            (command == "init" ? InitOptions : command == "join" ? JoinOptions : RemoveOptions).Read([.. a]);
-        string? problem = o.Problem is not null ? $"{o.Problem}; crm help cluster {command} lists the options"
-            : !crm.Source.IsLive ? "it changes this machine, so it does not work on a file or a shadow copy"
-            : command == "remove" ? Remove(o)
-            : o.Rest.Count > 0 ? $"found '{o.Rest[0]}': single stages are not supported"
-            : command == "init" ? Init(o) : Join(o);
+        OptionText options = command switch
+        {
+            "init" => InitOptions,
+            "join" => JoinOptions,
+            _ => RemoveOptions,
+        };
+        string? problem = Execute(command, options.Read([.. a]));
         if (problem is not null)
         {
             crm.Messages.Error($"cluster.{command}: {problem}");
         }
 
         return problem is null;
+    }
+
+    /// <summary>Returns the error message, or null on success.</summary>
+    private string? Execute(string command, GivenOptions o)
+    {
+        if (o.Problem is not null)
+        {
+            return $"{o.Problem}; crm help cluster {command} lists the options";
+        }
+
+        if (!crm.Source.IsLive)
+        {
+            return "it changes this machine, so it does not work on a file or a shadow copy";
+        }
+
+        if (command == "remove")
+        {
+            return Remove(o);
+        }
+
+        if (o.Rest.Count > 0)
+        {
+            return $"found '{o.Rest[0]}': single stages are not supported";
+        }
+
+        return command == "init" ? Init(o) : Join(o);
     }
 
     private string? Init(GivenOptions o)

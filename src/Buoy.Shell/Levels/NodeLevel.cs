@@ -142,8 +142,12 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
     private bool OnNodes(string command, IReadOnlyList<string> a, Action<string> what)
     {
         CibDocument cib = Crm.Source.Query();
-        IReadOnlyList<string> nodes = a is ["--all"] ? [.. cib.Nodes().Select(n => n.Uname)] : a.Count > 0 ? a
-            : [ThisNode()];
+        IReadOnlyList<string> nodes = a switch
+        {
+            [] => [ThisNode()],
+            ["--all"] => [.. cib.Nodes().Select(n => n.Uname)],
+            _ => a,
+        };
         foreach (string n in nodes)
         {
             if (cib.Nodes().All(x => x.Uname != n))
@@ -281,9 +285,10 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         if (ProtectionSection.Ask(Crm.Source, Crm.Connection)?.Members
             .FirstOrDefault(m => !m.Present && $"{m.NodeId}" == node.Id) is { } voter)
         {
-            Crm.Messages.Warning($"{node.Name} still has a vote in corosync.conf. If it is gone for good: "
-                + (Control.ControlPaths.IsPod ? "take it out of the manifest on all nodes"
-                    : $"crm cluster remove {voter.NameOrAddress}"));
+            string remedy = Control.ControlPaths.IsPod
+                ? "take it out of the manifest on all nodes"
+                : $"crm cluster remove {voter.NameOrAddress}";
+            Crm.Messages.Warning($"{node.Name} still has a vote in corosync.conf. If it is gone for good: {remedy}");
         }
 
         return true;

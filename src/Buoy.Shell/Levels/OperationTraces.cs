@@ -25,7 +25,11 @@ internal static class OperationTraces
             return;
         }
 
-        primitive.Add(primitive.Element("operations") is null ? new XElement("operations") : null);
+        if (primitive.Element("operations") is null)
+        {
+            primitive.Add(new XElement("operations"));
+        }
+
         foreach (string missing in (name is null ? ["start", "stop"] : new[] { name }).Where(n => !Named(n).Any()))
         {
             primitive.Element("operations")!.Add(new XElement(

@@ -33,9 +33,8 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
         {
             case "status":
                 bool up = Crm.Connection.IsUp;
-                Crm.Output.Write($"Services:\ncorosync         "
-                    + $"{(up ? "active/running" : "inactive/dead")}\npacemaker        "
-                    + $"{(up ? "active/running" : "inactive/dead")}\n\n");
+                string state = up ? "active/running" : "inactive/dead";
+                Crm.Output.Write($"Services:\ncorosync         {state}\npacemaker        {state}\n\n");
                 if (up)
                 {
                     CorosyncCfgTool.PrintLinks(Crm.Connection.Membership(), Crm.Output);
@@ -334,7 +333,8 @@ internal static class HistoryCommand
             return true;
         }
 
-        foreach (FailoverRecord r in a is ["latest", ..] ? records.TakeLast(1) : records)
+        IEnumerable<FailoverRecord> shown = a is ["latest", ..] ? records.TakeLast(1) : records;
+        foreach (FailoverRecord r in shown)
         {
             crm.Output.Write($"{r.At.ToLocalTime():yyyy-MM-dd HH:mm:ss.fff}  {r.Cause}\n");
             if (r.OutageMs is { } outage)
