@@ -29,7 +29,7 @@ internal sealed class ColocationApplier(Cluster cluster)
 
                 return;
             case ResourceKind.Clone or ResourceKind.Bundle:
-                // A clone's instances take its constraints one by one.
+                // The constraints of a clone are applied to each of its instances separately.
                 return;
         }
 
@@ -47,7 +47,7 @@ internal sealed class ColocationApplier(Cluster cluster)
         }
     }
 
-    /// <summary>Whether roles keep the constraint from touching the dependent.</summary>
+    /// <summary>Whether the constraint does not apply because it names a role that a resource will not have.</summary>
     private static bool RolesDiffer(Resource dependent, Resource primary, Colocation c) =>
         (c.DependentRole != ResourceRole.Unknown && dependent.NextRole != c.DependentRole)
         || (c.PrimaryRole != ResourceRole.Unknown && primary.NextRole != c.PrimaryRole);
@@ -103,7 +103,7 @@ internal sealed class ColocationApplier(Cluster cluster)
         }
     }
 
-    /// <summary>Whether two nodes are one to the constraint: by the attribute that it names.</summary>
+    /// <summary>Whether two nodes have the same value for the node attribute that the constraint names.</summary>
     private static bool IsSamePlace(Node a, Node b, Colocation c) => string.Equals(
         a.Place.Attribute(c.NodeAttribute), b.Place.Attribute(c.NodeAttribute), StringComparison.OrdinalIgnoreCase);
 
@@ -177,11 +177,12 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        // Instances find their places beside a bundle's containers, which have no roles.
+        // Instances are placed relative to a bundle's containers, which have no roles.
         bool byContainers = clone.Bundle is not null && dependent.Collection is not null
             && !(dependent.IsAssigned && c.DependentRole >= ResourceRole.Unpromoted);
 
-        // Once it has its node, an instance is asked about roles only where the constraint names one of its own.
+        // Once the dependent has a node, the primary's role counts only if the constraint also names a role for the
+        // dependent.
         if (clone.Clone!.Promotable && c.PrimaryRole != ResourceRole.Unknown && !byContainers
             && !(dependent.IsAssigned && c.DependentRole < ResourceRole.Unpromoted))
         {
@@ -189,10 +190,18 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        // What must not be with a bundle avoids all containers: it would flee from one to the next for ever.
-        bool paired = clone.Kind == ResourceKind.Bundle
-            ? dependent.Collection is not null && (c.Score > -Score.Infinity || dependent.IsAssigned)
-            : dependent.Collection?.Clone is { Interleave: true } mine && mine.NodeMax == clone.Clone.NodeMax;
+        bool paired;
+        if (clone.Kind == ResourceKind.Bundle)
+        {
+            // A resource that must not run with a bundle avoids all its containers. If it were paired with just one, it
+            // would move from one container's node to the next forever.
+            paired = dependent.Collection is not null && (c.Score > -Score.Infinity || dependent.IsAssigned);
+        }
+        else
+        {
+            paired = dependent.Collection?.Clone is { Interleave: true } mine && mine.NodeMax == clone.Clone.NodeMax;
+        }
+
         if (paired)
         {
             Resource? partner = NodeChoice.Partner(cluster, dependent, clone);
@@ -237,7 +246,7 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        // A surplus instance is not one that found no node.
+        // Surplus instances are skipped, so that they do not count as instances that found no node.
         foreach (Resource instance in clone.Instances.Where(i => !i.Removed))
         {
             Apply(dependent, instance, c);
@@ -266,15 +275,15 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        // A mandatory one takes over how much the instance likes its node (in a bundle it has no choice, and an
-        // unmanaged one is there whatever it likes), a finite one its own score.
+        // A finite colocation adds its own score. A mandatory one adds the instance's score for its node, except in a
+        // bundle, where the instance has no choice, and for an unmanaged instance, which stays on its node even if
+        // banned.
         var added = new Dictionary<Node, int>();
         foreach (Resource instance in WithRoles(clone).Where(i => i.PlannedRole() == c.PrimaryRole))
         {
             if (instance.Leafs().First().Assigned is { } node)
             {
-                added[node.Place] = c.Score < Score.Infinity ? c.Score
-                    : clone.Bundle is null && instance.Scores[node] is > -Score.Infinity and int liking ? liking : 0;
+                added[node.Place] = ScoreToAdd(clone, instance, node, c);
             }
         }
 
@@ -304,7 +313,22 @@ internal sealed class ColocationApplier(Cluster cluster)
         }
     }
 
-    /// <summary>The instances that have a role: of a bundle, what is in the containers.</summary>
+    private static int ScoreToAdd(Resource clone, Resource instance, Node node, Colocation c)
+    {
+        if (c.Score < Score.Infinity)
+        {
+            return c.Score;
+        }
+
+        if (clone.Bundle is null && instance.Scores[node] is > -Score.Infinity and int instanceScore)
+        {
+            return instanceScore;
+        }
+
+        return 0;
+    }
+
+    /// <summary>The instances that have a role. For a bundle, these are the resources inside the containers.</summary>
     private static List<Resource> WithRoles(Resource clone) => (clone.Bundle?.Inner ?? clone).Children;
 
     private static Resource FirstLeafOf(Resource r) => r.IsLeaf ? r : r.Leafs().First();

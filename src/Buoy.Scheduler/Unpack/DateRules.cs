@@ -5,8 +5,8 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Date expressions. Times are local unless they say otherwise, as are the hours of a <c>date_spec</c> unless the time
-/// of the run was given in another zone.
+/// Evaluates date expressions. Times without a zone are local. The hours of a <c>date_spec</c> are local too, unless
+/// the scheduler's current time was given in another zone.
 /// </summary>
 internal static class DateRules
 {
@@ -89,7 +89,11 @@ internal static class DateRules
         int dash = range.IndexOf('-');
         long? low = Values.Number(dash < 0 ? range : range[..dash]);
         long? high = dash < 0 ? low : Values.Number(range[(dash + 1)..]);
-        return (low is not null || high is not null) && value >= (low ?? long.MinValue)
-            && value <= (high ?? long.MaxValue);
+        if (low is null && high is null)
+        {
+            return false;
+        }
+
+        return value >= (low ?? long.MinValue) && value <= (high ?? long.MaxValue);
     }
 }

@@ -1,12 +1,11 @@
 namespace Buoy.Scheduler;
 
 /// <summary>A fail count or the time of a last failure.</summary>
-/// <param name="Name">The resource as the attribute names it, with its instance number if it says one.</param>
+/// <param name="Name">The resource's name as written in the attribute, including any instance number.</param>
 internal sealed record FailureAttribute(bool IsCount, string Name, string Value);
 
 /// <summary>
-/// The attributes about failures of one node, found by resource: <c>fail-count-RSC#OP_MS</c>, <c>last-failure-
-/// RSC#OP_MS</c>.
+/// Indexes a node's failure attributes by resource: <c>fail-count-RSC#OP_MS</c> and <c>last-failure-RSC#OP_MS</c>.
 /// </summary>
 internal sealed class FailureIndex
 {
@@ -23,7 +22,8 @@ internal sealed class FailureIndex
                 string id = WithoutNumber(name);
                 if (!_byResource.TryGetValue(id, out List<FailureAttribute>? list))
                 {
-                    _byResource[id] = list = [];
+                    list = [];
+                    _byResource[id] = list;
                 }
 
                 list.Add(new FailureAttribute(isCount, name, value));
@@ -31,12 +31,20 @@ internal sealed class FailureIndex
         }
     }
 
-    /// <summary>What is said of a resource or any instance of it.</summary>
-    public IReadOnlyList<FailureAttribute> Of(string name) =>
-        _byResource.Count > 0 && _byResource.TryGetValue(WithoutNumber(name), out List<FailureAttribute>? list)
-        ? list : [];
+    /// <summary>Returns the failure attributes of a resource and of all its instances.</summary>
+    public IReadOnlyList<FailureAttribute> Of(string name)
+    {
+        if (_byResource.Count > 0 && _byResource.TryGetValue(WithoutNumber(name), out List<FailureAttribute>? list))
+        {
+            return list;
+        }
 
-    /// <summary>The part before the operation; null where what follows is no operation.</summary>
+        return [];
+    }
+
+    /// <summary>
+    /// Returns the RSC of <c>RSC#OP_MS</c>, or null if the text after the <c>#</c> is not an operation.
+    /// </summary>
     private static string? ResourceOf(string rest)
     {
         int hash = rest.LastIndexOf('#');

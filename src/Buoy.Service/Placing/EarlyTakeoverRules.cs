@@ -4,29 +4,39 @@ using Buoy.Cib;
 namespace Buoy.Service.Placing;
 
 /// <summary>
-/// Whether the configuration lets a floating IP move before the cluster has decided. Only the built-in balancer may be
-/// tied to it: two that forward connections do little harm, and two that write do.
+/// Decides whether the configuration allows an early takeover, in which a floating IP moves before the cluster has
+/// decided. The rules are applied in this order:
+/// 1. Refuse if fencing is on, or if a rule could turn it on.
+/// 2. Refuse if there are more than <see cref="MaxResources"/> resources.
+/// 3. Of the resources that groups or constraints tie to the floating IP, ignore checks and stateless clones.
+/// 4. Refuse if any other of them is neither a built-in floating IP nor the built-in balancer. Two balancers that
+///    forward connections at once do little harm, but two services that write do.
+/// 5. Refuse if one of them is in a bundle or a clone, except for a plain clone of the balancer or of a shared floating
+///    IP.
+/// 6. Refuse if more than one balancer is tied to the floating IP. Otherwise allow it.
 /// </summary>
 public static class EarlyTakeoverRules
 {
     public const string Parameter = "early_takeover";
 
-    /// <summary>Each node foresees what the cluster would do, after every change, on its loop.</summary>
+    /// <summary>
+    /// The limit exists because each node predicts the cluster's decision after every change, on its event loop.
+    /// </summary>
     private const int MaxResources = 500;
 
-    /// <summary>What in the configuration forbids it; null: nothing.</summary>
+    /// <summary>Returns why the configuration forbids an early takeover, or null if it allows one.</summary>
     public static string? Refusal(XElement cib, string address, out string balancer) =>
         Refusal(cib, new CibResources(cib), new ResourceDependencies(cib).Of(address), out balancer);
 
     public static bool IsWanted(CibPrimitive? p) => p is { IsBuiltInFloatingIp: true } && IsOn(p, Parameter);
 
-    /// <summary>The parameter is not off, in the spellings that the agent takes.</summary>
+    /// <summary>Whether a parameter is unset or true, in any spelling that the agent accepts.</summary>
     public static bool IsOn(CibPrimitive p, string parameter) =>
         p.Value(parameter) is not { } value || CibBoolean.OfParameter(value) == true;
 
     /// <summary>
-    /// It is part of a plain clone that the user has declared to have no data. Being a clone is not enough: two
-    /// primaries of a database are one too.
+    /// Whether a resource is part of a plain clone that the user has declared stateless. Being a clone is not enough,
+    /// because a database with two primaries is a clone too.
     /// </summary>
     public static bool IsStateless(CibPrimitive? p) => p is { IsBuiltInFloatingIp: false, IsCloudAgent: false }
         && !IsBuiltInBalancer(p) && p.Element.Ancestors("clone").Any(static clone => !IsSpecial(clone))
@@ -34,15 +44,21 @@ public static class EarlyTakeoverRules
 
     public static bool IsBuiltInBalancer(CibPrimitive p) => p.IsBalancer && p.Value("binpath") is null;
 
+    /// <summary>Returns why the configuration forbids an early takeover, or null if it allows one.</summary>
+    /// <param name="tied">The ids of the resources that groups or constraints tie to the floating IP.</param>
+    /// <param name="balancer">The id of the tied balancer. Empty if there is none, or after a refusal.</param>
     public static string? Refusal(
         XElement cib, CibResources resources, IReadOnlySet<string> tied, out string balancer)
     {
         balancer = "";
+
+        // Step 1: fencing.
         if (ClusterProperties.Fences(cib) || ClusterProperties.DependsOnRule(cib, ClusterProperties.FencingEnabled))
         {
             return "fencing is on: a failover waits until the lost node is fenced";
         }
 
+        // Step 2: the number of resources.
         if (resources.Primitives.Count > MaxResources)
         {
             return $"there are more than {MaxResources} resources";
@@ -51,17 +67,16 @@ public static class EarlyTakeoverRules
         var balancers = new List<string>();
         foreach (string id in tied)
         {
+            // Step 3: checks and stateless clones do not matter.
             var primitive = resources.Find(id);
             if (primitive is { Class: "ocf", Provider: "buoy", Type: "Check" } || IsStateless(primitive))
             {
                 continue;
             }
 
-            if (primitive is not null && IsBuiltInBalancer(primitive))
-            {
-                balancers.Add(id);
-            }
-            else if (primitive is not { IsBuiltInFloatingIp: true })
+            // Step 4: only the built-in balancer and built-in floating IPs may be tied to it.
+            bool isBalancer = primitive is not null && IsBuiltInBalancer(primitive);
+            if (primitive is null || (!isBalancer && !primitive.IsBuiltInFloatingIp))
             {
                 if (primitive is { IsCloudAgent: true })
                 {
@@ -71,19 +86,47 @@ public static class EarlyTakeoverRules
                 return $"{id} is tied to it, and may write";
             }
 
-            // A plain clone of the balancer is a standby that the cluster has started.
-            if (primitive.Element.Ancestors().Any(a => a.Name.LocalName is "master" or "bundle"
-                || (a.Name == "clone" && (!(balancers.Contains(id) || primitive.IsSharedFloatingIp) || IsSpecial(a)))))
+            // Step 5: bundles and clones.
+            if (primitive.Element.Ancestors().Any(parent => IsForbiddenParent(parent, primitive, isBalancer)))
             {
                 return $"{id} is part of a clone";
             }
+
+            if (isBalancer)
+            {
+                balancers.Add(id);
+            }
+        }
+
+        // Step 6: at most one balancer.
+        if (balancers.Count > 1)
+        {
+            return "several balancers are tied to it";
         }
 
         balancer = balancers is [var one] ? one : "";
-        return balancers.Count > 1 ? "several balancers are tied to it" : null;
+        return null;
     }
 
+    /// <summary>Whether a clone is promotable or globally unique. Any other clone is called plain here.</summary>
     public static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
         .Any(static p => p.NameAttribute is "promotable" or "globally-unique"
             && !CibBoolean.IsFalse(p.ValueAttribute));
+
+    private static bool IsForbiddenParent(XElement parent, CibPrimitive primitive, bool isBalancer)
+    {
+        if (parent.Name.LocalName is "master" or "bundle")
+        {
+            return true;
+        }
+
+        if (parent.Name != "clone")
+        {
+            return false;
+        }
+
+        // A plain clone of the balancer only means that the cluster has started it on the passive nodes too.
+        bool mayBeCloned = isBalancer || primitive.IsSharedFloatingIp;
+        return !mayBeCloned || IsSpecial(parent);
+    }
 }

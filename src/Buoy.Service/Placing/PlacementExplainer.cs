@@ -5,7 +5,8 @@ using Buoy.Service.Verdicts;
 
 namespace Buoy.Service.Placing;
 
-/// <summary>The scheduler's explanation of the daemon's placement, with the nodes' health in an operator's words.
+/// <summary>
+/// Explains the daemon's placement to an operator. It adds the nodes' health to the scheduler's explanation.
 /// </summary>
 public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patterns)
 {
@@ -17,7 +18,7 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
     public IReadOnlyList<Explanation>? Of(string id) =>
         Scores(_now, id, facts.Now, patterns)?.Select(Complete).ToList();
 
-    /// <summary>Only what the scheduler has weighed.</summary>
+    /// <summary>Returns only the scheduler's own explanation of the scores.</summary>
     internal static IReadOnlyList<Explanation>? Scores(
         Placement placement, string id, DateTimeOffset now, PatternMatcher patterns) =>
         Explain.Of(AddressPlacer.WithScores(placement.Plan.Cib, placement.Plan.Scores, DescribeScore), now, patterns,
@@ -68,14 +69,22 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
         string node = e.Next!;
         if (!_without.TryGetValue(node, out var after))
         {
-            _without[node] = after =
-                (Placement.Of(facts, new() { Lost = node }), Placement.Of(facts, new() { Standby = node }));
+            after = (Placement.Of(facts, new() { Lost = node }), Placement.Of(facts, new() { Standby = node }));
+            _without[node] = after;
         }
 
         string lost = Fate(after.Lost);
         string standby = Fate(after.Standby);
-        List<string> lines = lost == standby || facts.Ring is null ? [$"if {node} fails or goes to standby, {standby}"]
-            : [$"if {node} fails, {lost}", $"if {node} goes to standby, {standby}"];
+        List<string> lines;
+        if (lost == standby || facts.Ring is null)
+        {
+            lines = [$"if {node} fails or goes to standby, {standby}"];
+        }
+        else
+        {
+            lines = [$"if {node} fails, {lost}", $"if {node} goes to standby, {standby}"];
+        }
+
         if (e.IsInClone || Successor(after.Standby) is not { } target)
         {
             return e with { WouldMove = lines };
@@ -102,7 +111,10 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
         };
     }
 
-    /// <summary>A move leaves no constraint, so it is advised only where the floating IP would stay.</summary>
+    /// <summary>
+    /// Suggests a command that moves the floating IP. <c>buoy move</c> leaves no constraint behind, so it is suggested
+    /// only if the floating IP would stay on the target.
+    /// </summary>
     private IEnumerable<string> Advice(CibPrimitive address, string from, string to)
     {
         var pinned = AddressPlacer.WithScores(facts.Cib, [new(address.Id,
@@ -114,7 +126,9 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
         }
 
         string option = _resources.Primitives.Count(static p => p.IsFloatingIp) > 1 ? $" --address {address.Id}" : "";
-        yield return moved.Then(facts.Cib.Element("configuration")!).NodesOf(address.Id).Contains(to)
-            ? $"to move it: buoy move {to}{option}" : $"to empty {from}, which it prefers: buoy node standby {from}";
+        bool wouldStay = moved.Then(facts.Cib.Element("configuration")!).NodesOf(address.Id).Contains(to);
+        yield return wouldStay
+            ? $"to move it: buoy move {to}{option}"
+            : $"to empty {from}, which it prefers: buoy node standby {from}";
     }
 }

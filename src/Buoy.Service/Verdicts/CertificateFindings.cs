@@ -4,7 +4,7 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Certificates that clients get, and that have expired, will soon, are not renewed, or are damaged.</summary>
+/// <summary>Reports certificates in use that have expired, will expire soon, fail to renew or are damaged.</summary>
 internal static class CertificateFindings
 {
     public static IEnumerable<Finding> Of(ClusterOverview o) => [.. Renewals(o), .. Expiries(o), .. Damage(o)];
@@ -24,7 +24,10 @@ internal static class CertificateFindings
             "Correct that. The order is repeated by itself, and at once after a reload.")
             with { Quote = c.RenewalError, IsCause = !c.IsValid(o.Now.ToUnixTimeSeconds()) };
 
-    /// <summary>One that no client gets harms nobody. Before the first client, a balancer needs a good one.</summary>
+    /// <summary>
+    /// Reports invalid and expiring certificates. One that no client gets does no harm and is skipped, except that a
+    /// balancer without clients so far must have a good one.
+    /// </summary>
     private static IEnumerable<Finding> Expiries(ClusterOverview o)
     {
         long now = o.Now.ToUnixTimeSeconds();
@@ -34,12 +37,16 @@ internal static class CertificateFindings
                where o.ActiveNames.Contains(b.Node)
                let all = b.Balancer.Certificates ?? []
                let hasClients = o.Clients.Ports.Any()
-               let hasGoodOne = all.Any(c => !VerifiesClients(c) && !c.NeedsAttention(now))
+               let hasGoodOne = HasGoodServerCertificate(all, now)
                from c in all
                let canDoWithout = hasClients || (hasGoodOne && !VerifiesClients(c))
-               where c.NeedsAttention(now) && (used.Contains(c.File) || !canDoWithout)
+               where c.NeedsAttention(now)
+               where used.Contains(c.File) || !canDoWithout
                select Describe(c, now);
     }
+
+    private static bool HasGoodServerCertificate(IEnumerable<CertificateDiagnostics> certificates, long now) =>
+        certificates.Any(c => !VerifiesClients(c) && !c.NeedsAttention(now));
 
     private static bool VerifiesClients(CertificateDiagnostics c) =>
         c.Part is CertificateDiagnostics.ClientAuthority or CertificateDiagnostics.RevocationList;
@@ -59,8 +66,19 @@ internal static class CertificateFindings
             return Warning(Reason.CertificateExpiring, $"{title} expires at {Time(c.NotAfter)}", "", Renew);
         }
 
-        var (state, advice) = now > c.NotAfter ? ($"expired at {Time(c.NotAfter)}", Renew)
-            : ($"is not valid before {Time(c.NotBefore)}", "Check this node's clock, or go back to the previous one.");
+        string state;
+        string advice;
+        if (now > c.NotAfter)
+        {
+            state = $"expired at {Time(c.NotAfter)}";
+            advice = Renew;
+        }
+        else
+        {
+            state = $"is not valid before {Time(c.NotBefore)}";
+            advice = "Check this node's clock, or go back to the previous one.";
+        }
+
         string effect = VerifiesClients(c) ? "Clients with a certificate are rejected."
             : "Clients that verify it fail.";
         return Doubt(Reason.CertificateInvalid, $"{title} {state}", effect, advice)

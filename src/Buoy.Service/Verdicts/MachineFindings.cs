@@ -4,7 +4,7 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What on a machine keeps its node from serving, now or after its next boot.</summary>
+/// <summary>Reports problems on a machine that keep its node from serving, now or after the next boot.</summary>
 public static class MachineFindings
 {
     public static IEnumerable<Finding> Of(ClusterOverview o)
@@ -19,7 +19,10 @@ public static class MachineFindings
         ];
     }
 
-    /// <summary>The user's own check can pass although the unit of <c>buoy init --service</c> does not run.</summary>
+    /// <summary>
+    /// Reports a stopped systemd unit that was given to <c>buoy init --service</c>. The user's own check can pass even
+    /// though the unit does not run.
+    /// </summary>
     public static IEnumerable<Finding> StoppedServices(ClusterOverview o, string node)
     {
         // The built-in balancer may have replaced the unit, and a failed check has a finding of its own.
@@ -47,7 +50,9 @@ public static class MachineFindings
         });
     }
 
-    /// <summary>Without a marked check, a notify script or a resource may start the service only at a failover.
+    /// <summary>
+    /// Whether the user's service is expected to run on a node. Without a check that has <c>service-of</c>, a notify
+    /// script or a resource may start the service on a passive node only at failover.
     /// </summary>
     public static bool ShouldRunService(ClusterOverview o, string node)
     {
@@ -103,7 +108,8 @@ public static class MachineFindings
         // A service that the built-in balancer has replaced is disabled on purpose.
         bool hasOwnService = o.Balancers.Count == 0 && o.Model.Checks.Any(static c => c.IsMarked);
         IEnumerable<string> services = hasOwnService ? machine.DisabledServices ?? [] : [];
-        foreach (string unit in machine.IsUnitDisabled ? services.Prepend("buoy") : services)
+        IEnumerable<string> disabledUnits = machine.IsUnitDisabled ? services.Prepend("buoy") : services;
+        foreach (string unit in disabledUnits)
         {
             yield return Warning(Reason.UnitDisabled, $"The unit {unit} is not enabled on {node}",
                 "It would not start after a reboot.", $"On {node}: {Systemctl(machine, "enable", unit)}");
@@ -114,11 +120,17 @@ public static class MachineFindings
         if (machine.Keepalived?.Addresses.Select(IPAddress.Parse).Intersect(floating).FirstOrDefault() is { } address)
         {
             string advice = $"On {node}: systemctl disable --now keepalived";
-            yield return machine.Keepalived.Runs
-                ? Doubt(Reason.Keepalived, $"keepalived runs on {node}, and claims {address} too", "", advice)
-                    with { IsCause = true }
-                : Warning(Reason.Keepalived, $"keepalived is enabled on {node}",
+            if (machine.Keepalived.Runs)
+            {
+                yield return Doubt(
+                    Reason.Keepalived, $"keepalived runs on {node}, and claims {address} too", "", advice)
+                    with { IsCause = true };
+            }
+            else
+            {
+                yield return Warning(Reason.Keepalived, $"keepalived is enabled on {node}",
                     $"After a reboot it would claim {address} too.", advice);
+            }
         }
     }
 

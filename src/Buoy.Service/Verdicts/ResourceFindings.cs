@@ -4,14 +4,15 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Resources that do not run or have failed, and what nodes lack for them.</summary>
+/// <summary>Reports resources that are stopped or have failed, and the nodes' impairments for them.</summary>
 internal sealed class ResourceFindings(ClusterOverview o)
 {
-    /// <summary>Why a node that has the floating IP still does not serve.</summary>
+    /// <summary>Reports why a node that has the floating IP does not serve clients.</summary>
     /// <param name="rows">The statistics of a balancer that does not count its clients.</param>
     public IEnumerable<Finding> Outages(IReadOnlyList<ServerRow> rows)
     {
-        // Real clients outweigh a check, but for that of the servers: the balancer itself goes by it.
+        // Served clients outweigh a failed check. The check of the servers is the exception, because the balancer
+        // itself acts on it.
         var impairments = o.ActiveImpairments.Where(l => l.Kind == "servers" || !o.Clients.AreServed).ToList();
         return
         [
@@ -47,11 +48,9 @@ internal sealed class ResourceFindings(ClusterOverview o)
            let impairment = same.First
            where o.Takeover.All(t => t.Quote != impairment.Reason)
            let isStart = impairment.Kind == NodeImpairment.Start
-           let advice = o.ActiveNames.Contains(impairment.Node) ? ImpairmentText.Advice(impairment)
-               : ImpairmentText.StandbyAdvice(impairment, o.Model)
-           select Warning(ReasonOf(impairment),
-               isStart ? $"{impairment.Node} could not start {impairment.Resource} now" : same.Title, "",
-               advice) with { Quote = impairment.Reason, IsCause = isStart && IsDown(impairment.Resource) },
+           let title = isStart ? $"{impairment.Node} could not start {impairment.Resource} now" : same.Title
+           select Warning(ReasonOf(impairment), title, "", AdviceFor(impairment))
+               with { Quote = impairment.Reason, IsCause = isStart && IsDown(impairment.Resource) },
     ];
 
     private static Reason ReasonOf(NodeImpairment impairment) =>
@@ -60,9 +59,19 @@ internal sealed class ResourceFindings(ClusterOverview o)
     private static Finding Stopped(string id) =>
         Outage(Reason.ResourceStopped, $"{id} is stopped", $"For the reason: buoy explain {id}");
 
+    private string AdviceFor(NodeImpairment impairment)
+    {
+        if (o.ActiveNames.Contains(impairment.Node))
+        {
+            return ImpairmentText.Advice(impairment);
+        }
+
+        return ImpairmentText.StandbyAdvice(impairment, o.Model);
+    }
+
     private bool IsDown(string id) => o.Instances[id].All(static r => r.On.Count == 0 || r.Failed);
 
-    /// <summary>Null: no floating IP that runs is tied to it.</summary>
+    /// <summary>Reports a resource that is down. Returns null if no running floating IP depends on it.</summary>
     private Finding? StoppedService(IGrouping<string, ResourceView> instances)
     {
         string id = instances.Key;
@@ -83,7 +92,8 @@ internal sealed class ResourceFindings(ClusterOverview o)
             return null;
         }
 
-        // Beside others that run, it may be a minor member of the group. Only real clients can tell.
+        // If other resources still run, this may be a minor member of the group. Only real clients can show whether it
+        // matters.
         bool matters = together.Count > 0 || tied.Exists(ip => !isDisabled || HasNoService(ip));
         bool isInDoubt = matters && !tied.TrueForAll(ip => o.Clients.AreServedAt(ip.Id));
         if (!matters)
@@ -98,14 +108,19 @@ internal sealed class ResourceFindings(ClusterOverview o)
         };
     }
 
-    /// <summary>A balancer serves the floating IP, and the resource is not of its group.</summary>
+    /// <summary>
+    /// Whether a running balancer serves the floating IP, and the resource is outside that floating IP's group.
+    /// </summary>
     private bool IsHelperOf(FloatingIp ip, string id) => ip.Service.Any(s => s.IsBalancer && !IsDown(s.Id))
         && !ip.Resource.Element.Ancestors("group").Elements().Any(member => member.Id == id);
 
     private bool HasNoService(FloatingIp ip) => ip.Service.All(s => IsDown(s.Id))
         && !o.Model.Checks.Any(c => c.Kind != CheckKind.Preference && c.Addresses.Contains(ip.Id));
 
-    /// <summary>Without a mark, no weight of a check outweighs a move by hand.</summary>
+    /// <summary>
+    /// Returns advice if a manual move keeps the floating IP on the impaired node. Without <c>service-of</c>, no
+    /// check's weight outweighs such a move.
+    /// </summary>
     private string? MoveAdvice(NodeImpairment impairment) => (
         from move in o.Model.Locations
         where impairment.IsPresumed && move.Id == $"cli-prefer-{move.Resource}" && move.Node == impairment.Node

@@ -5,7 +5,9 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>What the nodes should share and do not: configuration, connections, files and runtime state.</summary>
+/// <summary>
+/// Reports what should be the same on all nodes but is not: configuration, connections, files and runtime state.
+/// </summary>
 public static class SharingFindings
 {
     public const string ConflictAdvice =
@@ -26,7 +28,10 @@ public static class SharingFindings
         return details.Lacks;
     }
 
-    /// <summary>Each node whose file is not that of the node where the resource runs, or else of the first.</summary>
+    /// <summary>
+    /// Lists each node whose copy of a file differs from the reference node's. The reference is the node that runs the
+    /// resource, or else the first node by name.
+    /// </summary>
     public static IEnumerable<(string Resource, string File, string Node, string Text)> Files(
         MembershipReport? ring, IStatusView view) =>
         from file in ring?.Sharing?.Differences ?? []
@@ -37,11 +42,26 @@ public static class SharingFindings
         from node in nodes
         where file.Digests[node] != file.Digests[reference]
         select (file.Resource, file.File, node,
-            file.Digests[node] == "" ? $"is on {reference}, and missing or unused on {node}"
-            : file.Digests[reference] == "" ? $"is on {node}, and missing or unused on {reference}"
-            : $"on {node} differs from {reference}'s");
+            DescribeDifference(node, file.Digests[node], reference, file.Digests[reference]));
 
-    /// <summary>Why lost servers do not move the floating IP, as they would with the same files.</summary>
+    private static string DescribeDifference(string node, string digest, string reference, string referenceDigest)
+    {
+        if (digest == "")
+        {
+            return $"is on {reference}, and missing or unused on {node}";
+        }
+
+        if (referenceDigest == "")
+        {
+            return $"is on {node}, and missing or unused on {reference}";
+        }
+
+        return $"on {node} differs from {reference}'s";
+    }
+
+    /// <summary>
+    /// Reports that the loss of the servers does not move the floating IP, because the passive node's files differ.
+    /// </summary>
     internal static IEnumerable<Finding> WithheldMove(ClusterOverview o)
     {
         bool filesDiffer = o.Facts.Membership.Sharing is { } sharing

@@ -10,13 +10,13 @@ using Buoy.Shell.Status;
 namespace Buoy.Shell.Configure;
 
 /// <summary>
-/// What crm_verify finds in a configuration that is sound in structure but cannot be meant. Each line begins with
-/// whence it comes and is an error or a warning.
+/// The checks of crm_verify for a configuration that is structurally valid but makes no sense. Each line starts with
+/// its origin in parentheses, and is an error or a warning.
 /// </summary>
 /// <param name="cib">The configuration.</param>
 /// <param name="withState">
-/// Judge also what only a cluster with a state can come to: operations, and nodes to be fenced. crmsh hands over
-/// configurations without state.
+/// Whether to include the checks that need the cluster's status: operations, and nodes to be fenced. crmsh passes
+/// configurations without a status.
 /// </param>
 internal sealed class ClusterChecks(CibDocument cib, bool withState)
 {
@@ -25,7 +25,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
     private readonly List<string> _found = [];
 
-    /// <summary>The cluster as it is; where the CIB has no state, no node is online.</summary>
+    /// <summary>The cluster's status. If the CIB has none, no node is online.</summary>
     private readonly Lazy<ClusterStatus> _status = new(() => ClusterStatus.Unpack(cib.Root, DateTimeOffset.Now));
 
     private readonly Lazy<IdIndex> _ids = new(() =>
@@ -62,7 +62,13 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
     {
         foreach (ClusterOption o in ClusterOptions.Properties.Where(o => o.Source == "schedulerd"))
         {
-            if (ClusterProperties.Find(cib.Root, o.Name) is var (name, value) && !IsValid(o, value))
+            if (ClusterProperties.Find(cib.Root, o.Name) is not { } property)
+            {
+                continue;
+            }
+
+            (string name, string value) = property;
+            if (!IsValid(o, value))
             {
                 Error("options", $"Using default value for cluster option '{name}' because '{value}' is invalid");
             }
@@ -111,7 +117,8 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
     }
 
     /// <summary>
-    /// Nodes that are lost or were never seen: with fencing, they are the first thing to be dealt with.
+    /// Reports nodes that are lost or were never seen. With fencing on, the cluster must fence them before anything
+    /// else.
     /// </summary>
     private void Unclean()
     {
@@ -137,7 +144,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         }
     }
 
-    /// <summary>What runs although nobody configured it (any more).</summary>
+    /// <summary>Reports resources that run although they are not configured.</summary>
     private void Orphans()
     {
         if (withState)
@@ -152,7 +159,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         }
     }
 
-    /// <summary>Devices that let nodes in, where nothing fences.</summary>
+    /// <summary>Warns if a device provides unfencing although fencing is disabled.</summary>
     private void Unfencing()
     {
         List<XElement> all = [.. cib.Section("resources")?.Descendants("primitive") ?? []];
@@ -202,12 +209,14 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         if (r.Name.LocalName is "primitive" or "group" or "clone" or "master" && TargetRole(r) is { } role
             && role != "#default")
         {
-            string why = !Roles.Contains(role.ToLowerInvariant()) ? "is not valid"
-                : role.ToLowerInvariant() is "started" or "stopped" || IsPromotable(r) ? ""
-                : "only makes sense for promotable clones";
-            if (why.Length > 0)
+            if (!Roles.Contains(role.ToLowerInvariant()))
             {
-                Error("resources", $"Ignoring 'target-role' for {id} because '{role}' {why}");
+                Error("resources", $"Ignoring 'target-role' for {id} because '{role}' is not valid");
+            }
+            else if (role.ToLowerInvariant() is not ("started" or "stopped") && !IsPromotable(r))
+            {
+                Error("resources",
+                    $"Ignoring 'target-role' for {id} because '{role}' only makes sense for promotable clones");
             }
         }
 
@@ -253,11 +262,14 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         }
     }
 
-    /// <summary>Its own, its template's or the default.</summary>
-    private string? TargetRole(XElement r) => Meta(r, "target-role")
-        ?? (_ids.Value[r.TemplateRef].FirstOrDefault(x => x.Name == "template") is { } template
-            ? Meta(template, "target-role") : null)
-        ?? Default("target-role");
+    /// <summary>Returns a resource's own target-role, or else its template's, or else the default.</summary>
+    private string? TargetRole(XElement r) => Meta(r, "target-role") ?? TemplateTargetRole(r) ?? Default("target-role");
+
+    private string? TemplateTargetRole(XElement r)
+    {
+        XElement? template = _ids.Value[r.TemplateRef].FirstOrDefault(x => x.Name == "template");
+        return template is null ? null : Meta(template, "target-role");
+    }
 
     private string? Default(string name) => cib.Section("rsc_defaults")?.Elements("meta_attributes")
         .Where(s => s.Element("rule") is null).Elements("nvpair")
@@ -278,19 +290,16 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             case "rsc_location" when c.Attribute("score-attribute") is { } s && c.Element("rule") is null:
                 Error("constraints", $"location '{id}': '{s.Value}' is not a score");
                 break;
-            case "rsc_order" when c.Attribute("score") is not null && c.Attribute("kind") is null:
+            case "rsc_order" when HasScoreWithoutKind(c):
                 Warning("constraints", $"order '{id}': a score is deprecated: use kind");
                 break;
             case "rsc_order" when c.Attribute("require-all") is not null && IsClone((string?)c.Attribute("first")):
                 Warning("constraints", $"order '{id}': require-all is deprecated: use clone-min of the clone");
                 break;
-            case "rsc_colocation" when (string?)c.Attribute("influence") is { } influence
-                && !CibBoolean.IsTrue(influence)
-                && !CibBoolean.IsFalse(influence):
+            case "rsc_colocation" when (string?)c.Attribute("influence") is { } influence && !IsBoolean(influence):
                 Error("unpack_influence", $"Constraint '{id}' has invalid value for influence (using default)");
                 break;
-            case "rsc_order" when (string?)c.Attribute("kind") == "Serialize"
-                && CibBoolean.IsTrue((string?)c.Attribute("symmetrical")):
+            case "rsc_order" when IsSymmetricalSerialize(c):
                 Error("constraints", $"order '{id}': what is serialized has no order that could be symmetrical");
                 break;
         }
@@ -305,6 +314,14 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             }
         }
     }
+
+    private static bool IsBoolean(string text) => CibBoolean.IsTrue(text) || CibBoolean.IsFalse(text);
+
+    private static bool HasScoreWithoutKind(XElement order) =>
+        order.Attribute("score") is not null && order.Attribute("kind") is null;
+
+    private static bool IsSymmetricalSerialize(XElement order) =>
+        (string?)order.Attribute("kind") == "Serialize" && CibBoolean.IsTrue((string?)order.Attribute("symmetrical"));
 
     private bool IsClone(string? id) => _ids.Value[id].Any(x => x.Name.LocalName is "clone" or "master");
 

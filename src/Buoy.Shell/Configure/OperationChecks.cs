@@ -6,17 +6,17 @@ using Buoy.Shell.Language;
 namespace Buoy.Shell.Configure;
 
 /// <summary>
-/// Operations that contradict each other or themselves (Pacemaker Explained, "Operations"). What a failure leads to is
-/// judged only of operations that can come to pass: where a node is online, and a stop where something runs.
+/// Finds operations that contradict each other or themselves (Pacemaker Explained, "Operations"). on-fail is checked
+/// only for operations that can occur: a node must be online or, for a stop, the resource must be active.
 /// </summary>
 internal static class OperationChecks
 {
     private static readonly HashSet<string> Once = ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"];
 
     /// <param name="primitive">The resource.</param>
-    /// <param name="status">The cluster as it is.</param>
+    /// <param name="status">The cluster's current status.</param>
     /// <param name="fencing">Whether fencing is enabled.</param>
-    /// <returns>Function and text of each error.</returns>
+    /// <returns>For each error, the name of the Pacemaker function that reports it, and its text.</returns>
     public static IEnumerable<(string From, string Text)> Find(XElement primitive, ClusterStatus status, bool fencing)
     {
         string id = primitive.Id ?? "";
@@ -24,7 +24,8 @@ internal static class OperationChecks
         var seen = new Dictionary<(string Name, long Interval), string>();
         foreach (XElement op in primitive.Elements("operations").Elements("op"))
         {
-            string name = op.NameAttribute ?? "", opId = op.Id ?? "";
+            string name = op.NameAttribute ?? "";
+            string opId = op.Id ?? "";
             long interval = CibTime.Milliseconds(op.Interval) ?? 0;
             if (interval > 0 && Once.Contains(name))
             {
@@ -37,14 +38,14 @@ internal static class OperationChecks
                     + "name and interval combination more than once per resource)");
             }
 
+            bool forbidsDemote = name == "start" || (name == "monitor" && op.Role is not ("Promoted" or "Master"));
             switch ((string?)op.Attribute("on-fail"))
             {
                 case "fence" when online && !fencing && name is "start" or "monitor":
                     yield return ("unpack_operation", $"Resetting 'on-fail' for operation '{id}_{name}_{interval}' to "
                         + "'stop' because 'fence' is not valid when fencing is disabled");
                     break;
-                case "demote" when online && (name == "start" || (name == "monitor"
-                    && op.Role is not ("Promoted" or "Master"))):
+                case "demote" when online && forbidsDemote:
                     yield return ("unpack_operation_on_fail", $"Resetting 'on-fail' for {id} {name} action to default "
                         + "value because 'demote' is not allowed for it");
                     break;

@@ -77,7 +77,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
             && admin(["--reboot", node], Crm.Input, Crm.Output, Crm.Messages.ErrorOutput) == 0;
     }
 
-    /// <summary>The word of a person that a node is down.</summary>
+    /// <summary>Records the operator's confirmation that a node is down.</summary>
     private bool ClearState(string node)
     {
         CibDocument cib = Crm.Source.Query();
@@ -114,7 +114,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         List<string> words = [.. a.Where(w => w != lifetime)];
         if (words is [_, "on" or "off"] && Crm.Source.Query().Nodes().All(n => n.Uname != words[1]))
         {
-            // Newer versions of crmsh take the value too.
+            // Newer versions of crmsh also accept "on" or "off" after the node's name.
             if (words[1] == "off")
             {
                 return Run("online", [words[0]]);
@@ -138,12 +138,16 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         });
     }
 
-    /// <summary>Does it on the named nodes; on this one where none is named.</summary>
+    /// <summary>Runs an action for each named node, or for this node if none is named.</summary>
     private bool OnNodes(string command, IReadOnlyList<string> a, Action<string> what)
     {
         CibDocument cib = Crm.Source.Query();
-        IReadOnlyList<string> nodes = a is ["--all"] ? [.. cib.Nodes().Select(n => n.Uname)] : a.Count > 0 ? a
-            : [ThisNode()];
+        IReadOnlyList<string> nodes = a switch
+        {
+            [] => [ThisNode()],
+            ["--all"] => [.. cib.Nodes().Select(n => n.Uname)],
+            _ => a,
+        };
         foreach (string n in nodes)
         {
             if (cib.Nodes().All(x => x.Uname != n))
@@ -281,9 +285,10 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         if (ProtectionSection.Ask(Crm.Source, Crm.Connection)?.Members
             .FirstOrDefault(m => !m.Present && $"{m.NodeId}" == node.Id) is { } voter)
         {
-            Crm.Messages.Warning($"{node.Name} still has a vote in corosync.conf. If it is gone for good: "
-                + (Control.ControlPaths.IsPod ? "take it out of the manifest on all nodes"
-                    : $"crm cluster remove {voter.NameOrAddress}"));
+            string remedy = Control.ControlPaths.IsPod
+                ? "take it out of the manifest on all nodes"
+                : $"crm cluster remove {voter.NameOrAddress}";
+            Crm.Messages.Warning($"{node.Name} still has a vote in corosync.conf. If it is gone for good: {remedy}");
         }
 
         return true;

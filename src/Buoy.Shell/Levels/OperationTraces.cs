@@ -6,7 +6,7 @@ namespace Buoy.Shell.Levels;
 /// <summary>Sets and removes <c>trace_ra</c> on the operations of a primitive.</summary>
 internal static class OperationTraces
 {
-    /// <param name="name">Null: all operations.</param>
+    /// <param name="name">The name of the operation, or null for all operations.</param>
     public static void Set(XElement primitive, string? name, bool isOn)
     {
         if (name == "probe")
@@ -25,7 +25,11 @@ internal static class OperationTraces
             return;
         }
 
-        primitive.Add(primitive.Element("operations") is null ? new XElement("operations") : null);
+        if (primitive.Element("operations") is null)
+        {
+            primitive.Add(new XElement("operations"));
+        }
+
         foreach (string missing in (name is null ? ["start", "stop"] : new[] { name }).Where(n => !Named(n).Any()))
         {
             primitive.Element("operations")!.Add(new XElement(

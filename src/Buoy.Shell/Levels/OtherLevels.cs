@@ -9,7 +9,7 @@ using Buoy.Shell.Tools;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>crm cluster: of this node.</summary>
+/// <summary>crm cluster: shows and manages this node's part in the cluster.</summary>
 internal sealed class ClusterLevel(Crm crm) : Level(crm)
 {
     public override string Name => "cluster";
@@ -33,9 +33,8 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
         {
             case "status":
                 bool up = Crm.Connection.IsUp;
-                Crm.Output.Write($"Services:\ncorosync         "
-                    + $"{(up ? "active/running" : "inactive/dead")}\npacemaker        "
-                    + $"{(up ? "active/running" : "inactive/dead")}\n\n");
+                string state = up ? "active/running" : "inactive/dead";
+                Crm.Output.Write($"Services:\ncorosync         {state}\npacemaker        {state}\n\n");
                 if (up)
                 {
                     CorosyncCfgTool.PrintLinks(Crm.Connection.Membership(), Crm.Output);
@@ -94,7 +93,7 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
         return true;
     }
 
-    /// <summary>Through the service manager, which owns the daemon.</summary>
+    /// <summary>Starts, restarts, enables or disables the daemon through systemd, which manages it.</summary>
     private bool Service(string command)
     {
         if (!SystemAgents.HasSystemd)
@@ -334,7 +333,8 @@ internal static class HistoryCommand
             return true;
         }
 
-        foreach (FailoverRecord r in a is ["latest", ..] ? records.TakeLast(1) : records)
+        IEnumerable<FailoverRecord> shown = a is ["latest", ..] ? records.TakeLast(1) : records;
+        foreach (FailoverRecord r in shown)
         {
             crm.Output.Write($"{r.At.ToLocalTime():yyyy-MM-dd HH:mm:ss.fff}  {r.Cause}\n");
             if (r.OutageMs is { } outage)
