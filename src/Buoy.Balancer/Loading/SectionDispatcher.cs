@@ -7,7 +7,9 @@ using Buoy.Balancer.Peers;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>Checks the header of each section, makes its parser, and gives that parser the lines below it.</summary>
+/// <summary>
+/// Checks the header of each section, creates its parser, and passes the section's lines to that parser.
+/// </summary>
 internal sealed class SectionDispatcher(LoadingContext context, GlobalParser global)
 {
     private Action? _line;
@@ -24,7 +26,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
     public List<ProgramParser> Programs { get; } = [];
     public List<AcmeParser> Acme { get; } = [];
 
-    /// <summary>A section ends with its file.</summary>
+    /// <summary>Closes the current section, because a section cannot continue in the next file.</summary>
     public void BeginFile()
     {
         _line = null;
@@ -32,7 +34,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         context.Section = "";
     }
 
-    /// <summary>Takes the line that begins with the keyword <paramref name="k"/>.</summary>
+    /// <summary>Handles the current line, which begins with the keyword <paramref name="k"/>.</summary>
     public void Dispatch(string k)
     {
         if (!context.Negated && Keywords.Sections.TryGetValue(k, out var status))

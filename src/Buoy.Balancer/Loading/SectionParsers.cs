@@ -16,7 +16,10 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
 
     public ResolversConfig Build() => _resolvers with { NameServers = [.. _servers.Select(s => s.Server)] };
 
-    /// <summary>The section "default" that is there where none has that name; null without a resolv.conf.</summary>
+    /// <summary>
+    /// Builds the implicit section "default" from /etc/resolv.conf, for a configuration that has no section of that
+    /// name. Returns null if the file cannot be read or has no nameserver.
+    /// </summary>
     public static ResolversConfig? Default(LoadingContext context)
     {
         var parser = new ResolversParser(context, "default", new SourcePlace(ResolvConfPath, 0));
@@ -264,7 +267,7 @@ internal sealed class UserListParser(LoadingContext context, string name)
     private readonly List<(string User, string Group)> _memberships = [];
     private readonly HashSet<string> _groups = new(StringComparer.Ordinal);
 
-    /// <summary>At the end of all sections: are those there whom users and groups name?</summary>
+    /// <summary>Checks that all groups and users that are referred to exist. Called after the last section.</summary>
     public void Check()
     {
         if (_memberships.Find(m => !_groups.Contains(m.Group)) is { Group: not null } lost)

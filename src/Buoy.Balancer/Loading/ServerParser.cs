@@ -57,10 +57,11 @@ internal static class ServerParser
     }
 
     /// <summary>
-    /// <c>add server</c> of the runtime API (management manual 9.3): a line <c>server NAME ADDRESS …</c> of the
-    /// keywords that a dynamic server may have, without default-server. Throws <see cref="ConfigurationException"/>.
+    /// Parses <c>add server</c> of the runtime API (management manual 9.3) as a line <c>server NAME ADDRESS …</c>. Only
+    /// the keywords of dynamic servers are allowed, and default-server does not apply. Throws
+    /// <see cref="ConfigurationException"/> if the line is invalid.
     /// </summary>
-    /// <param name="proxy">Stands for the running backend: its name, index, mode and the servers that it has.</param>
+    /// <param name="proxy">Represents the running backend, with its name, index, mode and servers.</param>
     public static ServerConfig Dynamic(LoadingContext context, ProxyBuilder proxy)
     {
         if (context[1].Length == 0 || context[2].Length == 0)

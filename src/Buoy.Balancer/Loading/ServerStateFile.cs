@@ -5,7 +5,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>Which file a backend's states come from (<c>load-server-state-from-file</c>).</summary>
+/// <summary>The file from which a backend's server states are loaded (<c>load-server-state-from-file</c>).</summary>
 public enum StateSource
 {
     None,
@@ -13,19 +13,22 @@ public enum StateSource
     Local,
 }
 
-/// <summary>Reads state files. Lines that are not as they must be are passed over: a damaged file must not stop a
-/// start.</summary>
+/// <summary>
+/// Reads server state files. Malformed lines are skipped, because a damaged file must not prevent a start.
+/// </summary>
 internal static class ServerStateFile
 {
-    /// <summary>Columns of version 1.</summary>
+    /// <summary>The number of columns in version 1 of the file format.</summary>
     private const int Columns = 25;
 
-    /// <summary>Columns that the oldest files of version 1 have.</summary>
+    /// <summary>The number of columns in the oldest files of version 1.</summary>
     private const int MinColumns = 19;
 
     private const string Missing = "No such file or directory";
 
-    /// <summary>Reads the files that the sections name; by backend and server.</summary>
+    /// <summary>
+    /// Reads the state files that the configuration names. Returns the states by backend name and server name.
+    /// </summary>
     public static Dictionary<(string, string), SavedServer> Load(
         LoadingContext context, List<ProxyBuilder> proxies, GlobalConfig global)
     {
@@ -72,7 +75,9 @@ internal static class ServerStateFile
         return saved;
     }
 
-    /// <summary>One line; null where it is none of a server.</summary>
+    /// <summary>
+    /// Parses one line of a state file. Returns null if it does not describe a server or is malformed.
+    /// </summary>
     public static SavedServer? Parse(string line)
     {
         string[] c = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -116,7 +121,10 @@ internal static class ServerStateFile
         };
     }
 
-    /// <summary>The first start has no file yet, and must pass <c>zero-warning</c>.</summary>
+    /// <summary>
+    /// Adds a warning. It is only advisory for a missing file, because the first start has no file yet and must pass
+    /// <c>zero-warning</c>.
+    /// </summary>
     private static void Warn(LoadingContext context, string problem, string text) =>
         context.Diagnostics.Add(new Diagnostic(Severity.Warning, text) { Advisory = problem == Missing });
 

@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Loading;
 /// </summary>
 internal static class ServerTemplateParser
 {
-    /// <summary>Most servers of one template.</summary>
+    /// <summary>The maximum number of servers of one template.</summary>
     private const int MaxServers = 65_536;
 
     public static void Parse(LoadingContext context, ProxyBuilder proxy, ProxySettings settings)

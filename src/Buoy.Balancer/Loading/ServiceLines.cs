@@ -10,8 +10,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// Reads the <c>bind</c> and <c>server</c> lines of each <see cref="LineKind"/> with the parsers of proxies. Mistakes
-/// are thrown as <see cref="ConfigurationException"/>.
+/// Parses the <c>bind</c> and <c>server</c> lines of each <see cref="LineKind"/> with the parsers that proxies use.
+/// Errors are thrown as <see cref="ConfigurationException"/>.
 /// </summary>
 internal sealed class ServiceLines(LoadingContext context)
 {
@@ -21,7 +21,7 @@ internal sealed class ServiceLines(LoadingContext context)
 
     private delegate T OptionParser<T>(T line, ref int i);
 
-    /// <param name="head">What messages begin with.</param>
+    /// <param name="head">The prefix of error messages.</param>
     public List<BindConfig> Bind(LineKind kind, string section, string text, IEnumerable<string> options, string head)
     {
         string[] words = ["bind", text, .. options];
@@ -77,7 +77,7 @@ internal sealed class ServiceLines(LoadingContext context)
             (server, ref i) => ServerParser.Option(context, holder, server, isDefault: false, ref i));
     }
 
-    /// <summary>How to connect to a server that <see cref="ServerOptions"/> has read.</summary>
+    /// <summary>Returns the connection settings of a server that <see cref="ServerOptions"/> has parsed.</summary>
     public ServerLink Link(string section, ServerConfig server, IPEndPoint? address)
     {
         Check(server, server.Source);
@@ -90,7 +90,7 @@ internal sealed class ServiceLines(LoadingContext context)
         return LinkOf(server) with { Address = address, Tls = server.Tls.IsOn ? _encrypted[^1].Link : null };
     }
 
-    /// <summary>Reports the options that need a client's request.</summary>
+    /// <summary>Reports the server options that cannot work here because they depend on a client's request.</summary>
     public void Check(ServerConfig server, SourceConfig? source)
     {
         if (source is { Use: not UseSource.None })
@@ -111,7 +111,9 @@ internal sealed class ServiceLines(LoadingContext context)
         Tls = server.Tls.IsOn ? new LinkTls { Opener = shard => Connect(server.Tls, shard) } : null,
     };
 
-    /// <summary>Makes the TLS contexts, now that the global defaults are known. Mistakes cause alerts.</summary>
+    /// <summary>
+    /// Creates the TLS contexts. Called once the global defaults are known. Errors are reported as alerts.
+    /// </summary>
     public void Finish(GlobalConfig global)
     {
         foreach (var (link, line) in _encrypted)
@@ -181,7 +183,10 @@ internal sealed class ServiceLines(LoadingContext context)
         return line;
     });
 
-    /// <summary>The parsers read the context's line, so other words take its place, defaults included.</summary>
+    /// <summary>
+    /// Runs <paramref name="read"/> with <paramref name="words"/>, defaults included, in place of the context's current
+    /// line, which is what the parsers read.
+    /// </summary>
     private T With<T>(string[] words, Func<T> read)
     {
         (var own, context.Words) = (context.Words, [.. words]);

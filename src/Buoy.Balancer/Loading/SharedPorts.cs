@@ -16,7 +16,8 @@ internal static class SharedPorts
                     let isUdp = bind.Quic is not null || proxy.Udp is not null
                     group (proxy.Name, Bind: bind) by (bind.EndPoint, isUdp, bind.Interface, bind.Namespace?.Name);
 
-        // Two ranges of ports would otherwise give a line for each port.
+        // Clashes are reported once per pair of bind lines. Two port ranges would otherwise give a warning for each
+        // port.
         var clashes = from port in ports
                       let first = port.First()
                       from other in port

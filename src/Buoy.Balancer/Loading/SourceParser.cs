@@ -6,15 +6,17 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// <c>source ADDR[:PORT[-PORT]] [usesrc …] [interface NAME]</c>, as a line of a backend (configuration manual 4.2) and
-/// as an option of a server (5.2), which say the same things in other words.
+/// Parses <c>source ADDR[:PORT[-PORT]] [usesrc …] [interface NAME]</c>, as a line of a backend (configuration manual
+/// 4.2) and as an option of a server (5.2). The two report the same errors with different texts.
 /// </summary>
 internal static class SourceParser
 {
     private const string Usage =
         "'source' expects <addr>[:<port>], and optionally 'usesrc' <addr>, and 'interface' <name>.";
 
-    /// <summary>The option at <paramref name="i"/>, which is afterwards at its last word.</summary>
+    /// <summary>
+    /// Parses the server option at index <paramref name="i"/>, and advances the index to the option's last word.
+    /// </summary>
     public static SourceConfig OfServer(LoadingContext context, ref int i)
     {
         string text = context[++i];
@@ -55,7 +57,7 @@ internal static class SourceParser
         }
     }
 
-    /// <summary>The line in <paramref name="context"/>; null after an alert.</summary>
+    /// <summary>Parses the current line of <paramref name="context"/>. Returns null after reporting an alert.</summary>
     public static SourceConfig? OfBackend(LoadingContext context)
     {
         if (context[1].Length == 0)

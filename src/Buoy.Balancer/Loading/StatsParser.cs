@@ -4,13 +4,13 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary><c>stats …</c> of a proxy. Any of them enables the statistics.</summary>
+/// <summary>Parses the <c>stats …</c> lines of a proxy. Any such line enables the statistics page.</summary>
 internal static class StatsParser
 {
     private const string Expects = "expects 'admin', 'uri', 'realm', 'auth', 'scope', 'enable', 'hide-version', "
         + "'show-node', 'show-desc' or 'show-legends'.";
 
-    /// <param name="admin">Reads a condition of <c>stats admin</c> that needs the request.</param>
+    /// <param name="admin">Parses a condition of <c>stats admin</c> that depends on the request.</param>
     public static void Parse(
         LoadingContext context, ProxyBuilder? proxy, ProxySettings settings, string? description, Func<bool> admin)
     {
@@ -120,13 +120,16 @@ internal static class StatsParser
         settings.OwnStats = true;
     }
 
-    /// <summary>The predefined conditions that need nothing of a request but its source; null for others.</summary>
+    /// <summary>
+    /// Returns the condition of <c>stats admin</c> if it is a predefined ACL that needs at most the request's source
+    /// address. Returns null for any other condition.
+    /// </summary>
     private static (bool Unless, string Condition)? Predefined(LoadingContext context)
     {
         string condition = context[3];
         if (condition.Length == 0)
         {
-            // The original takes it, and an empty condition holds.
+            // HAProxy accepts an empty condition and treats it as true.
             return (context[2] == "unless", "TRUE");
         }
 

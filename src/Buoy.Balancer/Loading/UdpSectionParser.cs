@@ -6,7 +6,8 @@ using Buoy.Balancer.Logging;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// The lines of a <c>udp-lb</c> section (docs/udp.md). Those that it shares with a <c>listen</c> go to that parser.
+/// Parses the lines of a <c>udp-lb</c> section (docs/udp.md). Keywords that it shares with a <c>listen</c> section are
+/// passed to the proxy parser.
 /// </summary>
 internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder proxy, ProxyParser shared)
 {

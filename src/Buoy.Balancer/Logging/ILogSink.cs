@@ -2,23 +2,30 @@ using System.Net;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>Where log lines go. Thread-safe. What a target does not take is dropped and counted.</summary>
+/// <summary>
+/// The destination of log lines. Thread-safe. Lines that a target does not accept are dropped and counted.
+/// </summary>
 public interface ILogSink
 {
-    /// <summary>Does this frontend log at all? Lets a shard skip making a <see cref="SessionLog"/>.</summary>
+    /// <summary>
+    /// Returns true if the frontend logs at all. If not, a shard need not build a <see cref="SessionLog"/>.
+    /// </summary>
     bool Wants(int frontend);
 
-    /// <summary>A finished session.</summary>
+    /// <summary>Logs a finished session.</summary>
     void Session(in SessionLog log);
 
     /// <summary>
-    /// A message of the balancer itself about a proxy (index; -1 = global targets). Level 0 (emerg) … 7 (debug).
+    /// Logs a message of the balancer itself to the targets of the proxy with that index, or to the global targets for
+    /// -1. The level ranges from 0 (emerg) to 7 (debug).
     /// </summary>
     void Message(int proxy, int level, string text);
 
     /// <summary>A sink for one thread. It never blocks and may hold lines back until <see cref="Flush"/>.</summary>
     ILogSink ForShard() => this;
 
-    /// <summary>Sends what is due. Returns the ms after which it must be called again; -1 = nothing waits.</summary>
+    /// <summary>
+    /// Sends the lines that are due. Returns the ms after which it must be called again, or -1 if no lines are left.
+    /// </summary>
     int Flush(long now) => -1;
 }

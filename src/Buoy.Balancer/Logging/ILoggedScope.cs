@@ -1,11 +1,13 @@
 namespace Buoy.Balancer.Logging;
 
-/// <summary>A scope whose stream the log knows: a format that stands in a rule may tell of it.</summary>
+/// <summary>
+/// A sample scope that provides its stream's log data, so that a log format in a rule can use log variables.
+/// </summary>
 internal interface ILoggedScope
 {
-    /// <summary>What the log would say of the stream now; null outside of a shard.</summary>
+    /// <summary>Returns the current log data of the stream. Null outside of a shard.</summary>
     Func<LogNeeds, SessionLog>? Session { get; }
 
-    /// <summary>A cache answers.</summary>
+    /// <summary>True if the response comes from a cache.</summary>
     bool FromCache { get; }
 }

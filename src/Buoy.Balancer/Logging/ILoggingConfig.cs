@@ -1,19 +1,17 @@
 namespace Buoy.Balancer.Logging;
 
-/// <summary>Names and numbers that a line gives for the indexes in a <see cref="SessionLog"/>.</summary>
+/// <summary>Translates the indexes in a <see cref="SessionLog"/> to the names and ids that a log line shows.</summary>
 internal interface ILogNames
 {
-    /// <summary>Name of a section.</summary>
     string SectionName(int section);
 
-    /// <summary>Name of a server.</summary>
     string ServerName(int server);
 
     /// <summary>Id of a listener.</summary>
     int BindId(int bind);
 }
 
-/// <summary>What is configured of the logs.</summary>
+/// <summary>The part of the configuration that logging needs.</summary>
 internal interface ILoggingConfig : ILogNames
 {
     /// <summary>Targets of the global section.</summary>
@@ -22,43 +20,45 @@ internal interface ILoggingConfig : ILogNames
     /// <summary>All sections, by their indexes.</summary>
     IReadOnlyList<ILoggedSection> Sections { get; }
 
-    /// <summary>Targets of what is no proxy. Their numbers follow those of the sections.</summary>
+    /// <summary>
+    /// The log targets of sections that are not proxies. Their indexes follow those of <see cref="Sections"/>.
+    /// </summary>
     IReadOnlyList<IReadOnlyList<LogTargetConfig>> OtherLogs => [];
 
-    /// <summary>The log-tag of a log-profile; null = it has none.</summary>
+    /// <summary>Returns the log-tag of a log-profile, or null if it has none.</summary>
     string? TagOf(string profile);
 
-    /// <summary>ring sections.</summary>
+    /// <summary>The <c>ring</c> sections.</summary>
     IReadOnlyList<RingConfig> Rings { get; }
 
-    /// <summary>log-forward sections.</summary>
+    /// <summary>The <c>log-forward</c> sections.</summary>
     IReadOnlyList<LogForwardConfig> LogForwards { get; }
 }
 
-/// <summary>What a section says of its logs.</summary>
+/// <summary>The log settings of a section.</summary>
 internal interface ILoggedSection
 {
-    /// <summary>Its targets.</summary>
+    /// <summary>The section's log targets.</summary>
     IReadOnlyList<LogTargetConfig> Logs { get; }
 
-    /// <summary>Which line it logs.</summary>
+    /// <summary>The kind of log line that the section writes.</summary>
     LogFormatKind LogFormat { get; }
 
-    /// <summary>The formats of its own; null where there are none.</summary>
+    /// <summary>The section's custom formats, or null if it has none.</summary>
     ProxyFormats? Formats { get; }
 
-    /// <summary>log-tag; null = the global one.</summary>
+    /// <summary>The section's <c>log-tag</c>, or null to use the global one.</summary>
     string? LogTag { get; }
 
-    /// <summary>mode http.</summary>
+    /// <summary>True for <c>mode http</c>.</summary>
     bool IsHttp { get; }
 
-    /// <summary>Rules may ask for a severity of their own.</summary>
+    /// <summary>True if the section has rules, which may change the log level.</summary>
     bool HasRules { get; }
 
-    /// <summary>option log-separate-errors.</summary>
+    /// <summary>True with <c>option log-separate-errors</c>.</summary>
     bool LogSeparateErrors { get; }
 
-    /// <summary>option dontlog-normal.</summary>
+    /// <summary>True with <c>option dontlog-normal</c>.</summary>
     bool DontLogNormal { get; }
 }

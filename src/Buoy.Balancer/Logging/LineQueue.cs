@@ -11,7 +11,7 @@ internal sealed class LineQueue
 
     public int Count { get; private set; }
 
-    /// <summary>Bytes of all lines.</summary>
+    /// <summary>The total size of all lines, in bytes.</summary>
     public int Size => _bounds[_first + Count] - _bounds[_first];
 
     public ReadOnlySpan<byte> Buffer => _bytes;

@@ -27,10 +27,10 @@ public readonly unsafe struct LogAddress
         }
     }
 
-    /// <summary>Null for a Unix socket, and for no address.</summary>
+    /// <summary>Returns null for a Unix socket address or an empty address.</summary>
     internal static LogAddress? Of(SocketAddressBytes raw) => Sockets.Bytes(&raw).IsEmpty ? null : new LogAddress(raw);
 
-    /// <summary>The local or the remote end of a socket.</summary>
+    /// <summary>Returns the local or the remote address of a socket.</summary>
     internal static LogAddress? Of(int fd, bool remote)
     {
         SocketAddressBytes raw = default;
@@ -59,7 +59,7 @@ public readonly unsafe struct LogAddress
         return null;
     }
 
-    /// <summary>Writes the address alone.</summary>
+    /// <summary>Writes the address without the port.</summary>
     internal void Write(ref LogText into, LogFlags flags)
     {
         var raw = Raw;

@@ -3,21 +3,25 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// One thread's unsent lines, and when they go out. A quiet thread sends each line at once, which keeps the order among
-/// threads. A busy one collects them: waking the receiver costs more than making the line.
+/// Holds one thread's unsent lines and decides when to send them. A quiet thread sends each line at once, which keeps
+/// the order among threads. A busy thread batches them, because waking the receiver costs more than formatting a line.
 /// </summary>
 internal sealed class LogBatches(LogTarget[] targets)
 {
-    /// <summary>A thread is busy with so many lines in this window of time or in the one before.</summary>
+    /// <summary>
+    /// A thread is busy if it logs more than BusyLines lines in the current or the previous window of WindowMs.
+    /// </summary>
     private const int BusyLines = 50, WindowMs = 200;
 
-    /// <summary>A batch waits so long. Where no traffic wakes the thread, up to twice as long.</summary>
+    /// <summary>How long a batch is held. If no traffic wakes the thread, it can take up to twice as long.</summary>
     private const int HoldMs = 20;
 
-    /// <summary>A receiver's default socket buffer holds several batches of so many datagrams.</summary>
+    /// <summary>
+    /// The lines of a full batch. A receiver's default socket buffer holds several batches of this size.
+    /// </summary>
     private const int BatchLines = 32;
 
-    /// <summary>Bytes that wait for one full socket.</summary>
+    /// <summary>The maximum number of bytes that are queued for a target whose socket is full.</summary>
     private const int Capacity = 256 << 10;
 
     private readonly Batch?[] _batches = new Batch?[targets.Length];
@@ -31,7 +35,7 @@ internal sealed class LogBatches(LogTarget[] targets)
         public readonly LineQueue Lines = new();
         public bool IsPending, IsRefused;
 
-        /// <summary>When its first line came, or the target last took one.</summary>
+        /// <summary>When the batch's first line was added, or when the target last accepted a line.</summary>
         public long Since;
     }
 
@@ -91,7 +95,10 @@ internal sealed class LogBatches(LogTarget[] targets)
         return IsEmpty ? -1 : wait;
     }
 
-    /// <summary>Sends everything, and drops what a target has not taken by that time. False if it dropped.</summary>
+    /// <summary>
+    /// Sends all lines, and drops those that a target has not accepted by <paramref name="until"/>. Returns false if
+    /// lines were dropped.
+    /// </summary>
     public bool Drain(long until)
     {
         bool isWhole = true;

@@ -3,7 +3,7 @@ using System.Numerics;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>Values of CBOR (RFC 8949), in hexadecimal digits unless the flags ask for bytes.</summary>
+/// <summary>Writes CBOR values (RFC 8949), as hexadecimal digits unless the flags ask for binary output.</summary>
 internal static class LogCbor
 {
     public const byte False = 0xF4, True = 0xF5, Null = 0xF6;
@@ -13,7 +13,7 @@ internal static class LogCbor
     public static void Number(ref LogText into, LogFlags flags, long n) =>
         Head(ref into, flags, n < 0 ? NegativeType : 0, n < 0 ? ~n : n);
 
-    /// <summary>An empty one is null, as in HAProxy.</summary>
+    /// <summary>Writes a text string. An empty text is written as null, as in HAProxy.</summary>
     public static void Text(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> text)
     {
         if (text.IsEmpty)
@@ -26,7 +26,7 @@ internal static class LogCbor
         Add(ref into, flags, text);
     }
 
-    /// <summary>As the one chunk of a string of indefinite length.</summary>
+    /// <summary>Writes the bytes as the only chunk of a string of indefinite length.</summary>
     public static void Chunked(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> bytes, bool isText)
     {
         int type = isText ? TextType : BytesType;

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>The notations of a second.</summary>
+/// <summary>The formats of a timestamp, to the second.</summary>
 internal enum DateStyle
 {
     /// <summary>22/Nov/2026:16:32:17</summary>
@@ -21,7 +21,10 @@ internal enum DateStyle
     Zone,
 }
 
-/// <summary>Dates in log lines. Each thread keeps the last one of each style: most lines share their second.</summary>
+/// <summary>
+/// Formats dates for log lines. Each thread caches the last date of each style, because most lines fall in the same
+/// second as the one before.
+/// </summary>
 internal sealed class LogDate
 {
     [ThreadStatic]
@@ -30,7 +33,7 @@ internal sealed class LogDate
     private long _second = -1;
     private int _length;
 
-    /// <summary>Valid until this thread's next call.</summary>
+    /// <summary>Returns the formatted date. The result is valid until this thread's next call.</summary>
     public static ReadOnlySpan<byte> Of(DateTimeOffset at, DateStyle style)
     {
         var date = (_last ??= new LogDate?[(int)DateStyle.Zone + 1])[(int)style] ??= new();

@@ -3,15 +3,17 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// stdout, stderr or <c>fd@N</c>. A write to a file, or to a pipe that others share, can block whatever poll(2) said,
-/// so a thread writes for the shards.
+/// A log target that is stdout, stderr or <c>fd@N</c>. A write to a file or a shared pipe can block even if poll(2)
+/// reported it writable, so a separate thread writes for the shards.
 /// </summary>
 internal sealed class LogDescriptor(int fd) : IDisposable
 {
-    /// <summary>Bytes that may wait for the thread.</summary>
+    /// <summary>The maximum number of bytes that are queued for the writer thread.</summary>
     private const int Capacity = 8 << 20;
 
-    /// <summary>PIPE_BUF: so much is never mixed with the lines of another process, as during a reload.</summary>
+    /// <summary>
+    /// PIPE_BUF. A write of up to this size is never mixed with the lines of another process, as during a reload.
+    /// </summary>
     private const int AtomicWrite = 4096;
     private readonly object _gate = new();
     private LineQueue _waiting = new();
@@ -77,7 +79,10 @@ internal sealed class LogDescriptor(int fd) : IDisposable
         }
     }
 
-    /// <summary>Swaps an empty queue for the waiting lines; false at the end.</summary>
+    /// <summary>
+    /// Waits for lines, and swaps the given empty queue for the one that holds them. Returns false when the target is
+    /// closing and no lines are left.
+    /// </summary>
     private bool Take(ref LineQueue lines)
     {
         lock (_gate)

@@ -3,10 +3,10 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>The items of a format as values of JSON or CBOR, byte by byte as HAProxy has them.</summary>
+/// <summary>Writes the items of a log format as JSON or CBOR values, with exactly the same bytes as HAProxy.</summary>
 internal static class LogEncoding
 {
-    /// <param name="type">What the format asks for; null = the sample's own.</param>
+    /// <param name="type">The type that the format asks for, or null to use the sample's type.</param>
     public static void Write(
         ref LogText into, LogFlags flags, SampleExpression expression, SampleScope scope, SampleType? type)
     {
@@ -30,7 +30,7 @@ internal static class LogEncoding
         }
     }
 
-    /// <param name="text">What the variable is in a plain line.</param>
+    /// <param name="text">The variable's value as it appears in a plain log line.</param>
     public static void Write(
         ref LogText into, LogFlags flags, LogVariable variable, scoped ReadOnlySpan<byte> text, SampleType? type)
     {
@@ -54,7 +54,7 @@ internal static class LogEncoding
         }
     }
 
-    /// <summary>What precedes the value of an object's member.</summary>
+    /// <summary>Returns the encoded name of an object member, with the separators that precede its value.</summary>
     public static string Key(LogFlags flags, string name, bool isFirst)
     {
         var into = new LogText(new byte[(6 * name.Length) + 18]);
@@ -68,7 +68,7 @@ internal static class LogEncoding
         return $"{(isFirst ? "" : ", ")}{text}: ";
     }
 
-    /// <summary>What an object begins and ends with.</summary>
+    /// <summary>Returns the delimiters of a JSON object or a CBOR map.</summary>
     public static (string Open, string Close) Braces(LogFlags flags)
     {
         if ((flags & LogFlags.Cbor) == 0)
@@ -141,7 +141,7 @@ internal static class LogEncoding
         }
     }
 
-    /// <summary>It stays a text where it happens to be digits.</summary>
+    /// <summary>Returns true for variables that are encoded as text even if their value consists of digits.</summary>
     private static bool IsAlwaysText(LogVariable variable) =>
         variable is (>= LogVariable.RequestCookie and <= LogVariable.UniqueId) or LogVariable.Backend
             or LogVariable.Frontend or LogVariable.FrontendTransport or LogVariable.Server

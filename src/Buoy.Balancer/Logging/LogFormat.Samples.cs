@@ -9,28 +9,30 @@ internal sealed unsafe partial class LogFormat : IFormatString
 {
     private SampleExpression[] _samples = [];
 
-    /// <summary>Its text becomes part of a message of HTTP.</summary>
+    /// <summary>True if the formatted text becomes part of an HTTP message.</summary>
     public bool ForMessage { get; init; }
 
-    /// <summary>A sample asks for an address of the connection to the server.</summary>
+    /// <summary>True if a sample needs an address of the server connection.</summary>
     public bool AsksServer => _samples.Any(s => s.Fetch.Name.StartsWith("bc_", StringComparison.Ordinal));
 
-    /// <summary>A sample asks how far the stream has come.</summary>
+    /// <summary>True if a sample depends on the progress of the stream.</summary>
     public bool AsksProgress =>
         _samples.Any(s => s.Fetch.FollowsStream || s.Converters.Any(c => c.Entry.Name == "when"));
 
-    /// <summary>A sample asks for what is kept only of streams that rules look at.</summary>
+    /// <summary>True if a sample needs data that is kept only for streams that rules inspect.</summary>
     public bool NeedsStream => AsksProgress || ServerSamples.Any() || _samples.Any(s => s.Fetch.NeedsStream
         || s.Fetch.Name is "method" or "acl" or "fc_rcvd_proxy" or "fc_src_is_local" or "fc_dst_is_local"
         || s.Fetch.Name.StartsWith("fc_pp_", StringComparison.Ordinal));
 
-    /// <summary>Those that need the server's connection itself, which is gone when the line is written.</summary>
+    /// <summary>
+    /// The samples that need the server connection itself, which is gone by the time the line is written.
+    /// </summary>
     public IEnumerable<SampleExpression> ServerSamples => _samples.Where(s =>
         s.Fetch.Name is "bc_rtt" or "bc_rttvar" or "bc_nb_streams" or "bc_settings_streams_limit" or "bs.id"
         || s.Fetch.Name.StartsWith("ssl_bc", StringComparison.Ordinal)
         || s.Fetch.Name.StartsWith("ssl_s_", StringComparison.Ordinal));
 
-    /// <summary>Reads a format whose samples are parsed in that context.</summary>
+    /// <summary>Parses a log format, using <paramref name="context"/> for its sample expressions.</summary>
     public static LogFormat? Parse(
         string text, SampleContext context, out string error, bool forMessage = false)
     {
@@ -71,7 +73,7 @@ internal sealed unsafe partial class LogFormat : IFormatString
         }
     }
 
-    /// <summary>Converters may follow as words of their own.</summary>
+    /// <summary>Splits an expression at spaces, because converters may follow as separate words.</summary>
     private static List<string> Words(string expression)
     {
         if (expression.Contains('(', StringComparison.Ordinal))
@@ -82,7 +84,7 @@ internal sealed unsafe partial class LogFormat : IFormatString
         return [.. expression.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
     }
 
-    /// <summary>One sample in a log line.</summary>
+    /// <summary>Writes one sample to a log line.</summary>
     private void Logged(ref LogText into, SampleScope? scope, in Part p, LogFlags all)
     {
         if (scope is not null && p.IsEncoded)
@@ -134,7 +136,7 @@ internal sealed unsafe partial class LogFormat : IFormatString
         return text.Length;
     }
 
-    /// <summary>One sample as a part of an action's argument; nothing where there is none.</summary>
+    /// <summary>Writes one sample as part of an action's argument. A missing sample is written as empty text.</summary>
     private void Sample(ref LogText text, SampleScope scope, in Part p)
     {
         bool found = _samples[p.Sample].Evaluate(scope, SampleType.Str, out var sample);
@@ -150,7 +152,7 @@ internal sealed unsafe partial class LogFormat : IFormatString
         text.Add(quote ? "\""u8 : default);
     }
 
-    /// <summary>What a scope knows of the session: the variables of a format that stands in a rule.</summary>
+    /// <summary>Builds the log data of the scope's session, for the variables of a format in a rule.</summary>
     private SessionLog Session(SampleScope scope)
     {
         if (scope.CheckVariables is not null)
@@ -178,7 +180,9 @@ internal sealed unsafe partial class LogFormat : IFormatString
         };
     }
 
-    /// <summary>As <see cref="Session"/>, of a check: it has no client, and its frontend no section.</summary>
+    /// <summary>
+    /// Like <see cref="Session"/>, but for a health check, which has no client and no frontend section.
+    /// </summary>
     private static SessionLog Check(SampleScope scope)
     {
         var source = scope.ServerSource;

@@ -5,10 +5,10 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>What all lines of a process share.</summary>
+/// <summary>The values that all log lines of a process share.</summary>
 /// <param name="Names">Names of sections and servers.</param>
-/// <param name="HostName">%H</param>
-/// <param name="Pid">%pid</param>
+/// <param name="HostName">The value of %H.</param>
+/// <param name="Pid">The value of %pid.</param>
 internal readonly record struct LogContext(ILogNames Names, string HostName, int Pid);
 
 /// <content>Writing the line of a finished session.</content>
@@ -19,7 +19,7 @@ internal sealed unsafe partial class LogFormat
     private static ReadOnlySpan<byte> HeaderSpecial => "\"#{|}"u8;
 
     /// <summary>Writes the line.</summary>
-    /// <param name="all">Flags that every part has besides its own.</param>
+    /// <param name="all">Flags that apply to every part, in addition to its own.</param>
     public void Write(
         ref LogText into, in LogContext context, in SessionLog log, long logNumber, LogFlags all = LogFlags.None)
     {
@@ -204,7 +204,9 @@ internal sealed unsafe partial class LogFormat
         into.Add(quote ? "\""u8 : default);
     }
 
-    /// <summary>A part of <c>METHOD URI VERSION</c>; all of it where it is not that.</summary>
+    /// <summary>
+    /// Returns one part of a request line <c>METHOD URI VERSION</c>, or the whole line if it does not have that form.
+    /// </summary>
     private static ReadOnlySpan<byte> RequestPart(ReadOnlySpan<byte> request, LogVariable part)
     {
         int first = request.IndexOf((byte)' ');
@@ -268,7 +270,7 @@ internal sealed unsafe partial class LogFormat
 
     private static void Ip(ref LogText into, in Part p, LogAddress? end, in SessionLog log)
     {
-        // In hexadecimal digits it never stands in quotes.
+        // An address in hexadecimal digits is never quoted.
         bool quote = (p.Flags & (LogFlags.Quote | LogFlags.Hex)) == LogFlags.Quote;
         if (end is not null)
         {
@@ -284,7 +286,8 @@ internal sealed unsafe partial class LogFormat
             return;
         }
 
-        // A client or listener without address is a Unix socket; a server may simply not be there.
+        // A client or listener without an address is a Unix socket. A missing server address may only mean that there
+        // is no server.
         into.AddValue(p.Flags, p.Variable is LogVariable.ClientIp or LogVariable.FrontendIp ? "unix" : null);
     }
 
@@ -318,7 +321,7 @@ internal sealed unsafe partial class LogFormat
         into.Add(Time(variable, log));
     }
 
-    /// <summary>One of the timers, ms; -1 = the stream never came so far.</summary>
+    /// <summary>Returns one of the timers in ms, or -1 if the stream never reached that stage.</summary>
     public static long Time(LogVariable variable, in SessionLog log)
     {
         bool http = log.Termination.Length > 2;
@@ -350,7 +353,7 @@ internal sealed unsafe partial class LogFormat
 
     private static void Date(ref LogText into, in Part p, in SessionLog log)
     {
-        // The session's date is the request's less what came before it.
+        // The session's date is the request's date minus the handshake and idle times.
         bool request = p.Variable is LogVariable.RequestDate or LogVariable.RequestDateGmt
             or LogVariable.RequestDateLocal;
         var at = request ? log.Accepted : log.Accepted.AddMilliseconds(-(log.HandshakeMs + log.IdleMs));

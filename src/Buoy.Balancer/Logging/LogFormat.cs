@@ -4,15 +4,13 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>
-/// What a log format needs to know of a session beyond what every line has: a shard collects only that.
-/// </summary>
+/// <summary>The optional session data that a log format needs. A shard collects only what is asked for.</summary>
 [Flags]
 internal enum LogNeeds : byte
 {
     None = 0,
 
-    /// <summary>Own and the server's address of the connection to the server.</summary>
+    /// <summary>The local and the remote address of the server connection.</summary>
     ServerAddresses = 1,
 
     /// <summary>Values of samples.</summary>
@@ -25,7 +23,8 @@ internal enum LogNeeds : byte
     PrintedId = 16,
 
     /// <summary>
-    /// A line of a TCP session is written once it has a server, as nothing in it is known later only.
+    /// A TCP session's line is written as soon as it has a server, because the format needs nothing that is known only
+    /// later.
     /// </summary>
     AtConnect = 32,
 
@@ -37,8 +36,9 @@ internal enum LogNeeds : byte
 }
 
 /// <summary>
-/// A log format (configuration manual 8.2.6), read once: text, separators, variables and samples in order. Immutable. A
-/// run of spaces is one separator, also where a variable between them is empty, but for a path or a query.
+/// A parsed log format (configuration manual 8.2.6): a sequence of text, separators, variables and samples. Immutable.
+/// A run of spaces is written as one separator, even if an empty variable lies between them, unless that variable is a
+/// path or a query.
 /// </summary>
 internal sealed unsafe partial class LogFormat
 {
@@ -62,10 +62,13 @@ internal sealed unsafe partial class LogFormat
         }
     }
 
-    /// <summary>What the shard must collect for it.</summary>
+    /// <summary>The session data that the shard must collect for this format.</summary>
     public LogNeeds Needs { get; }
 
-    /// <summary>It has something that only the end of a session tells: times, sizes, counts, how it ended.</summary>
+    /// <summary>
+    /// True if the format has a value that is known only at the end of a session, such as a timer, a size, a count or
+    /// the termination state.
+    /// </summary>
     public bool NeedsSessionEnd => AsksProgress || _parts.Any(p => p.Variable is LogVariable.BytesRead
         or LogVariable.UniqueId
         or LogVariable.ActiveTime or LogVariable.ConnectTime or LogVariable.DataTime or LogVariable.HandshakeTime
@@ -75,26 +78,28 @@ internal sealed unsafe partial class LogFormat
         or LogVariable.FrontendConnections or LogVariable.Retries or LogVariable.ServerConnections
         or LogVariable.ServerQueue or LogVariable.Termination);
 
-    /// <summary>One piece; a separator has neither text, nor variable, nor sample.</summary>
+    /// <summary>One part of a format. A part without text, variable or sample is a separator.</summary>
     private readonly record struct Part(byte[]? Text, LogVariable Variable, LogFlags Flags, int Sample)
     {
-        /// <summary><c>%(name:type)</c>: what an item is called in JSON, and what it is made there.</summary>
+        /// <summary>From <c>%(name:type)</c>: the item's name and output type in JSON or CBOR.</summary>
         public (string? Name, SampleType? Type) Label { get; init; }
 
         public bool IsEncoded => (Flags & LogFlags.Encoded) != 0;
     }
 
-    /// <summary>A format of the manual that cannot be wrong.</summary>
+    /// <summary>Parses a built-in format from the manual, which is known to be valid.</summary>
     public static LogFormat BuiltIn(string text) =>
         Parse(text, (LogSampleReader?)null, out string error) ?? throw new InvalidOperationException(error);
 
-    /// <summary>This format with a variable and more text behind it.</summary>
+    /// <summary>Returns this format with a variable and more format text appended.</summary>
     public LogFormat Then(LogVariable variable, string text) =>
         new([.. _parts, new Part(null, variable, LogFlags.None, -1), .. BuiltIn(text)._parts]);
 
-    /// <summary>Reads a format; null and the reason, in the original's words, where it is wrong.</summary>
-    /// <param name="text">Latin-1.</param>
-    /// <param name="sample">Takes a sample expression and returns its number, or -1 and the reason.</param>
+    /// <summary>Parses a format. If it is invalid, returns null and an error message in HAProxy's wording.</summary>
+    /// <param name="text">The format, as Latin-1 text.</param>
+    /// <param name="sample">
+    /// Parses each sample expression of the format. If null, sample expressions are an error.
+    /// </param>
     public static LogFormat? Parse(string text, LogSampleReader? sample, out string error)
     {
         var reader = new Reader(text, sample);
@@ -141,7 +146,7 @@ internal sealed unsafe partial class LogFormat
             return null;
         }
 
-        /// <summary>The whole line is one object, of the items that have names.</summary>
+        /// <summary>Turns the whole line into one JSON or CBOR object, whose members are the named items.</summary>
         private void MakeObject()
         {
             var named = Parts.FindAll(static p => p.Label.Name is { Length: > 0 });
@@ -230,7 +235,7 @@ internal sealed unsafe partial class LogFormat
 
                 c = text[_at];
 
-                // Only %o can set it (manual 8.2.6).
+                // Only %o can set the "bin" flag (manual 8.2.6).
                 if (c != 'o')
                 {
                     flags = (flags & ~LogFlags.Binary) | (_all & LogFlags.Binary);
@@ -300,7 +305,10 @@ internal sealed unsafe partial class LogFormat
             return number < 0 ? error : null;
         }
 
-        /// <summary>The bracket that ends the expression: one in quotes or parentheses does not.</summary>
+        /// <summary>
+        /// Returns the index of the bracket that closes the expression, or -1. Brackets in quotes or parentheses are
+        /// skipped.
+        /// </summary>
         private int End(int at)
         {
             char quote = '\0';
@@ -336,7 +344,7 @@ internal sealed unsafe partial class LogFormat
             return -1;
         }
 
-        /// <summary>Adds and takes away flags; what is unknown is passed over, as the original does.</summary>
+        /// <summary>Sets and clears flags. As in HAProxy, unknown flags are ignored.</summary>
         private static LogFlags Flags(string words, LogFlags flags)
         {
             foreach (string word in words.Split(',', StringSplitOptions.TrimEntries))
@@ -354,7 +362,7 @@ internal sealed unsafe partial class LogFormat
     }
 }
 
-/// <summary>Takes a sample expression of a format; returns its number, or -1 and the reason why it is wrong.</summary>
+/// <summary>Parses a sample expression of a format. Returns its index, or -1 and an error message.</summary>
 /// <param name="expression">The text between the brackets.</param>
-/// <param name="rest">The text behind the opening bracket, which the original's messages show.</param>
+/// <param name="rest">All text after the opening bracket, which HAProxy's error messages quote.</param>
 internal delegate int LogSampleReader(string expression, string rest, out string error);

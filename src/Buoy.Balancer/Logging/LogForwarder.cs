@@ -8,9 +8,9 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// The log-forward sections (configuration manual 3.10): takes messages by UDP and by TCP (both framings of RFC 6587)
-/// and hands them to <paramref name="sink"/>. A thread for each listener and each connection; messages are lost, never
-/// waited for.
+/// Runs the log-forward sections (configuration manual 3.10). It receives messages over UDP and TCP (both framings of
+/// RFC 6587) and passes them to <paramref name="sink"/>. Each listener and each connection has a thread. Messages are
+/// dropped rather than waited for.
 /// </summary>
 internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Action<int, SyslogMessage> sink)
     : IDisposable
@@ -22,7 +22,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     private readonly SemaphoreSlim[] _places =
         [.. sections.Select(static s => new SemaphoreSlim(s.MaxConn > 0 ? s.MaxConn : int.MaxValue))];
 
-    /// <summary>The addresses of those that are connected.</summary>
+    /// <summary>Returns the addresses of the connected TCP senders.</summary>
     public IPEndPoint?[] Senders()
     {
         lock (_connections)
@@ -31,7 +31,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         }
     }
 
-    /// <summary>Binds everything; the addresses that could not be bound, with their reasons.</summary>
+    /// <summary>Binds all listeners. Yields an error message for each address that cannot be bound.</summary>
     public IEnumerable<string> Open()
     {
         for (int i = 0; i < sections.Count; i++)
@@ -47,7 +47,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
                     continue;
                 }
 
-                // Each listener has a thread, which blocks.
+                // Each listener has its own thread, so the socket is made blocking.
                 _ = DataSyscalls.fcntl(fd, DataSyscalls.F_SETFL, 0);
                 _listeners.Add((new Socket(new SafeSocketHandle(fd, ownsHandle: true)), i, listen));
             }
@@ -63,13 +63,13 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         }
     }
 
-    /// <summary>Leaves new senders to the process that follows in a reload.</summary>
+    /// <summary>Closes the listeners, so that new senders reach the new process during a reload.</summary>
     public void StopListening()
     {
         foreach (var (socket, _, bind) in _listeners)
         {
-            // An inherited listener is others' too: it cannot be shut down, so the thread that accepts on it ends with
-            // the process.
+            // An inherited listener is shared with other processes and cannot be shut down. The thread that accepts on
+            // it runs until the process exits.
             if (bind.Fd is null)
             {
                 socket.Dispose();
@@ -114,7 +114,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
             }
             catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
             {
-                // An answer to something sent before; it says nothing of what is received.
+                // This ICMP error concerns a datagram that was sent earlier, and does not affect receiving.
             }
         }
     }
@@ -181,7 +181,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
             {
                 if (next < 0)
                 {
-                    return; // neither framing: nothing behind it can be trusted
+                    return; // The data fits neither framing, so nothing after it can be trusted.
                 }
 
                 Pass(section, rest.Slice(start, length), stream.Client ?? sender);
@@ -193,7 +193,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     }
 
     /// <summary>
-    /// Finds the next complete message; <paramref name="next"/> is -1 where the stream is not understood.
+    /// Finds the next complete message. <paramref name="next"/> is -1 if the data fits neither framing.
     /// </summary>
     internal static bool Next(ReadOnlySpan<byte> data, out int start, out int length, out int next, bool lines = false)
     {

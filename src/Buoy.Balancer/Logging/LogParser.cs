@@ -13,8 +13,8 @@ internal static class LogParser
     private static readonly string[] Levels = "emerg alert crit err warning notice info debug".Split(' ');
 
     /// <summary>
-    /// The targets the line adds, null after an alert. <c>log global</c> adds what the section does not have of the
-    /// global section's lines. <paramref name="globalTargets"/> is null in the global section.
+    /// Returns the targets that the line adds, or null after an alert. <c>log global</c> adds those global targets that
+    /// the section does not have yet. <paramref name="globalTargets"/> is null in the global section.
     /// </summary>
     public static IReadOnlyList<LogTargetConfig>? Parse(
         ParseContext context, IReadOnlyList<LogTargetConfig> before,
@@ -135,7 +135,7 @@ internal static class LogParser
 
         if (text.Split('@') is ["fd" or "stream+fd" or "dgram+fd", var number] && int.TryParse(number, out int open))
         {
-            return $"fd@{open}"; // a pipe or file, not only a socket
+            return $"fd@{open}"; // It may be a pipe or a file, not only a socket.
         }
 
         string plain = text.StartsWith("udp@", StringComparison.Ordinal) ? text[4..]
@@ -146,7 +146,7 @@ internal static class LogParser
         return a.UnixPath ?? (a.Fd is { } fd ? $"fd@{fd}" : $"{Bracketed(a)}:{(a.Port == 0 ? 514 : a.Port)}");
     }
 
-    /// <summary>Is it a format of log lines?</summary>
+    /// <summary>Returns true if the text is a valid argument of the <c>format</c> option.</summary>
     public static bool IsFormat(string text) =>
         text is "local" or "rfc3164" or "rfc5424" or "priority" or "short" or "timed" or "iso" or "raw";
 

@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Logging;
 
-/// <summary>A log-profile section: what the targets that name it get instead of their section's lines.</summary>
+/// <summary>A log-profile section. Targets that name it use its formats instead of those of their section.</summary>
 internal sealed class LogProfile(string name)
 {
     public string Name => name;
@@ -12,9 +12,9 @@ internal sealed class LogProfile(string name)
     public IEnumerable<LogFormat> Formats =>
         Lines.Values.SelectMany(static l => new[] { l.Format, l.Structured }).OfType<LogFormat>();
 
-    /// <summary>Null where the section's line holds.</summary>
+    /// <summary>Returns the profile's line for a step, or null if the section's own format applies.</summary>
     public ProfileLine? At(LogStep step) => Lines.GetValueOrDefault(step) ?? Lines.GetValueOrDefault(LogStep.Any);
 }
 
-/// <summary>A profile's <c>on</c> line. A format that is null stays the section's.</summary>
+/// <summary>A profile's <c>on</c> line. If a format is null, the section's format applies.</summary>
 internal sealed record ProfileLine(string Profile, bool Drops, LogFormat? Format, LogFormat? Structured);

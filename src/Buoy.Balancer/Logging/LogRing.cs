@@ -8,23 +8,24 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// A ring of log messages (configuration manual 3.9): the newest that fit into its size, for <c>show events</c> and for
-/// the servers it forwards to. Thread-safe. A writer never waits: a server that does not keep up loses the oldest.
+/// A ring of log messages (configuration manual 3.9). It keeps the newest messages that fit into its size, for <c>show
+/// events</c> and for the servers it forwards to. Thread-safe. A writer never waits, so a server that does not keep up
+/// loses the oldest messages.
 /// </summary>
 public sealed class LogRing(RingConfig config) : IDisposable
 {
-    /// <summary>A write to a server takes no further message beyond so many bytes.</summary>
+    /// <summary>Once a batch for a server has this many bytes, no more messages are added to it.</summary>
     private const int BatchSize = 16384;
 
     /// <summary>A larger <c>size</c> would not fit into one array.</summary>
     private const int MaxSize = 1 << 30;
     private readonly LineQueue _messages = new();
 
-    /// <summary>Servers that are connected.</summary>
+    /// <summary>The number of connected servers.</summary>
     private int _connected;
     private readonly object _gate = new();
 
-    /// <summary>Number of the oldest message kept.</summary>
+    /// <summary>The sequence number of the oldest message in the ring.</summary>
     private long _first;
     private volatile bool _closing;
     private long _dropped;
@@ -32,13 +33,13 @@ public sealed class LogRing(RingConfig config) : IDisposable
 
     public RingConfig Config => config;
 
-    /// <summary>Messages lost before a server took them.</summary>
+    /// <summary>The number of messages that were lost before a server received them.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
 
-    /// <summary>A message was added; on the thread that wrote it.</summary>
+    /// <summary>Raised after a message was added, on the thread that wrote it.</summary>
     public event Action? Written;
 
-    /// <summary>Number that the next message will have.</summary>
+    /// <summary>The sequence number of the next message.</summary>
     public long End
     {
         get
@@ -50,7 +51,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
         }
     }
 
-    /// <summary>Opens its file, before chroot. Gives the error, or null.</summary>
+    /// <summary>Opens the backing file. Called before chroot. Returns an error message, or null.</summary>
     public string? Open()
     {
         try
@@ -114,7 +115,8 @@ public sealed class LogRing(RingConfig config) : IDisposable
     private ReadOnlySpan<byte> this[long number] => _messages[(int)(number - _first)];
 
     /// <summary>
-    /// The messages kept from <paramref name="number"/> on, one per line; it becomes that of the next.
+    /// Returns the stored messages from <paramref name="number"/> on, one per line, and sets it to the number of the
+    /// next message.
     /// </summary>
     public string Dump(ref long number)
     {
@@ -142,7 +144,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
         }
     }
 
-    /// <summary>Connected servers still get what waits.</summary>
+    /// <summary>Closes the ring. Connected servers still receive the pending messages.</summary>
     public void Dispose()
     {
         _closing = true;
@@ -157,8 +159,8 @@ public sealed class LogRing(RingConfig config) : IDisposable
     }
 
     /// <summary>
-    /// Frames the messages from that number on, or from the oldest still kept; waits until there is one. Returns how
-    /// many, 0 at the end.
+    /// Waits for messages, and frames them into the batch, from <paramref name="number"/> or from the oldest one still
+    /// stored. Returns their count, or 0 if the ring is closing and none are left.
     /// </summary>
     private int Next(ref long number, RingServer server, RetainedText batch)
     {
@@ -228,7 +230,9 @@ public sealed class LogRing(RingConfig config) : IDisposable
         }
     }
 
-    /// <summary>Waits until the connection stands and the data is sent. False: it has failed or timed out.</summary>
+    /// <summary>
+    /// Waits until the connection is established and the data is sent. Returns false on an error or a timeout.
+    /// </summary>
     private static bool Send(LinkStream stream, ReadOnlySpan<byte> data, int? timeout)
     {
         for (List<byte> ignored = []; ; ignored.Clear())
@@ -248,7 +252,9 @@ public sealed class LogRing(RingConfig config) : IDisposable
         }
     }
 
-    /// <summary>RFC 6587: the length before it (3.4.1), or a newline behind it (3.4.2).</summary>
+    /// <summary>
+    /// Frames a message as in RFC 6587, with its length before it (3.4.1) or a newline after it (3.4.2).
+    /// </summary>
     private static void Frame(RingServer server, ReadOnlySpan<byte> message, RetainedText into)
     {
         Span<byte> digits = stackalloc byte[10];

@@ -3,12 +3,12 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// <c>sample RANGES:SIZE</c> of a log line (configuration manual 4.2 "log"): of SIZE messages in a row those whose
-/// number is in one of the ranges are sent.
+/// <c>sample RANGES:SIZE</c> of a log line (configuration manual 4.2 "log"). Out of every SIZE consecutive messages,
+/// only those whose position is in one of the ranges are sent.
 /// </summary>
 public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int Size)
 {
-    /// <summary>Reads the argument; errors as the original's.</summary>
+    /// <summary>Parses the argument. The error messages are HAProxy's.</summary>
     internal static LogSampling Parse(string text)
     {
         int colon = text.IndexOf(':');
@@ -61,7 +61,7 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
         return new LogSampling(list, (int)size);
     }
 
-    /// <summary>Is message number <paramref name="n"/>, counted from 0, one of the sample?</summary>
+    /// <summary>Returns true if message number <paramref name="n"/>, counted from 0, is to be sent.</summary>
     public bool Takes(long n)
     {
         int at = (int)(n % Size) + 1;

@@ -16,18 +16,18 @@ public sealed class LogSink : ILogSink, IDisposable
     private readonly LogTarget[][] _perForward;
     private readonly Dictionary<string, LogRing> _rings = [];
 
-    /// <summary>Bytes of the ring that is always there.</summary>
+    /// <summary>The size in bytes of the built-in ring "buf0".</summary>
     private const int EventRing = 1 << 20;
     private readonly Dictionary<string, LogRing> _hidden = [];
     private readonly LogForwarder? _forwarder;
 
-    /// <summary>Bytes that wait for a TCP target.</summary>
+    /// <summary>The size in bytes of the ring that buffers the lines for a TCP target.</summary>
     private const int HiddenRing = 1 << 20;
     private readonly Dictionary<int, LogDescriptor> _descriptors = [];
     private readonly LogContext _context;
     private readonly List<LogWriter> _writers = [];
 
-    /// <summary>For threads that are no shards.</summary>
+    /// <summary>The writer that all threads other than shards share.</summary>
     private readonly LogWriter _shared;
     private long _received;
     private bool _closed;
@@ -44,7 +44,7 @@ public sealed class LogSink : ILogSink, IDisposable
             _rings[r.Name] = new LogRing(r);
         }
 
-        // A TCP target is a ring nobody sees, with one server behind it.
+        // A TCP target is implemented as a hidden ring with one server.
         LogRing? Ring(string address)
         {
             if (address.StartsWith("tcp@", StringComparison.Ordinal) && IPEndPoint.TryParse(address[4..], out var to))
@@ -115,11 +115,13 @@ public sealed class LogSink : ILogSink, IDisposable
         _shared = NewWriter(isFlushed: false);
     }
 
-    /// <summary>Lines lost: a full queue, or a target that was not ready.</summary>
+    /// <summary>The number of lines that were lost because a queue was full or a target was not ready.</summary>
     public long Dropped => _all.Sum(static t => t.Dropped) + _descriptors.Values.Sum(static d => d.Dropped)
         + _hidden.Values.Sum(static r => r.Dropped);
 
-    /// <summary>Opens all targets, before chroot. Returns what can never work.</summary>
+    /// <summary>
+    /// Opens all targets. Called before chroot. Returns an error message for each that can never work.
+    /// </summary>
     public IReadOnlyList<string> Open()
     {
         _ = LocalTime.Now;
@@ -143,7 +145,10 @@ public sealed class LogSink : ILogSink, IDisposable
         _forwarder?.Start();
     }
 
-    /// <summary>This process's own rings do not count: it would wait for itself.</summary>
+    /// <summary>
+    /// True if a sender is connected to a log-forward section. This process's own rings do not count, or it would wait
+    /// for itself.
+    /// </summary>
     public bool HasSenders =>
         _forwarder?.Senders().Any(s => !_rings.Values.Concat(_hidden.Values).Any(r => r.SendsFrom(s))) == true;
 
@@ -152,7 +157,7 @@ public sealed class LogSink : ILogSink, IDisposable
     /// <summary>The rings by name, for <c>show events</c>.</summary>
     public IReadOnlyDictionary<string, LogRing> Rings => _rings;
 
-    /// <summary>Tells a sink of an event: stdout and stderr as it is, a ring with its time.</summary>
+    /// <summary>Writes an event to a sink: unchanged to stdout or stderr, and with a timestamp to a ring.</summary>
     public void Event(string sink, string text)
     {
         if (sink is "stdout" or "stderr")
@@ -165,10 +170,10 @@ public sealed class LogSink : ILogSink, IDisposable
         }
     }
 
-    /// <summary>Messages that log-forward sections took.</summary>
+    /// <summary>The number of messages that log-forward sections have received.</summary>
     public long Received => Interlocked.Read(ref _received);
 
-    /// <summary>A message of a log-forward section; any thread.</summary>
+    /// <summary>Forwards a message that a log-forward section has received. Thread-safe.</summary>
     private void Forward(int section, SyslogMessage message)
     {
         Interlocked.Increment(ref _received);
@@ -187,7 +192,9 @@ public sealed class LogSink : ILogSink, IDisposable
     /// <inheritdoc/>
     public ILogSink ForShard() => NewWriter(isFlushed: true);
 
-    /// <summary>Sends what waits, also on shards that still run, then closes the targets.</summary>
+    /// <summary>
+    /// Sends the pending lines, including those of shards that still run, and then closes the targets.
+    /// </summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _closed, true))

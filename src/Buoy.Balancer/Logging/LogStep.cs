@@ -3,7 +3,9 @@ namespace Buoy.Balancer.Logging;
 /// <summary>When a line is written: at a step of the stream (<c>log-steps</c>), or by a rule (<c>do-log</c>).</summary>
 public enum LogStep : byte
 {
-    /// <summary>Of a format that is no line; in a profile, all steps that it does not name.</summary>
+    /// <summary>
+    /// In a log-profile, all steps that it does not name. Also the step of a format that is used outside of a log line.
+    /// </summary>
     Any,
     Error,
     Accept,
@@ -20,10 +22,10 @@ public enum LogStep : byte
     AfterResponseRule,
 }
 
-/// <summary>The words for steps.</summary>
+/// <summary>The names of log steps.</summary>
 internal static class LogSteps
 {
-    /// <summary>In a configuration, in the order of <see cref="LogStep"/>.</summary>
+    /// <summary>The names in a configuration, in the order of <see cref="LogStep"/>.</summary>
     public static readonly string[] Names =
     [
         "any", "error", "accept", "request", "connect", "response", "close", "tcp-req-conn", "tcp-req-sess",
@@ -32,7 +34,7 @@ internal static class LogSteps
 
     public static LogStep? Find(string name) => Array.IndexOf(Names, name) is >= 0 and var at ? (LogStep)at : null;
 
-    /// <summary>%OG</summary>
+    /// <summary>Returns the value of %OG for a step.</summary>
     public static string Origin(LogStep step) => step switch
     {
         LogStep.Any => "unspec",

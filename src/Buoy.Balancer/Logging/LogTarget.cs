@@ -5,26 +5,26 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>Who we are in a line's header.</summary>
-/// <param name="Tag">log-tag, "haproxy".</param>
-/// <param name="HostName">Of <c>log-send-hostname</c>; null = lines carry none.</param>
+/// <summary>How this process identifies itself in the header of a log line.</summary>
+/// <param name="Tag">The <c>log-tag</c>, such as "haproxy".</param>
+/// <param name="HostName">The name from <c>log-send-hostname</c>, or null if it is not set.</param>
 /// <param name="Pid">Our process id.</param>
 public sealed record LogIdentity(string Tag, string? HostName, int Pid);
 
 /// <summary>
 /// One target of a <c>log</c> line (configuration manual 4.2). It connects once, before chroot, and keeps that
-/// connection. Any thread may send, and none waits.
+/// connection. Any thread may send to it, and sending never blocks.
 /// </summary>
 internal sealed class LogTarget(
     LogTargetConfig config, LogIdentity identity, LogRing? ring = null, LogDescriptor? descriptor = null) : IDisposable
 {
-    /// <summary>Lines are dropped when their target has taken none for so long.</summary>
+    /// <summary>Lines are dropped when their target has accepted none for this long.</summary>
     public const int DropAfterMs = 100;
 
     /// <summary>How long a stopping process waits for a slow target.</summary>
     public const int StopMs = 2000;
 
-    /// <summary>A lost UDP target is connected anew at most this often, in ms.</summary>
+    /// <summary>The minimum interval between attempts to reconnect a UDP target, in ms.</summary>
     private const long ReconnectEvery = 1000;
 
     private readonly Lock _connecting = new();
@@ -34,21 +34,26 @@ internal sealed class LogTarget(
     private long _seen;
     private IPEndPoint? _located;
 
-    /// <summary>The format of its lines: its ring's own, or the log line's.</summary>
+    /// <summary>The format of the target's lines: that of its ring if set, else that of the <c>log</c> line.</summary>
     public string Format => ring?.Config.Format is { Length: > 0 } own ? own : config.Format;
 
-    /// <summary>The line of the configuration.</summary>
     public LogTargetConfig Config => config;
 
-    /// <summary>Its place among all targets.</summary>
+    /// <summary>The target's index among all targets.</summary>
     public int Index { get; init; }
 
-    /// <summary>Bytes that are sent at once. A batch must not flush a ring before its servers have read it.</summary>
+    /// <summary>
+    /// The number of bytes that are sent at once. It is kept small enough that a batch does not overwrite a ring's
+    /// messages before its servers have read them.
+    /// </summary>
     public int BatchSize => Math.Min(8192, ring?.Config.Size / 16 ?? int.MaxValue);
 
     public long Dropped => Volatile.Read(ref _dropped);
 
-    /// <summary>The descriptor that an address names; null = it names none, negative = a wrong one.</summary>
+    /// <summary>
+    /// Returns the file descriptor that an address names. The result is null for another kind of address, and negative
+    /// for an invalid number.
+    /// </summary>
     public static int? DescriptorOf(string address) => address switch
     {
         "stdout" => 1,
@@ -57,13 +62,18 @@ internal sealed class LogTarget(
         _ => null,
     };
 
-    /// <summary>A backend, with a target for each of its servers.</summary>
+    /// <summary>For <c>backend@NAME</c>, the backend and a target for each of its servers.</summary>
     public (ILogBackend Backend, LogTarget[] Members)? Balanced { get; init; }
 
-    /// <summary>The present address of a backend's UDP server, which DNS and the runtime API change.</summary>
+    /// <summary>
+    /// Returns the current address of a backend's UDP server, which DNS and the runtime API can change.
+    /// </summary>
     public Func<IPEndPoint?>? Locate { get; init; }
 
-    /// <summary>Where that line goes. Null if it is dropped, since no server is up.</summary>
+    /// <summary>
+    /// Returns the target that receives the line. Returns null, and counts the line as dropped, if no server of the
+    /// backend is up.
+    /// </summary>
     public LogTarget? For(ReadOnlySpan<byte> line)
     {
         if (Balanced is not var (backend, members))
@@ -76,14 +86,16 @@ internal sealed class LogTarget(
         return chosen < 0 ? null : members[chosen];
     }
 
-    /// <summary>Opens the target. Null, or why it will never work; one that is merely not there is tried again
-    /// later.</summary>
+    /// <summary>
+    /// Opens the target. Returns an error message if it can never work, or null. A target that is only unreachable is
+    /// tried again later.
+    /// </summary>
     public string? Connect()
     {
         string a = config.Address;
         if (ring is not null || Balanced is not null || a.StartsWith("ring@", StringComparison.Ordinal))
         {
-            return null; // a ring nobody declared takes nothing, as in the original
+            return null; // As in HAProxy, an undeclared ring is no error, and receives nothing.
         }
 
         if (DescriptorOf(a) is { } fd)
@@ -100,11 +112,16 @@ internal sealed class LogTarget(
         return null;
     }
 
-    /// <summary>Is this message, the next one for this target, in its sample?</summary>
+    /// <summary>
+    /// Counts a message for this target, and returns true if the <c>sample</c> option lets it through.
+    /// </summary>
     public bool Samples() =>
         config.Sampling is not { } sampling || sampling.Takes(Interlocked.Increment(ref _seen) - 1);
 
-    /// <summary>Cuts a line to the target's length and ends it. The buffer has one byte more than the line.</summary>
+    /// <summary>
+    /// Truncates a line to the target's length and appends a newline, except for a ring. The buffer must have one byte
+    /// more than the line.
+    /// </summary>
     public ReadOnlySpan<byte> Finish(Span<byte> buffer, int length)
     {
         if (ring is not null)
@@ -121,7 +138,10 @@ internal sealed class LogTarget(
         return buffer[..(length + 1)];
     }
 
-    /// <summary>Takes out what is sent or lost. What stays found the socket's buffer full.</summary>
+    /// <summary>
+    /// Sends lines, and removes those that are sent or dropped. Lines stay in the queue only if the socket's buffer is
+    /// full.
+    /// </summary>
     public void Send(LineQueue lines, long now)
     {
         if (ring is not null || descriptor is not null)
@@ -140,7 +160,7 @@ internal sealed class LogTarget(
         {
             int sent = SendSome(lines);
 
-            // An ICMP error for an earlier datagram says nothing about this one: once more on the same socket.
+            // An ICMP error concerns an earlier datagram, not this one, so the send is retried on the same socket.
             if (sent == -ControlSocket.EConnRefused && !IsUnix)
             {
                 sent = SendSome(lines);
@@ -168,7 +188,7 @@ internal sealed class LogTarget(
         }
     }
 
-    /// <summary>Gives up the oldest lines, and counts them.</summary>
+    /// <summary>Drops the oldest lines, and counts them.</summary>
     public void Drop(LineQueue lines, int count)
     {
         Interlocked.Add(ref _dropped, count);
@@ -205,8 +225,10 @@ internal sealed class LogTarget(
         return (IsUnix || isDue) && Open();
     }
 
-    /// <summary>Inside a chroot the path is usually out of reach: then the old socket is kept, a restarted syslogd may
-    /// reuse it.</summary>
+    /// <summary>
+    /// Connects a new socket. Inside a chroot a Unix socket's path is usually unreachable. The old socket is then kept,
+    /// because a restarted syslogd may reuse it.
+    /// </summary>
     private bool Open()
     {
         const int CloseOnExec = 0x80000;
@@ -227,7 +249,8 @@ internal sealed class LogTarget(
             }
             else if (fd >= 0)
             {
-                // Other threads may be sending: the number must never be free for a client's connection.
+                // Other threads may be sending, so the descriptor's number must never become free for a client's
+                // connection.
                 _ = DataSyscalls.dup3(fd, _fd, CloseOnExec);
                 ControlSocket.Close(fd);
             }
@@ -236,8 +259,8 @@ internal sealed class LogTarget(
         return fd >= 0;
     }
 
-    /// <summary>What precedes the text in the target's format.</summary>
-    /// <param name="tag">log-tag of the section, null = the global one.</param>
+    /// <summary>Writes the header that precedes the text in the target's format.</summary>
+    /// <param name="tag">The section's log-tag, or null for the global one.</param>
     /// <param name="data">Structured data of rfc5424.</param>
     public void WriteHeader(ref LogText into, int level, DateTimeOffset at, string? tag, scoped ReadOnlySpan<byte> data)
     {
@@ -276,8 +299,8 @@ internal sealed class LogTarget(
     }
 
     /// <summary>
-    /// An rfc3164 header names the host, a local one does not; where no format is given it is local, or rfc3164 with
-    /// <c>log-send-hostname</c> (configuration manual 3.1 "log").
+    /// The host field of the header. The rfc3164 format has a host name, and the local format has none. The default
+    /// format is local, or rfc3164 with <c>log-send-hostname</c> (configuration manual 3.1 "log").
     /// </summary>
     private byte[] Host => field ??= ByteText.Bytes(Format switch
     {

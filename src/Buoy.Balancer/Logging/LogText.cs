@@ -18,22 +18,22 @@ internal enum LogFlags : byte
     /// <summary>A backslash before <c>"</c>, <c>\</c> and <c>]</c>.</summary>
     Escape = 4,
 
-    /// <summary>In an argument of a rule: what is absent is empty there, not "-".</summary>
+    /// <summary>The text is an argument of a rule, where an absent value is empty instead of "-".</summary>
     Argument = 8,
 
-    /// <summary>As a value of JSON.</summary>
+    /// <summary>Encoded as a JSON value.</summary>
     Json = 16,
 
-    /// <summary>As a value of CBOR, in hexadecimal digits.</summary>
+    /// <summary>Encoded as a CBOR value, in hexadecimal digits.</summary>
     Cbor = 32,
 
-    /// <summary>CBOR as its bytes.</summary>
+    /// <summary>CBOR is written as raw bytes.</summary>
     Binary = 64,
 
     Encoded = Json | Cbor,
 }
 
-/// <summary>Text being written into a buffer that is never left: what does not fit is cut.</summary>
+/// <summary>Writes text into a fixed buffer. Text that does not fit is cut off.</summary>
 internal ref struct LogText(Span<byte> into)
 {
     private readonly Span<byte> _into = into;
@@ -84,7 +84,7 @@ internal ref struct LogText(Span<byte> into)
         Add(digits[..n]);
     }
 
-    /// <summary>Hexadecimal, upper case, of at least that many digits.</summary>
+    /// <summary>Writes a number in upper-case hexadecimal, padded with zeros to <paramref name="digits"/>.</summary>
     public void AddHex(long number, int digits)
     {
         Span<byte> text = stackalloc byte[16];
@@ -97,7 +97,7 @@ internal ref struct LogText(Span<byte> into)
         Add(text[..n]);
     }
 
-    /// <summary>A decimal number of at least that many digits.</summary>
+    /// <summary>Writes a decimal number, padded with zeros to <paramref name="digits"/>.</summary>
     public void AddPadded(long number, int digits)
     {
         for (long limit = 10; digits > 1; digits--, limit *= 10)
@@ -109,7 +109,8 @@ internal ref struct LogText(Span<byte> into)
     }
 
     /// <summary>
-    /// Text as log lines carry it: what is not printable ASCII, and what <paramref name="special"/> holds, becomes #XX.
+    /// Writes text for a log line. Bytes that are not printable ASCII or that occur in <paramref name="special"/>
+    /// become #XX.
     /// </summary>
     public void AddEncoded(scoped ReadOnlySpan<byte> text, scoped ReadOnlySpan<byte> special, LogFlags flags)
     {
@@ -137,7 +138,7 @@ internal ref struct LogText(Span<byte> into)
     public void AddAbsent(LogFlags flags) =>
         Add((flags & LogFlags.Quote) != 0 ? "\"\""u8 : (flags & LogFlags.Argument) != 0 ? default : "-"u8);
 
-    /// <summary>A string, quoted and escaped as the flags say.</summary>
+    /// <summary>Writes a string, quoted and escaped according to the flags.</summary>
     public void AddValue(LogFlags flags, scoped ReadOnlySpan<byte> text)
     {
         AddQuote(flags);
@@ -182,7 +183,7 @@ internal ref struct LogText(Span<byte> into)
         }
     }
 
-    /// <summary>Text as it is, but for the escapes of the flag E.</summary>
+    /// <summary>Writes text unchanged, except for the escapes of the flag E.</summary>
     public void AddEscaped(scoped ReadOnlySpan<byte> text, LogFlags flags)
     {
         if ((flags & LogFlags.Escape) == 0)
@@ -198,7 +199,8 @@ internal ref struct LogText(Span<byte> into)
     }
 
     /// <summary>
-    /// Text for a message of HTTP: control characters, but for the tab, become %XX, or a value could end its line.
+    /// Writes text for an HTTP message. Control characters other than the tab become %XX, so that a value cannot end
+    /// its line.
     /// </summary>
     public void AddForMessage(scoped ReadOnlySpan<byte> text, LogFlags flags)
     {

@@ -1,7 +1,8 @@
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// Variables of log formats (configuration manual 8.2.6); the members' comments are their names there.
+/// The variables of log formats (configuration manual 8.2.6). Each member's comment is its name in a format, without
+/// the %.
 /// </summary>
 internal enum LogVariable : byte
 {
@@ -182,7 +183,7 @@ internal enum LogVariable : byte
     /// <summary>sslv</summary>
     TlsVersion,
 
-    /// <summary>What option httpslog tells of TLS; it has no name.</summary>
+    /// <summary>The TLS fields of <c>option httpslog</c>. This variable has no name in formats.</summary>
     TlsSummary,
 
     /// <summary>t</summary>
@@ -204,7 +205,7 @@ internal enum LogVariable : byte
     TerminationCookie,
 }
 
-/// <summary>The table of names.</summary>
+/// <summary>Maps the names in log formats to variables.</summary>
 internal static class LogVariables
 {
     private static readonly Dictionary<string, LogVariable> Names = new(StringComparer.Ordinal)
@@ -233,6 +234,6 @@ internal static class LogVariables
         ["ts"] = LogVariable.Termination, ["tsc"] = LogVariable.TerminationCookie,
     };
 
-    /// <summary>The variable of a name; None = there is no such variable.</summary>
+    /// <summary>Returns the variable of that name, or <see cref="LogVariable.None"/> if there is none.</summary>
     public static LogVariable Find(string name) => Names.GetValueOrDefault(name);
 }

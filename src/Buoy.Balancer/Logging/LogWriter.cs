@@ -3,10 +3,12 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>What all writers know of a section's log, or of the global one.</summary>
+/// <summary>
+/// The log targets and the line counter of a section, or of the global section. All writers share it.
+/// </summary>
 internal sealed class LogRoute(ILoggedSection? section, LogTarget[] targets)
 {
-    /// <summary>Lines so far (%lc). Counted only where a format may print it.</summary>
+    /// <summary>The number of lines so far (%lc). It is counted only if a format may print it.</summary>
     public long Lines;
 
     public ILoggedSection? Section => section;
@@ -22,11 +24,13 @@ internal sealed class LogRoute(ILoggedSection? section, LogTarget[] targets)
 }
 
 /// <summary>
-/// Makes log lines as bytes, for each of their targets. Each shard has one, whose lock another thread takes only to
-/// close it. All other threads share one.
+/// Formats log lines for each of their targets. Each shard has its own writer, whose lock another thread takes only to
+/// close it. All other threads share one writer.
 /// </summary>
-/// <param name="routes">The global one, then one for each section.</param>
-/// <param name="isFlushed">Its thread calls <see cref="Flush"/>, so lines may wait.</param>
+/// <param name="routes">The global route, followed by one for each section.</param>
+/// <param name="isFlushed">
+/// True if the writer's thread calls <see cref="Flush"/>, so that lines may be held back.
+/// </param>
 internal sealed class LogWriter(
     ILoggingConfig config, LogContext context, LogRoute[] routes, LogBatches batches, bool isFlushed) : ILogSink
 {
@@ -34,7 +38,7 @@ internal sealed class LogWriter(
     private bool _closed;
     private long _waitsAgainAt;
 
-    // Made on first use, and not cleared: most of their pages are never touched.
+    // The buffers are allocated on first use and not cleared, because most of their pages are never touched.
     private byte[] Text => field ??= NewBuffer();
 
     private byte[] Data => field ??= NewBuffer();
@@ -61,7 +65,7 @@ internal sealed class LogWriter(
     public void Message(int proxy, int level, string text) =>
         Write(routes[Math.Max(0, proxy + 1)], default(SessionLog) with { Text = text }, level);
 
-    /// <summary>A message of a log-forward section.</summary>
+    /// <summary>Sends a message that a log-forward section has received to the section's targets.</summary>
     public void Forward(LogTarget[] targets, SyslogMessage message)
     {
         using var held = _lock.EnterScope();
@@ -87,7 +91,9 @@ internal sealed class LogWriter(
         return batches.Flush(now);
     }
 
-    /// <summary>Sends what waits, until that time at most. The targets may be closed afterwards.</summary>
+    /// <summary>
+    /// Sends the pending lines, waiting no longer than <paramref name="until"/>. The targets may be closed afterwards.
+    /// </summary>
     public void Close(long until)
     {
         using var held = _lock.EnterScope();
@@ -141,7 +147,8 @@ internal sealed class LogWriter(
             batches.Add(target, target.Finish(line, length), now);
         }
 
-        // A shard's batch may have filled the socket for a moment, and "server is DOWN" must not be lost to that.
+        // The shared writer waits briefly: a shard's batch may have filled the socket for a moment, and a message such
+        // as "server is DOWN" must not be lost because of that.
         if (!isFlushed && !batches.IsEmpty)
         {
             bool waits = now >= _waitsAgainAt;

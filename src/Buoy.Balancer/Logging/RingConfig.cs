@@ -4,23 +4,25 @@ using Buoy.Balancer.Links;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>A ring section (configuration manual 3.9), or the unseen one behind a log line's TCP target.</summary>
+/// <summary>A ring section (configuration manual 3.9), or the hidden ring that buffers a TCP log target.</summary>
 public sealed record RingConfig
 {
     public required string Name { get; init; }
 
     public string Description { get; init; } = "";
 
-    /// <summary>Format of its messages, as <see cref="LogTargetConfig.Format"/>; empty = local.</summary>
+    /// <summary>
+    /// The format of the ring's messages, as in <see cref="LogTargetConfig.Format"/>. Empty means local.
+    /// </summary>
     public string Format { get; init; } = "";
 
-    /// <summary>Bytes it keeps.</summary>
+    /// <summary>The ring's capacity in bytes.</summary>
     public int Size { get; init; } = 16384;
 
-    /// <summary>Longest message, bytes.</summary>
+    /// <summary>The maximum length of a message, in bytes.</summary>
     public int MaxLength { get; init; } = 1024;
 
-    /// <summary>ms, null = none.</summary>
+    /// <summary>The timeout in ms, or null for none.</summary>
     public int? ConnectTimeout { get; init; }
 
     public int? ServerTimeout { get; init; }
@@ -35,7 +37,9 @@ public sealed record RingConfig
 /// <summary>Where a ring sends its messages.</summary>
 public sealed record RingServer(ServerLink Link, bool OctetCount)
 {
-    /// <summary>For a server whose address can change: the present one, or null while it has none.</summary>
+    /// <summary>
+    /// Set for a server whose address can change. Returns the current address, or null while it has none.
+    /// </summary>
     public Func<IPEndPoint?>? Locate { get; init; }
 }
 
@@ -52,7 +56,7 @@ public sealed record LogForwardConfig
 
     public IReadOnlyList<LogTargetConfig> Logs { get; init; } = [];
 
-    /// <summary>ms, null = none.</summary>
+    /// <summary>The timeout in ms, or null for none.</summary>
     public int? ClientTimeout { get; init; }
 
     public int MaxConn { get; init; } = 10;

@@ -4,8 +4,9 @@ using Microsoft.Win32.SafeHandles;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// A ring's <c>backing-file</c>: its lines in a circle of fixed size, with a NUL behind the newest. It outlives a crash
-/// of the process. It is written and not mapped, so a full disk or a truncation cannot end the balancer.
+/// A ring's <c>backing-file</c>: a circular buffer of fixed size, with a NUL after the newest line. It survives a crash
+/// of the process. The file is written and not memory-mapped, so that a full disk or a truncation cannot kill the
+/// balancer.
 /// </summary>
 internal sealed class RingFile : IDisposable
 {
@@ -26,7 +27,7 @@ internal sealed class RingFile : IDisposable
         }
         catch (UnauthorizedAccessException)
         {
-            // The manual's way to have no backup is a directory that cannot be written to.
+            // The manual's way to disable the backup is to make the directory read-only.
         }
 
         _file = new(path, new FileStreamOptions
@@ -35,7 +36,8 @@ internal sealed class RingFile : IDisposable
             UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
         });
 
-        // An empty file is not rotated, so after a reload two processes would write to it.
+        // The size is set at once, because an empty file is not rotated, and after a reload two processes would write
+        // to it.
         _file.SetLength(size);
         _handle = _file.SafeFileHandle;
         _size = size;
@@ -43,7 +45,7 @@ internal sealed class RingFile : IDisposable
 
     public void Add(ReadOnlySpan<byte> line) => _lines.Append(line).Append("\n"u8);
 
-    /// <summary>Writes what was added. False if it is lost.</summary>
+    /// <summary>Writes the lines that were added. Returns false if they are lost.</summary>
     public bool Flush()
     {
         try

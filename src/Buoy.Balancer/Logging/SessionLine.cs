@@ -5,11 +5,12 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// The lines of finished sessions: the formats of the configuration manual, 8.2.1 to 8.2.4, and one's own, 8.2.6.
+/// The log lines of finished sessions: the built-in formats (configuration manual 8.2.1 to 8.2.4) and custom ones
+/// (8.2.6).
 /// </summary>
 public static class SessionLine
 {
-    /// <summary>Bytes of a line before its target cuts it.</summary>
+    /// <summary>The maximum length of a line in bytes, before its target truncates it.</summary>
     internal const int MaxLength = 65536;
 
     private static readonly LogFormat ConnectTcp = LogFormat.BuiltIn("Connect from %ci:%cp to %fi:%fp (%f/TCP)");
@@ -40,7 +41,10 @@ public static class SessionLine
         return ByteText.Of(text.Written);
     }
 
-    /// <summary>The usual formats as variables of a configuration, to build on; null = it is none of them.</summary>
+    /// <summary>
+    /// Returns the value of a predefined configuration variable that holds a built-in format, or null for any other
+    /// name.
+    /// </summary>
     internal static string? Variable(string name) => name switch
     {
         "HAPROXY_TCP_LOG_FMT" => TcpText,
@@ -67,24 +71,26 @@ public static class SessionLine
     /// <summary>Severity of a session's line: info.</summary>
     public const int Level = 6;
 
-    /// <summary>Severity of a failed one under <c>option log-separate-errors</c>: err.</summary>
+    /// <summary>Severity of a failed session's line under <c>option log-separate-errors</c>: err.</summary>
     public const int ErrorLevel = 3;
 
-    /// <summary><c>option dontlog-normal</c>: nothing timed out, broke, was retried or redispatched, and no
-    /// 5xx.</summary>
+    /// <summary>
+    /// Returns true if a session is normal for <c>option dontlog-normal</c>: it had no timeout, error, retry,
+    /// redispatch or 5xx status.
+    /// </summary>
     public static bool IsNormal(in SessionLog log) =>
         IsNormal(log.Termination[0], log.Retries, log.Redispatched, log.Status);
 
     /// <inheritdoc cref="IsNormal(in SessionLog)"/>
     /// <param name="cause">
-    /// First letter of the termination state; what was answered here on purpose (L) is normal.
+    /// The first letter of the termination state. L (answered locally on purpose) counts as normal.
     /// </param>
     public static bool IsNormal(char cause, int retries, bool redispatched, int status) =>
         cause is '-' or 'L' && retries == 0 && !redispatched && status < 500;
 
     /// <summary>
-    /// Do the options of the frontend let the line through? A line that was written before the end cannot be judged by
-    /// it: "Connect from …" never is.
+    /// Returns true if the frontend's options allow the line. The "Connect from …" line is never filtered, because it
+    /// is written before the session's outcome is known.
     /// </summary>
     internal static bool IsWanted(ILoggedSection frontend, in SessionLog log) =>
         frontend.LogFormat == LogFormatKind.None || log.Text is not null || log.Step > LogStep.Close

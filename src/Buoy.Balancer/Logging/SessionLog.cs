@@ -4,8 +4,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// A finished connection or request, for the log line. Times in ms, -1 = never reached. It refers to the stream's own
-/// memory, so it is valid only during the call that receives it.
+/// The data of a finished connection or request for its log line. Times are in ms, and -1 if that stage was never
+/// reached. It refers to the stream's own memory, so it is valid only during the call that receives it.
 /// </summary>
 public struct SessionLog
 {
@@ -13,12 +13,15 @@ public struct SessionLog
     public required int Frontend { get; set; }
 
     /// <summary>
-    /// Value of <see cref="Frontend"/> in a format that a check evaluates: it has neither section nor client.
+    /// The value of <see cref="Frontend"/> when a health check evaluates a format. A check has no frontend and no
+    /// client.
     /// </summary>
     public const int Checks = -1;
     public required int Bind { get; set; }
 
-    /// <summary>-1: no backend reached ("&lt;NOSRV&gt;" with the frontend's name).</summary>
+    /// <summary>
+    /// The index of the backend, or -1 if none was reached. The line then has the frontend's name and "&lt;NOSRV&gt;".
+    /// </summary>
     public required int Backend { get; set; }
 
     /// <summary>
@@ -26,20 +29,23 @@ public struct SessionLog
     /// </summary>
     public const int Stats = -2;
 
-    /// <summary>As <see cref="Stats"/>, for an answer from a cache ("&lt;CACHE&gt;").</summary>
+    /// <summary>Value of <see cref="Server"/> for a response from a cache ("&lt;CACHE&gt;").</summary>
     public const int Cache = -3;
 
-    /// <summary>Likewise for the Prometheus exporter ("&lt;PROMEX&gt;").</summary>
+    /// <summary>Value of <see cref="Server"/> for the Prometheus exporter ("&lt;PROMEX&gt;").</summary>
     public const int Exporter = -4;
 
-    /// <summary>-1: no server ("&lt;NOSRV&gt;"), or <see cref="Stats"/>.</summary>
+    /// <summary>
+    /// The index of the server, -1 for none ("&lt;NOSRV&gt;"), or a special value such as <see cref="Stats"/>.
+    /// </summary>
     public required int Server { get; set; }
     public required LogAddress? Client { get; set; }
     public required LogAddress? Local { get; set; }
     public required DateTimeOffset Accepted { get; set; }
 
     /// <summary>
-    /// Before the request's first byte: PROXY header, then waiting (Th, Ti). Counted before <see cref="Accepted"/>.
+    /// The handshake time (Th), such as for a PROXY header. It and the idle time (Ti) pass before the request's first
+    /// byte, and so before <see cref="Accepted"/>.
     /// </summary>
     public long HandshakeMs { get; set; }
     public long IdleMs { get; set; }
@@ -62,54 +68,53 @@ public struct SessionLog
     public int ServerQueue { get; set; }
     public int BackendQueue { get; set; }
 
-    /// <summary>HTTP: -1 for none.</summary>
+    /// <summary>The HTTP status code, or -1 for none.</summary>
     public int Status { get; set; }
 
     /// <summary>
-    /// Own and the server's address of the connection to the server, only where the format wants them.
+    /// The local address of the server connection. It and <see cref="ServerAddress"/> are set only if the format needs
+    /// them.
     /// </summary>
     public LogAddress? ServerSource { get; set; }
     public LogAddress? ServerAddress { get; set; }
 
-    /// <summary>What the formats' samples look at; null where they have none.</summary>
+    /// <summary>The scope in which the format's samples are evaluated, or null if it has none.</summary>
     internal SampleScope? Scope { get; set; }
 
-    /// <summary>capture request/response header; null where nothing is to be captured.</summary>
+    /// <summary>The captured request and response headers, or null if no capture is configured.</summary>
     internal CaptureStore? Captures { get; set; }
 
-    /// <summary>capture cookie.</summary>
+    /// <summary>The request's cookie from <c>capture cookie</c>.</summary>
     public RetainedText? RequestCookie { get; set; }
     public RetainedText? ResponseCookie { get; set; }
     public RetainedText? UniqueId { get; set; }
 
-    /// <summary>The client's TLS; null = its connection is a clear one.</summary>
+    /// <summary>The client's TLS data, or null for a cleartext connection.</summary>
     public TlsLog? Tls { get; set; }
 
-    /// <summary>What made this line.</summary>
+    /// <summary>The step or rule that caused this line.</summary>
     public LogStep Step { get; set; }
 
-    /// <summary>What targets with a profile get instead; null = none has one.</summary>
+    /// <summary>The log profiles that the section's targets use, or null if none uses one.</summary>
     internal LogProfile[]? Profiles { get; set; }
 
-    /// <summary>The line of a connection's error, written already; null = the section's format makes it.</summary>
+    /// <summary>The already formatted line of a connection error, or null if the section's format applies.</summary>
     internal string? Text { get; set; }
 
-    /// <summary>%rt</summary>
+    /// <summary>The value of %rt.</summary>
     public uint RequestNumber { get; set; }
 
-    /// <summary>Logged before its end: <c>option logasap</c>.</summary>
+    /// <summary>True if the session is logged before its end (<c>option logasap</c>).</summary>
     public bool Early { get; set; }
 
-    /// <summary>
-    /// Severity that a rule asked for (<c>set-log-level</c>), 0 (emerg) … 7 (debug); -1 = as configured.
-    /// </summary>
+    /// <summary>The severity from <c>set-log-level</c>, 0 (emerg) … 7 (debug), or -1 for the default.</summary>
     public int Level { get; set; } = -1;
 
     public SessionLog()
     {
     }
 
-    /// <summary>Id of the listener: stands for the ports of a Unix socket.</summary>
+    /// <summary>The id of the listener. It is logged in place of the ports of a Unix socket.</summary>
     public int BindId { get; set; }
 
     /// <summary>HTTP: the request line, null if none was read.</summary>

@@ -4,18 +4,18 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// A syslog message as it came in (RFC 5424, RFC 3164, or less), taken apart so that it can go out in another format.
-/// What is absent is null.
+/// A received syslog message (RFC 5424, RFC 3164, or one with an incomplete header), split into fields so that it can
+/// be sent in another format. Absent fields are null.
 /// </summary>
-/// <param name="Priority">Facility × 8 + level; -1 = none.</param>
+/// <param name="Priority">Facility × 8 + level, or -1 if the message has none.</param>
 /// <param name="Time">The time stamp as written.</param>
 internal sealed record SyslogMessage(
     int Priority, bool Iso, string? Time, string? Host, string? Tag, string? Pid, string? Id, string? Data, string Text)
 {
-    /// <summary>0 … 7; what has none is as grave as can be, as in the original.</summary>
+    /// <summary>The severity, 0 … 7. As in HAProxy, a message without a priority has the highest severity, 0.</summary>
     public int Level => Priority < 0 ? 0 : Priority & 7;
 
-    /// <summary>Takes a message apart; never throws, what fits no form is all text.</summary>
+    /// <summary>Splits a message into its fields. Never throws: a message that fits no format is all text.</summary>
     public static SyslogMessage Parse(ReadOnlySpan<byte> bytes)
     {
         string text = ByteText.Of(bytes).TrimEnd('\n', '\0');
@@ -61,7 +61,7 @@ internal sealed record SyslogMessage(
             data is "-" or "" ? null : data, message);
     }
 
-    /// <summary>The space behind the structured data, or the end.</summary>
+    /// <summary>Returns the index of the space after the structured data, or the length of the text.</summary>
     private static int DataEnd(string text)
     {
         bool quoted = false;
@@ -95,7 +95,10 @@ internal sealed record SyslogMessage(
         return text.Length;
     }
 
-    /// <summary><c>Mmm dd hh:mm:ss host tag[pid]: text</c>; null where it is not that.</summary>
+    /// <summary>
+    /// Parses <c>Mmm dd hh:mm:ss host tag[pid]: text</c>. Returns null if the text does not start with such a
+    /// timestamp.
+    /// </summary>
     private static SyslogMessage? Bsd(int priority, string text)
     {
         const int TimeLength = 15;
@@ -113,7 +116,7 @@ internal sealed record SyslogMessage(
             return new SyslogMessage(priority, false, time, null, null, null, null, null, rest);
         }
 
-        // The first word is the host, also where it looks like a tag, as in the original.
+        // As in HAProxy, the first word is the host even if it looks like a tag.
         string host = rest[..space];
         rest = rest[(space + 1)..];
         int end = rest.IndexOf(": ", StringComparison.Ordinal);
@@ -134,7 +137,9 @@ internal sealed record SyslogMessage(
         return new SyslogMessage(priority, false, time, host, tag, pid, null, null, rest[(end + 2)..]);
     }
 
-    /// <summary>The message in the format of a target; empty = as it came.</summary>
+    /// <summary>
+    /// Returns the message in a target's format. An empty format keeps the one in which it was received.
+    /// </summary>
     /// <param name="facility">Used where the message has none.</param>
     public string Write(string format, int facility, int level, DateTimeOffset now)
     {
@@ -167,7 +172,7 @@ internal sealed record SyslogMessage(
     private static string BsdText(DateTimeOffset at) =>
         string.Create(CultureInfo.InvariantCulture, $"{at:MMM} {at.Day,2} {at:HH:mm:ss}");
 
-    /// <summary>The year is now's, the zone unknown.</summary>
+    /// <summary>Converts a BSD timestamp to ISO, with the current year and an unknown time zone.</summary>
     private static string FromBsd(string time, DateTimeOffset now)
     {
         if (DateTime.TryParseExact(
@@ -180,7 +185,7 @@ internal sealed record SyslogMessage(
         return IsoText(now);
     }
 
-    /// <summary>The time as written, whatever its zone.</summary>
+    /// <summary>Converts an ISO timestamp to BSD, ignoring its time zone. Returns null if it is invalid.</summary>
     private static string? FromIso(string time)
     {
         const int Seconds = 19;

@@ -2,11 +2,13 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>What a log line tells of a client's TLS.</summary>
-/// <param name="Version">%sslv</param>
+/// <summary>The client's TLS data for a log line.</summary>
+/// <param name="Version">The value of %sslv.</param>
 public readonly record struct TlsLog(string Version, TlsConnection Connection)
 {
-    /// <summary>What option httpslog adds before version and cipher (configuration manual 8.2.4).</summary>
+    /// <summary>
+    /// Writes the fields that <c>option httpslog</c> has before the version and cipher (configuration manual 8.2.4).
+    /// </summary>
     internal static void WriteSummary(ref LogText into, TlsConnection? tls)
     {
         if (tls is null)

@@ -6,20 +6,23 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Mailers;
 
 /// <summary>
-/// Sends what happens to servers by SMTP (RFC 5321), on the control thread; one message at a time to each mailer.
+/// Sends email alerts about servers by SMTP (RFC 5321). It runs on the control thread, and sends one message at a time
+/// to each mailer.
 /// </summary>
-/// <param name="loop">The control thread's.</param>
-/// <param name="sections">Where mails go.</param>
-/// <param name="alertOf">What a proxy, by its index, wants to be told of.</param>
+/// <param name="loop">The control thread's event loop.</param>
+/// <param name="sections">The mailers sections.</param>
+/// <param name="alertOf">Returns the email-alert settings of the proxy with that index.</param>
 internal sealed class MailService(
     EventLoop loop, IReadOnlyList<MailersConfig> sections, Func<int, EmailAlertConfig?> alertOf) : IDisposable
 {
-    /// <summary>Messages that wait for a mailer; what is more is lost.</summary>
+    /// <summary>The maximum number of queued messages per mailer. Further messages are dropped.</summary>
     private const int MaxWaiting = 256;
     private const int Info = 6;
     private readonly Dictionary<IPEndPoint, Mailer> _mailers = [];
 
-    /// <summary>What was told of a proxy's server; mailed where the proxy asks for it.</summary>
+    /// <summary>
+    /// Mails a log message about a server of a proxy, if the proxy's email-alert settings ask for it.
+    /// </summary>
     public void Notify(int proxy, int level, string text)
     {
         if (proxy < 0 || alertOf(proxy) is not { } alert)
@@ -61,7 +64,9 @@ internal sealed class MailService(
         }
     }
 
-    /// <summary>What is said, and the first digit of the answer that must have come before.</summary>
+    /// <summary>
+    /// Builds the SMTP dialogue: each line to send, with the first digit of the reply that must precede it.
+    /// </summary>
     private static (char Expected, string Line)[] Message(EmailAlertConfig alert, string text)
     {
         string date = LocalTime.Now.ToString("ddd, dd MMM yyyy HH:mm:ss zzz", CultureInfo.InvariantCulture);
@@ -139,7 +144,7 @@ internal sealed class MailService(
             _in.AddRange(buffer[..n]);
             for (int end = _in.IndexOf((byte)'\n'); end >= 0 && _fd >= 0; end = _in.IndexOf((byte)'\n'))
             {
-                // "250-…" has more lines behind it.
+                // A reply line such as "250-…" is followed by more lines.
                 bool last = end < 4 || _in[3] != '-';
                 byte first = _in[0];
                 _in.RemoveRange(0, end + 1);

@@ -74,7 +74,7 @@ internal sealed class MailersParser(ParseContext context, string name)
         }
     }
 
-    /// <summary>An email-alert line: what the section has with it.</summary>
+    /// <summary>Parses an email-alert line, and returns the section's settings with it applied.</summary>
     public static EmailAlertConfig? Alert(ParseContext context, EmailAlertConfig? before)
     {
         string what = context[1];

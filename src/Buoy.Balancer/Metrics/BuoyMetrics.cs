@@ -7,8 +7,8 @@ using Buoy.Metrics;
 namespace Buoy.Balancer.Metrics;
 
 /// <summary>
-/// The metrics that the original does not have. A new one is one entry here: name, kind, help and where its value is
-/// read. Control thread only.
+/// The metrics that HAProxy does not have. To add one, add an entry with its name, kind, help text and value function.
+/// Control thread only.
 /// </summary>
 internal sealed class BuoyMetrics(ControlPlane plane) : IMetricSource
 {
@@ -46,7 +46,10 @@ internal sealed class BuoyMetrics(ControlPlane plane) : IMetricSource
         plane.Extensions.ForEach(extension => (extension as IMetricSource)?.Write(to));
     }
 
-    /// <summary>proc_pid_statm(5), which a chroot hides from the runtime.</summary>
+    /// <summary>
+    /// Reads the resident pages from proc_pid_statm(5) directly, because a chroot hides that file from the .NET
+    /// runtime.
+    /// </summary>
     private static double ResidentPages()
     {
         if (ProcSelf.Read("statm")?.Split(' ') is [_, var resident, ..])

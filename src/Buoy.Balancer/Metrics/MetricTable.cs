@@ -1,14 +1,15 @@
 namespace Buoy.Balancer.Metrics;
 
 /// <summary>
-/// The metrics of the original's Prometheus exporter (2.6), one per line: name without "haproxy_" and its scope, c for
-/// counter or g for gauge, source, help. The source of a process metric is a name of <c>show info</c>; of the others a
-/// column of the statistics, with a sign before it: ^ = HTTP mode only, / = milliseconds that are told in seconds,
-/// ? = only for servers with checks, ! = not a plain column.
+/// The metrics of HAProxy's Prometheus exporter (2.6), one per line. The fields are the name without "haproxy_" and its
+/// scope, c for counter or g for gauge, the source, and the help text. The source of a process metric is a field of
+/// <c>show info</c>. For the others it is a column of the statistics, with optional prefixes: ^ means HTTP mode only, /
+/// means milliseconds that are exported as seconds, ? means only for servers with checks, and ! means that it is not a
+/// plain column.
 /// </summary>
 internal static class MetricTable
 {
-    /// <summary>Scope process.</summary>
+    /// <summary>The metrics of the scope "process".</summary>
     public const string Process =
         """
         nbthread|g|Nbthread|Threads that serve traffic
@@ -75,7 +76,7 @@ internal static class MetricTable
         total_warnings|c|TotalWarnings|Warnings that the process has printed
         """;
 
-    /// <summary>The metrics of frontends, backends and servers; which of them a scope has is told below.</summary>
+    /// <summary>The metrics of frontends, backends and servers. The lists below select those of each scope.</summary>
     public const string Proxies =
         """
         current_sessions|g|scur|Sessions open now
@@ -156,7 +157,7 @@ internal static class MetricTable
         agent_duration_seconds|g|?/agent_duration|Time that the latest agent check took
         """;
 
-    /// <summary>Scope frontend: names in the order in which they are told.</summary>
+    /// <summary>The metric names of the scope "frontend", in output order.</summary>
     public const string Frontend =
         """
         current_sessions max_sessions limit_sessions sessions_total bytes_in_total bytes_out_total
@@ -168,7 +169,9 @@ internal static class MetricTable
         failed_header_rewriting_total http_cache_lookups_total http_cache_hits_total internal_errors_total
         """;
 
-    /// <summary>Scope listener: the binds of frontends with <c>option socket-stats</c>.</summary>
+    /// <summary>
+    /// The metric names of the scope "listener", for the binds of frontends with <c>option socket-stats</c>.
+    /// </summary>
     public const string Listener =
         """
         current_sessions max_sessions limit_sessions sessions_total bytes_in_total bytes_out_total
@@ -177,7 +180,7 @@ internal static class MetricTable
         denied_sessions_total failed_header_rewriting_total internal_errors_total
         """;
 
-    /// <summary>Scope backend.</summary>
+    /// <summary>The metric names of the scope "backend".</summary>
     public const string Backend =
         """
         current_queue max_queue current_sessions max_sessions limit_sessions sessions_total bytes_in_total
@@ -194,7 +197,7 @@ internal static class MetricTable
         agg_server_check_status agg_check_status
         """;
 
-    /// <summary>Scope server.</summary>
+    /// <summary>The metric names of the scope "server".</summary>
     public const string Server =
         """
         current_queue max_queue current_sessions max_sessions limit_sessions sessions_total bytes_in_total

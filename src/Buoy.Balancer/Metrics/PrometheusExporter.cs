@@ -45,7 +45,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             t => t.Used),
     ];
 
-    /// <summary>A metric of the table, and how its value is found.</summary>
+    /// <summary>One metric of <see cref="MetricTable"/>, with the source of its value.</summary>
     private sealed class Exported
     {
         public Exported(string scope, string[] row, string? module = null)
@@ -69,7 +69,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
         public Metric Metric { get; }
 
-        /// <summary>Of one of the <c>extra-counters</c>; null for any other metric.</summary>
+        /// <summary>The module of a metric of <c>extra-counters</c>, or null for any other metric.</summary>
         public string? Module { get; }
 
         public string Source { get; }
@@ -79,13 +79,13 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         public bool Seconds { get; }
     }
 
-    /// <summary>The rows of one kind of object, as they become samples.</summary>
+    /// <summary>Turns the statistics rows of one scope, such as all servers, into samples.</summary>
     private sealed class Section
     {
         private static readonly int AgentStatus = StatFields.Position["agent_status"];
         private readonly List<(Exported Metric, int Field, string[] States, ScrapeTable.Column Column)> _columns = [];
 
-        /// <param name="statuses">The states of its metric "status".</param>
+        /// <param name="statuses">The values of the "state" label of the scope's "status" metric.</param>
         public Section(Exported[] metrics, string[] statuses, ScrapeQuery query)
         {
             foreach (var m in metrics.Where(m => query.Wants(m.Metric.Name)))
@@ -154,7 +154,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         private void AddColumn(Exported m, string field, string[] variants) => _columns.Add(
             (m, StatFields.Position.GetValueOrDefault(field, -1), variants, Table.AddColumn(m.Metric, variants)));
 
-        /// <summary>Is there a line of the metric for this row?</summary>
+        /// <summary>Returns true if the metric has a sample for this row.</summary>
         private static bool Concerns(Exported m, StatRow r) => m switch
         {
             { Sign: '^' } or { Source: "code" } => r.Proxy.Mode == ProxyMode.Http,
@@ -173,8 +173,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
     }
 
     /// <summary>
-    /// The response, with the values of this moment. Any thread may read its parts, each of which is valid until the
-    /// next one is asked for.
+    /// Builds the response from the current values. Any thread may enumerate its parts. Each part is valid until the
+    /// next one is requested.
     /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> Respond(LocalRequest request)
     {
@@ -280,11 +280,11 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         }
     }
 
-    /// <summary>A table's rows: name, kind, source, help.</summary>
+    /// <summary>Splits a table of <see cref="MetricTable"/> into rows of name, kind, source and help text.</summary>
     private static IEnumerable<string[]> Rows(string table) =>
         table.Split('\n').Select(line => line.Split('|', 4));
 
-    /// <param name="modules">Their columns of the statistics are the scope's <c>extra-counters</c>.</param>
+    /// <param name="modules">The modules whose statistics columns are the scope's <c>extra-counters</c>.</param>
     private static Exported[] Named(string scope, string names, params string[] modules) =>
     [
         .. names.Split((char[])[' ', '\n'], StringSplitOptions.RemoveEmptyEntries)
@@ -311,7 +311,9 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         }
     }
 
-    /// <summary>The last check's status; a check under way shows the one before with "* " ahead.</summary>
+    /// <summary>
+    /// Returns the status of the last finished check. While a check is running, the column has it with the prefix "* ".
+    /// </summary>
     private static string? LastResult(string? status) => status?.TrimStart('*', ' ');
 
     private static string StateOf(StatRow r)

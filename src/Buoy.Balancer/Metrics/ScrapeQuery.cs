@@ -16,8 +16,8 @@ internal enum ScrapeScopes
 }
 
 /// <summary>
-/// What the query of a scrape selects, with HAProxy's parameters: <c>scope=</c>, <c>metrics=</c>, <c>no-maint</c> and
-/// <c>extra-counters</c>. Like HAProxy, it skips other parameters.
+/// The selection that a scrape's query string makes with HAProxy's parameters <c>scope=</c>, <c>metrics=</c>,
+/// <c>no-maint</c> and <c>extra-counters</c>. As in HAProxy, other parameters are ignored.
 /// </summary>
 internal sealed class ScrapeQuery
 {
@@ -32,7 +32,7 @@ internal sealed class ScrapeQuery
 
     public bool HasExtraCounters { get; private set; }
 
-    /// <summary>Null: a parameter lacks its value, or names an unknown scope.</summary>
+    /// <summary>Returns null if a parameter lacks its value or names an unknown scope.</summary>
     public static ScrapeQuery? Parse(string target)
     {
         var query = new ScrapeQuery();
@@ -76,7 +76,7 @@ internal sealed class ScrapeQuery
         _wantsOnlyNamed |= isWanted;
     }
 
-    /// <summary>Scopes add up, and an empty one takes back those before it.</summary>
+    /// <summary>Adds a scope to the selection. An empty name clears the scopes selected so far.</summary>
     private bool TakeScope(string name)
     {
         ScrapeScopes? scope = name switch

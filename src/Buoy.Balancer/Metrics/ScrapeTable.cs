@@ -6,8 +6,9 @@ using Buoy.Metrics;
 namespace Buoy.Balancer.Metrics;
 
 /// <summary>
-/// The values that one kind of object had at a scrape: a row for each object, and columns for each metric. Their text
-/// repeats names and labels and is some thirty times as large, so it is made only as fast as the client takes it.
+/// The values of one kind of object at the time of a scrape, with a row for each object and columns for each metric.
+/// The response text repeats names and labels and is about thirty times as large, so it is generated only as fast as
+/// the client reads it.
 /// </summary>
 internal sealed class ScrapeTable
 {
@@ -16,7 +17,10 @@ internal sealed class ScrapeTable
     private readonly List<byte[]> _labels = [];
     private readonly List<Column> _columns = [];
 
-    /// <summary>It must get a value or a gap for each row and each of its variants, in that order.</summary>
+    /// <summary>
+    /// The values of one metric. For each row in turn, the caller must add one value per variant, or call
+    /// <see cref="SkipRow"/>.
+    /// </summary>
     internal sealed class Column(ScrapeTable table, Metric metric, string[] variants)
     {
         private readonly byte[] _name = ByteText.Bytes(metric.Name);
@@ -29,7 +33,7 @@ internal sealed class ScrapeTable
 
         public Metric Metric => metric;
 
-        /// <summary>Of the text of its samples.</summary>
+        /// <summary>The length in bytes of the text of this column's samples.</summary>
         public long Length { get; private set; }
 
         public void Add(ReadOnlySpan<char> value)
@@ -43,7 +47,7 @@ internal sealed class ScrapeTable
 
         public void SkipRow() => _values.Write([LineEnd]);
 
-        /// <summary>Writes the row whose values begin at that offset, and gives the offset of the next.</summary>
+        /// <summary>Writes the row whose values begin at that offset, and returns the offset of the next row.</summary>
         public int WriteRow(ArrayBufferWriter<byte> to, byte[] labels, int offset)
         {
             var values = _values.WrittenSpan;
@@ -69,7 +73,7 @@ internal sealed class ScrapeTable
         }
     }
 
-    /// <summary>Of its whole text.</summary>
+    /// <summary>The length in bytes of the table's whole text.</summary>
     public long Length => Metrics.Sum(static m => MetricText.Header(m.Key).Length + m.Sum(static c => c.Length));
 
     private IEnumerable<IGrouping<Metric, Column>> Metrics =>
@@ -82,10 +86,10 @@ internal sealed class ScrapeTable
         return _columns[^1];
     }
 
-    /// <param name="labels">Those that all samples of the row have, from the opening brace on.</param>
+    /// <param name="labels">The labels that all samples of the row share, starting with the opening brace.</param>
     public void AddRow(string labels) => _labels.Add(ByteText.Bytes(labels));
 
-    /// <summary>Its text. Each part is valid until the next one is asked for.</summary>
+    /// <summary>Generates the table's text in parts. Each part is valid until the next one is requested.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Parts()
     {
         var part = new ArrayBufferWriter<byte>();

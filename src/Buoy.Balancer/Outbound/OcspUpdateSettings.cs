@@ -2,15 +2,15 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Outbound;
 
-/// <summary>The global settings <c>ocsp-update.…</c>, out of the lines that were kept by keyword.</summary>
+/// <summary>The global <c>ocsp-update.…</c> settings, read from the global lines that were stored by keyword.</summary>
 internal sealed class OcspUpdateSettings(IReadOnlyDictionary<string, string> kept)
 {
     public bool IsDisabled { get; } = kept.GetValueOrDefault("ocsp-update.disable") == "on";
 
-    /// <summary>It holds for certificates whose lines say nothing.</summary>
+    /// <summary>True if updates are on for certificates that have no <c>ocsp-update</c> setting of their own.</summary>
     public bool IsUsual { get; } = kept.GetValueOrDefault("ocsp-update.mode") == "on";
 
-    /// <summary>Seconds between two questions about a certificate.</summary>
+    /// <summary>A bound on the interval between two OCSP requests for a certificate, in seconds.</summary>
     public int MinDelay => Seconds("mindelay", 300);
 
     /// <inheritdoc cref="MinDelay"/>
@@ -29,7 +29,7 @@ internal sealed class OcspUpdateSettings(IReadOnlyDictionary<string, string> kep
         }
     }
 
-    /// <summary>Null where it is not <c>host[:port]</c>.</summary>
+    /// <summary>Returns the URL of an HTTP proxy, or null if the address is not <c>host[:port]</c>.</summary>
     public static Uri? ProxyAt(string address)
     {
         if (!address.Contains('/') && Uri.TryCreate($"http://{address}", UriKind.Absolute, out var url))
@@ -40,10 +40,15 @@ internal sealed class OcspUpdateSettings(IReadOnlyDictionary<string, string> kep
         return null;
     }
 
-    /// <summary>A status is renewed with half of its time left, so that there is room for failures.</summary>
+    /// <summary>
+    /// Returns the delay until the next update. An OCSP response is renewed after half of its remaining validity, which
+    /// leaves time for retries.
+    /// </summary>
     public TimeSpan Delay(TimeSpan left) => TimeSpan.FromSeconds(Math.Clamp(left.TotalSeconds / 2, MinDelay, MaxDelay));
 
-    /// <summary>After so many failures in a row: a minute at first, and twice as long each time.</summary>
+    /// <summary>
+    /// Returns the delay after that many consecutive failures: a minute at first, doubled with each failure.
+    /// </summary>
     public TimeSpan Retry(int failures) =>
         TimeSpan.FromSeconds(Math.Min(MaxDelay, Math.Min(60, MinDelay) * Math.Pow(2, failures - 1)));
 

@@ -4,8 +4,8 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Outbound;
 
-/// <summary>How it stands with one certificate's status.</summary>
-/// <param name="query">Null where nobody can be asked.</param>
+/// <summary>The state of the OCSP updates of one certificate.</summary>
+/// <param name="query">The OCSP request, or null if none can be made for this certificate.</param>
 internal sealed class OcspUpdateState(string path, TlsCertificate certificate, OcspRequest? query)
 {
     public string Path => path;
@@ -17,18 +17,20 @@ internal sealed class OcspUpdateState(string path, TlsCertificate certificate, O
     public int Failures { get; set; }
     public int FailuresInARow { get; set; }
 
-    /// <summary>The numbers and texts are the original's.</summary>
+    /// <summary>The result of the last update, with HAProxy's codes and texts.</summary>
     public (int Code, string Text) Result { get; set; } = (0, "Unknown");
 }
 
 /// <summary>
-/// <c>ocsp-update</c>: asks issuers for the status of their certificates, on the control thread. After a failure
-/// clients get the status that there is, until it expires.
+/// Implements <c>ocsp-update</c>: fetches OCSP responses for certificates, on the control thread. After a failure,
+/// clients get the previous response until it expires.
 /// </summary>
-/// <param name="log">Gets a line for each answer.</param>
+/// <param name="log">Receives a log line for each update.</param>
 internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, Action<string> log)
 {
-    /// <summary>One responder that is silent must not hold up the others.</summary>
+    /// <summary>
+    /// The number of concurrent requests, so that one unresponsive OCSP responder does not block the others.
+    /// </summary>
     private const int AtOnce = 8;
 
     private readonly OcspUpdateSettings _settings = new(config.Global.Kept);
@@ -37,11 +39,11 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
     private readonly HashSet<OcspUpdateState> _open = [];
     private Queue<OcspUpdateState> _due = [];
 
-    /// <summary>Does any line ask for it?</summary>
+    /// <summary>True if the configuration enables updates.</summary>
     public bool IsOn => !_settings.IsDisabled && (_settings.IsUsual || _store.UpdatesStatus.ContainsValue(true))
         && _store.Certificates.Count > 0;
 
-    /// <summary>The certificates that are looked after, as the store has them now.</summary>
+    /// <summary>The certificates currently in the store whose OCSP responses are updated.</summary>
     public IEnumerable<OcspUpdateState> All
     {
         get
@@ -57,7 +59,7 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
         }
     }
 
-    /// <summary>Asks for what is due; to be called again and again.</summary>
+    /// <summary>Starts the updates that are due. Must be called periodically.</summary>
     public void Poll()
     {
         if (_due.Count > 0 || !IsOn)
@@ -75,7 +77,9 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
         AskDue();
     }
 
-    /// <summary>Asks now for a certificate of the store; else why not.</summary>
+    /// <summary>
+    /// Starts an update for a certificate of the store at once. Returns the reason if it cannot, or null.
+    /// </summary>
     public string? Update(string path)
     {
         if (_settings.IsDisabled)
@@ -91,7 +95,9 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
         return problem;
     }
 
-    /// <summary>A certificate that took another's place begins anew.</summary>
+    /// <summary>
+    /// Returns the update state of a certificate. A certificate that replaced another starts with a new state.
+    /// </summary>
     private OcspUpdateState Of(string path)
     {
         var certificate = _store.Certificates[path];
@@ -127,7 +133,9 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
         }
     }
 
-    /// <summary>A short one is a GET, which the issuer's caches can answer (RFC 5019, 5).</summary>
+    /// <summary>
+    /// Builds the HTTP request. A short one uses GET, so that the issuer's caches can answer it (RFC 5019, 5).
+    /// </summary>
     private static HttpRequestMessage Request(OcspRequest query)
     {
         byte[] der = query.Write();

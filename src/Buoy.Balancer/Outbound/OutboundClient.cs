@@ -23,7 +23,9 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
     private IReadOnlyList<byte[]>? _authorities;
     private bool _disposed;
 
-    /// <summary>Reads the trusted CAs, which a chroot hides: the system's, unless a file is named.</summary>
+    /// <summary>
+    /// Loads the trusted CAs before a chroot hides them. They are the system's, unless a CA file is configured.
+    /// </summary>
     public void Prepare()
     {
         if (_authorities is not null)
@@ -35,7 +37,7 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
         _authorities = Verifies ? state.Config.Certificates.Authorities(file) : [];
         if (state.Config.Global.Chroot is not null && state.Config.Certificates.Certificates.Count > 0)
         {
-            // The runtime looks up the user's home directory for its first chain, which may need /etc/passwd.
+            // Building the first chain makes .NET look up the user's home directory, which may need /etc/passwd.
             using var any = X509CertificateLoader.LoadCertificate(
                 state.Config.Certificates.Certificates.Values.First().Facts.Der);
             using var chain = new X509Chain { ChainPolicy = Trust([]) };
@@ -43,7 +45,9 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
         }
     }
 
-    /// <summary>The client that goes through <paramref name="proxy"/>; null = straight to the host.</summary>
+    /// <summary>
+    /// Returns the HTTP client that uses <paramref name="proxy"/>, or that connects directly if it is null.
+    /// </summary>
     public HttpClient Through(Uri? proxy)
     {
         Prepare();
@@ -72,7 +76,7 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
     public void Run<T>(Func<Task<T>> work, Action<Task<T>> done) =>
         Task.Run(work).ContinueWith(task => Post(() => done(task)), TaskScheduler.Default);
 
-    /// <summary>From the thread pool: runs <paramref name="action"/> on the control thread.</summary>
+    /// <summary>Runs <paramref name="action"/> on the control thread. Called from the thread pool.</summary>
     public Task OnControlThread(Action action)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -114,7 +118,10 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
 
     private bool Verifies => Setting("ssl.verify") != "none";
 
-    /// <summary>A request may end after the loop has closed its descriptors.</summary>
+    /// <summary>
+    /// Posts to the event loop unless this object is disposed, because a request may finish after the loop has closed
+    /// its descriptors.
+    /// </summary>
     private void Post(Action action)
     {
         lock (_posting)
@@ -141,7 +148,7 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
             }
             catch (CryptographicException)
             {
-                // One damaged file in the system's directory must not take the others' trust away.
+                // One damaged file in the system's CA directory must not prevent the others from being trusted.
             }
         }
 
@@ -164,7 +171,10 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
         }
     }
 
-    /// <summary>A resolvers section works in a chroot too; the system's library needs its files.</summary>
+    /// <summary>
+    /// Resolves a host name. A resolvers section is preferred, because it also works in a chroot, where libc cannot
+    /// read its files.
+    /// </summary>
     private async Task<IPAddress[]> Resolve(string host, CancellationToken cancel)
     {
         string section = Setting("resolvers.id") ?? "default";

@@ -3,8 +3,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Peers;
 
 /// <summary>
-/// Names of servers that go over a connection between peers in full once, then by a number: total length, number, and
-/// where it is new the name behind its length.
+/// The dictionary of server names on a connection between peers. A name is sent in full once, and afterwards by its
+/// number. An entry consists of the total length, the number and, for a new name, its length and text.
 /// </summary>
 internal sealed class PeerDictionary
 {

@@ -1,7 +1,8 @@
 namespace Buoy.Balancer.Peers;
 
 /// <summary>
-/// Integers of the peers protocol (peers-v2.0.txt, I): below 240 one byte, else four bits and groups of seven.
+/// The integer encoding of the peers protocol (peers-v2.0.txt, I). A value below 240 takes one byte. A larger one has
+/// four bits in the first byte and seven in each following byte.
 /// </summary>
 internal static class PeerNumbers
 {
@@ -27,7 +28,7 @@ internal static class PeerNumbers
         into.Add((byte)v);
     }
 
-    /// <summary>False where the number is not all there, or longer than any.</summary>
+    /// <summary>Returns false if the number is incomplete or too long.</summary>
     public static bool Read(ref ReadOnlySpan<byte> from, out long value)
     {
         value = 0;

@@ -9,9 +9,9 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Peers;
 
 /// <summary>
-/// Peers sections at work, on the control thread: listens, connects to the others, and tells them what changes in the
-/// tables they share (configuration manual 3.5). Of two connections between the same two peers the one stays that the
-/// peer with the lower name has made.
+/// Runs the peers sections on the control thread. It listens, connects to the other peers, and sends them the changes
+/// of the shared tables (configuration manual 3.5). If two peers connect to each other at once, the connection opened
+/// by the peer with the lower name is kept.
 /// </summary>
 internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sections, StickTableSet tables)
     : IDisposable
@@ -21,23 +21,26 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     private const long HeartbeatAfter = 3000;
     private const long SilenceLimit = 5000;
 
-    /// <summary>After that long (ms) without a peer that knows all, what is known here is all there is.</summary>
+    /// <summary>
+    /// If no peer has sent a full resync within this time (ms), the local tables count as synchronized.
+    /// </summary>
     private const long LearnLimit = 5000;
 
     /// <summary>
-    /// Changes are collected that long (ms), so that a busy entry is told once, not with each request.
+    /// Changes are collected for this long (ms), so that a busy entry is sent once and not for each request.
     /// </summary>
     private const long Collect = 10;
 
     /// <summary>
-    /// Bytes that may wait for a peer; beyond it the connection ends, and the next one sends what is missing.
+    /// The maximum number of bytes queued for a peer. Beyond it the connection is closed, and the next connection sends
+    /// what is missing.
     /// </summary>
     private const int MaxWaiting = 64 << 20;
 
     private readonly List<Section> _sections = [];
     private readonly List<byte> _received = [];
 
-    /// <summary>A section at work.</summary>
+    /// <summary>The runtime state of a peers section.</summary>
     public sealed class Section(PeersConfig config, List<(StickTable Table, string Name)> tables)
     {
         public PeersConfig Config => config;
@@ -55,13 +58,18 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         /// <summary>Counts the times that changes were sent.</summary>
         internal long Round { get; set; }
 
-        /// <summary>Open connections that others made. After quick reloads, several come from predecessors.</summary>
+        /// <summary>
+        /// The open connections that were accepted. After quick reloads, several come from earlier processes.
+        /// </summary>
         internal List<Link> Accepted { get; } = [];
 
-        /// <summary>The process is stopping, and still learns what it must hand on.</summary>
+        /// <summary>
+        /// True while this process is stopping but still receives its predecessor's tables, which it must pass to its
+        /// successor.
+        /// </summary>
         internal bool AwaitsPredecessor { get; set; }
 
-        /// <summary>Some peer has told what it knew, or none was there.</summary>
+        /// <summary>True once a peer has sent a full resync, or none did in time.</summary>
         internal bool Synchronized { get; set; }
 
         internal long Began { get; } = EventLoop.Now;
@@ -79,7 +87,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         internal Dictionary<StickTable, long> Acknowledged { get; } = [];
     }
 
-    /// <summary>A connection, from its first byte on.</summary>
+    /// <summary>A connection to a peer, including its handshake.</summary>
     internal sealed class Link(Section section, LinkStream stream, Peer? peer, bool ours)
     {
         public Section Section => section;
@@ -88,7 +96,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
         public Peer? Peer { get; set; } = peer;
 
-        /// <summary>We made it.</summary>
+        /// <summary>True if this process opened the connection.</summary>
         public bool Ours => ours;
 
         public PeerSession? Session { get; set; }
@@ -103,16 +111,16 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
         public bool Closed { get; set; }
 
-        /// <summary>It ends once everything is sent.</summary>
+        /// <summary>True if the connection is to be closed once everything is sent.</summary>
         public bool Last { get; set; }
     }
 
     public IReadOnlyList<Section> Sections => _sections;
 
-    /// <summary>Peers that have greeted each other.</summary>
+    /// <summary>The number of peers with a completed handshake.</summary>
     public int Connected => _sections.Sum(s => s.Peers.Count(p => p.Link?.Session is not null));
 
-    /// <summary>Binds the listeners. What failed, in the original's words.</summary>
+    /// <summary>Binds the listeners. Yields an error message in HAProxy's wording for each that fails.</summary>
     public IEnumerable<string> Open()
     {
         foreach (var config in sections.Where(p => !p.Disabled))
@@ -134,7 +142,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         }
     }
 
-    /// <summary>On the control thread: begins to accept and to connect.</summary>
+    /// <summary>Starts accepting and connecting. Called on the control thread.</summary>
     public void Start()
     {
         foreach (var section in _sections)
@@ -154,7 +162,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     }
 
     /// <summary>
-    /// The process ends softly: its successor, which listens on the same address by now, learns all that is known here.
+    /// Sends all table entries to the new process, which already listens on the same address. Called at a soft stop.
     /// </summary>
     public void TeachSuccessor()
     {
@@ -192,7 +200,10 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         }
     }
 
-    /// <summary>An idle process would otherwise exit before its successor has the tables.</summary>
+    /// <summary>
+    /// Calls <paramref name="done"/> once the new process has the tables. An idle process would otherwise exit before
+    /// that.
+    /// </summary>
     public void WhenTaught(Action done)
     {
         if (_sections.Exists(static s => s.AwaitsPredecessor || s.Peers.Exists(p => p.Config.Name == s.Config.Local
@@ -216,7 +227,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         }
     }
 
-    /// <summary>An entry changed on some thread, under its stripe's lock.</summary>
+    /// <summary>Queues a changed entry. Called on any thread, under the lock of the entry's stripe.</summary>
     private void Note(Section section, StickTable table, StickEntry e)
     {
         section.Changes.Enqueue((table, e));
@@ -242,7 +253,8 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             }
         };
 
-        // Shards may add as fast as this takes. What they add from now on schedules another call.
+        // The count is read once, because shards may add changes as fast as this loop removes them. Later changes
+        // schedule another call.
         for (int i = section.Changes.Count; i > 0 && section.Changes.TryDequeue(out change); i--)
         {
             StickTable.TakeChange(change.Entry, push);
@@ -251,7 +263,9 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         links.ForEach(l => Flush(l!));
     }
 
-    /// <summary>Once a second: connects, beats, and gives up who is silent.</summary>
+    /// <summary>
+    /// Runs once a second. Connects to peers, sends heartbeats, and closes connections that have been silent too long.
+    /// </summary>
     private void Tick(Section section)
     {
         loop.Schedule(Reconnect, () => Tick(section));
@@ -274,7 +288,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             }
             else if (!section.Synchronized && link.Session is { Asked: false } partial)
             {
-                // That peer was reloaded at the same time, and has heard from its predecessor by now.
+                // That peer was reloaded at the same time, and has received its predecessor's tables by now.
                 partial.AskForAll();
                 Flush(link);
             }
@@ -327,7 +341,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
             if (link.Stream.HasEnded)
             {
-                // A last response, or the alert, tells the peer why.
+                // Send any last response or TLS alert, so that the peer learns the reason.
                 Flush(link);
                 End(link);
             }
@@ -352,7 +366,9 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         }
     }
 
-    /// <summary>The handshake; false where the connection ends with what is said.</summary>
+    /// <summary>
+    /// Processes bytes of the handshake. Returns false if the connection must be closed after the pending output.
+    /// </summary>
     private bool Greet(Link link, ReadOnlySpan<byte> bytes)
     {
         const int Lines = 3;
@@ -412,7 +428,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             return "504";
         }
 
-        // Both have called each other: one call is enough.
+        // If both peers have connected to each other, only one connection is kept.
         bool theirs = name == section.Config.Local || string.CompareOrdinal(name, section.Config.Local) < 0;
         if (link.Peer.Link is { Ours: true } && !theirs)
         {
@@ -440,7 +456,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         };
         if (self && link.Ours)
         {
-            // To our successor.
+            // This connection goes to the new process of a reload.
             session.TeachAll(now, finish: true);
         }
         else if (!self)

@@ -5,12 +5,12 @@ using Buoy.Balancer.StickTables;
 namespace Buoy.Balancer.Peers;
 
 /// <summary>
-/// One connection between peers, behind the handshake, without its socket (peers-v2.0.txt, IV): bytes in, bytes out.
-/// Pure but for the tables it reads and fills.
+/// The peers protocol of one connection after the handshake (peers-v2.0.txt, IV). It has no socket: it consumes and
+/// produces bytes, and its only side effects are on the stick tables.
 /// </summary>
 internal sealed class PeerSession
 {
-    /// <summary>While so many bytes wait to be sent, a resync adds none.</summary>
+    /// <summary>A resync pauses while this many bytes are waiting to be sent.</summary>
     public const int SliceBytes = 64 << 10;
 
     private const byte Control = 0;
@@ -18,7 +18,7 @@ internal sealed class PeerSession
     private const byte Updates = 10;
     private const int WithLength = 128;
 
-    /// <summary>No entry's update comes near it.</summary>
+    /// <summary>The maximum size of a message. No update of an entry comes near it.</summary>
     private const int MaxMessage = 65536;
 
     /// <summary>Types of control messages.</summary>
@@ -40,8 +40,8 @@ internal sealed class PeerSession
     private PeerTable? _current;
     private PeerTable? _announced;
 
-    /// <param name="tables">What both sides share.</param>
-    /// <param name="complete">Does this side know all that the others do?</param>
+    /// <param name="tables">The tables that both peers share.</param>
+    /// <param name="complete">Returns true if this side is synchronized with the other peers.</param>
     public PeerSession(IEnumerable<(StickTable Table, string Name)> tables, Func<bool> complete)
     {
         _complete = complete;
@@ -53,28 +53,28 @@ internal sealed class PeerSession
 
     public PeerMerge Merge { get; init; }
 
-    /// <summary>The keys that the other side is sent; 0 = all.</summary>
+    /// <summary>The shard whose keys are sent to the other side, or 0 for all keys.</summary>
     public int Shard { get; init; }
 
     /// <summary>
-    /// The last round of changes that the other side has acknowledged. It outlives the connection: sent again, those
-    /// entries would overwrite what the other side has changed since.
+    /// For each table, the last round of changes that the other side has acknowledged. It outlives the connection,
+    /// because sending those entries again would overwrite what the other side has changed since.
     /// </summary>
     public Dictionary<StickTable, long> Acknowledged { get; init; } = [];
 
     /// <summary>Bytes to be sent.</summary>
     public List<byte> Out { get; } = [];
 
-    /// <summary>The other side has told all it knows, and it knew all.</summary>
+    /// <summary>True once the other side has finished a full resync, and not only a partial one.</summary>
     public bool Taught { get; private set; }
 
     /// <summary>The other side has received all entries.</summary>
     public bool Confirmed { get; private set; }
 
-    /// <summary>It was asked for all that it knows, and has not answered.</summary>
+    /// <summary>True while a resync request to the other side is unanswered.</summary>
     public bool Asked { get; private set; }
 
-    /// <summary>Asks for everything that the other side knows.</summary>
+    /// <summary>Requests a full resync from the other side.</summary>
     public void AskForAll()
     {
         Asked = true;
@@ -86,8 +86,8 @@ internal sealed class PeerSession
     private void SendControl(PeerControlType word) => Out.AddRange([Control, (byte)word]);
 
     /// <summary>
-    /// Tells all entries; <paramref name="finish"/>: and that these were all. "Partial" warns that others may know
-    /// more. Only the first slice is written now.
+    /// Starts sending all entries. Only the first slice is written now. With <paramref name="finish"/>, they are
+    /// followed by "resync finished", or by "resync partial" if other peers may have more.
     /// </summary>
     public void TeachAll(long now, bool finish, bool own = false)
     {
@@ -96,7 +96,7 @@ internal sealed class PeerSession
         TeachMore(now);
     }
 
-    /// <summary>Entries are left for <see cref="TeachMore"/>.</summary>
+    /// <summary>True while entries remain to be sent by <see cref="TeachMore"/>.</summary>
     public bool IsTeaching => _lesson is not null;
 
     /// <summary>Writes the next slice of entries.</summary>
@@ -125,7 +125,7 @@ internal sealed class PeerSession
         }
     }
 
-    /// <summary>All changes up to this round were pushed.</summary>
+    /// <summary>Records that all changes up to this round have been pushed.</summary>
     public void EndRound(long round)
     {
         foreach (var table in _tables)
@@ -146,7 +146,7 @@ internal sealed class PeerSession
         {
             var table = _tables[(int)id - 1];
 
-            // Numbers wrap around, and one that this connection has not sent says nothing.
+            // Update numbers wrap around. An acknowledgement of a number that this connection has not sent is ignored.
             while (table.OpenRounds is [var first, ..] && update - first.Update <= table.Sent - first.Update)
             {
                 Acknowledged[table.Table] = first.Round;
@@ -155,7 +155,7 @@ internal sealed class PeerSession
         }
     }
 
-    /// <summary>Tells one entry that changed.</summary>
+    /// <summary>Writes an update message for one entry.</summary>
     public void Push(StickTable table, StickEntry e, long now, bool timed = false)
     {
         foreach (var t in _tables)
@@ -204,7 +204,7 @@ internal sealed class PeerSession
         Out.AddRange(content);
     }
 
-    /// <summary>Takes bytes that came; false where the connection must end.</summary>
+    /// <summary>Processes received bytes. Returns false if the connection must be closed.</summary>
     public bool Take(ReadOnlySpan<byte> bytes, long now)
     {
         _in.AddRange(bytes);
@@ -298,7 +298,7 @@ internal sealed class PeerSession
         string name = ByteText.Of(message[..(int)length]);
         var table = _tables.Find(t => t.Name == name);
 
-        // A table that we do not have, or have with other keys, is not learned.
+        // Updates are ignored for a table that does not exist here or has another key type.
         _current = table is not null && table.ReadDefinition(message[(int)length..]) ? table : null;
         _theirs[id] = _current;
         _currentId = id;

@@ -5,13 +5,13 @@ using Buoy.Balancer.StickTables;
 namespace Buoy.Balancer.Peers;
 
 /// <summary>
-/// A table as one connection between peers sees it: how we announce it and write its entries, and how the other side
-/// does. The protocol's document ends at version 2.0; what 2.1 adds (expiry, periods, arrays, names of servers in a
-/// dictionary) is as the original sends it.
+/// A stick table as one connection between peers sees it. It writes the local definition and entries, and reads those
+/// of the other side. The protocol is documented only up to version 2.0. The additions of 2.1 (expiry, periods, arrays,
+/// the dictionary of server names) follow what HAProxy sends.
 /// </summary>
 internal sealed class PeerTable(StickTable table, string name, int id)
 {
-    /// <summary>Names of servers that one side remembers of the other.</summary>
+    /// <summary>The number of server names in each side's dictionary.</summary>
     public const int DictionarySize = 128;
 
     private readonly List<StickStore> _theirs = [];
@@ -22,16 +22,16 @@ internal sealed class PeerTable(StickTable table, string name, int id)
     /// <summary>Its name on the wire.</summary>
     public string Name => name;
 
-    /// <summary>Number of our last update.</summary>
+    /// <summary>The number of the last update that was sent.</summary>
     public uint Sent { get; set; }
 
     /// <summary>The oldest and the newest round that are not acknowledged, with the update that ended each.</summary>
     public List<(long Round, uint Update)> OpenRounds { get; } = [];
 
-    /// <summary>Number of their last update.</summary>
+    /// <summary>The number of the last update that was received.</summary>
     public uint Received { get; set; }
 
-    /// <summary>The content of a table definition message.</summary>
+    /// <summary>Writes the content of a table definition message.</summary>
     public void WriteDefinition(List<byte> into)
     {
         PeerNumbers.Write(into, id);
@@ -74,7 +74,8 @@ internal sealed class PeerTable(StickTable table, string name, int id)
     };
 
     /// <summary>
-    /// Reads their definition behind its name; false where it is not of this table's keys, or cannot be read.
+    /// Reads the part of the peer's table definition after the name. Returns false if it is malformed or its keys do
+    /// not match this table's.
     /// </summary>
     public bool ReadDefinition(ReadOnlySpan<byte> from)
     {
@@ -87,7 +88,7 @@ internal sealed class PeerTable(StickTable table, string name, int id)
             return false;
         }
 
-        _ = PeerNumbers.Read(ref from, out _); // expire: each side keeps its own
+        _ = PeerNumbers.Read(ref from, out _); // The expiry is skipped, because each side keeps its own.
         for (int i = 0; i < StickDataTypes.Count; i++)
         {
             if ((types & (1L << i)) == 0)
@@ -112,7 +113,7 @@ internal sealed class PeerTable(StickTable table, string name, int id)
         return true;
     }
 
-    /// <summary>The content of an update behind its number: key and data.</summary>
+    /// <summary>Writes the part of an update message after its number: the key and the data.</summary>
     public void WriteEntry(List<byte> into, StickEntry e, PeerDictionary names, long now)
     {
         if (table.Config.Type == StickKeyType.String)
@@ -159,8 +160,8 @@ internal sealed class PeerTable(StickTable table, string name, int id)
         }
     }
 
-    /// <summary>Learns an update behind its number; false where it cannot be read.</summary>
-    /// <param name="left">How long it still lives there, ms; 0 = not told.</param>
+    /// <summary>Applies the part of an update message after its number. Returns false if it is malformed.</summary>
+    /// <param name="left">The entry's remaining lifetime at the peer in ms, or 0 if the update has none.</param>
     public bool Learn(ReadOnlySpan<byte> from, PeerDictionary names, long now, long left, PeerMerge merge)
     {
         int size = KeySize;
@@ -215,7 +216,7 @@ internal sealed class PeerTable(StickTable table, string name, int id)
             }
         }
 
-        // A full table refuses it, which is no fault of the peer.
+        // A full table rejects the entry, which is not a protocol error.
         if (merge == PeerMerge.Overwrite)
         {
             _ = table.Learn(key, now, ref update);
@@ -230,7 +231,7 @@ internal sealed class PeerTable(StickTable table, string name, int id)
         return true;
     }
 
-    /// <param name="Expires">Of our entry, before this update has touched it.</param>
+    /// <param name="Expires">The expiry of the local entry before this update.</param>
     private readonly record struct Merged(Learned Update, PeerMerge Merge, long Expires) : IStickVisitor
     {
         public void Visit(StickEntry e, StickLayout layout, long now)
@@ -264,17 +265,23 @@ internal sealed class PeerTable(StickTable table, string name, int id)
         }
     }
 
-    /// <summary>What another peer says of an entry; it overwrites ours, but for the number of connections.</summary>
+    /// <summary>
+    /// The values of an entry as a peer sent them. They overwrite the local ones, except for the number of current
+    /// connections.
+    /// </summary>
     private record struct Learned(List<StickStore> Types, List<long> Values) : IStickVisitor
     {
         public string? Server { get; init; }
 
         public bool TakesConnections { get; init; }
 
-        /// <summary>Beside the server. Counts would undo what the table has counted itself.</summary>
+        /// <summary>
+        /// If true, only the tags and the server are applied. The counters would overwrite what the table has counted
+        /// itself.
+        /// </summary>
         public bool OnlyTags { get; init; }
 
-        /// <summary>0 = as if it was used now.</summary>
+        /// <summary>When the entry expires, or 0 to treat it as used just now.</summary>
         public long Expires { get; init; }
 
         public readonly void Visit(StickEntry e, StickLayout layout, long now)

@@ -9,7 +9,9 @@ internal sealed record PeersConfig(string Name, SourcePlace Place)
 {
     public bool Disabled { get; init; }
 
-    /// <summary>Into how many parts the keys of its tables fall; 0 = they do not.</summary>
+    /// <summary>
+    /// The number of shards over which the keys of the section's tables are spread, or 0 for no sharding.
+    /// </summary>
     public int Shards { get; init; }
 
     /// <summary>Where the local peer listens: its own line's address, or that of <c>bind</c>.</summary>
@@ -25,5 +27,5 @@ internal sealed record PeersConfig(string Name, SourcePlace Place)
 }
 
 /// <summary>A peer. Without an address it is this process, which listens on the section's <c>bind</c>.</summary>
-/// <param name="Shard">The keys that it is sent; 0 = all.</param>
+/// <param name="Shard">The shard whose keys are sent to this peer, or 0 for all keys.</param>
 internal sealed record PeerConfig(string Name, ServerLink Server, int Shard = 0);

@@ -3,21 +3,23 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Resolvers;
 
-/// <summary>What arrives on a connection.</summary>
+/// <summary>Handles a DNS message that arrives on a TCP connection.</summary>
 internal delegate void DnsMessageHandler(ReadOnlySpan<byte> message);
 
 /// <summary>
-/// The TCP connection to one nameserver (RFC 7766): opened for the first query, used for all that follow while it is
-/// open, closed when it is idle or silent for <see cref="IdleLimit"/>. Whoever asks has a deadline of its own; a
-/// connection that breaks is only told of.
+/// The TCP connection to one nameserver (RFC 7766). It is opened for the first query, reused for later ones, and closed
+/// when it is idle or silent for <see cref="IdleLimit"/>. Each caller has its own deadline, so a broken connection is
+/// only reported.
 /// </summary>
 internal sealed class DnsConnection(
     EventLoop loop, ServerLink server, DnsMessageHandler arrived, Action<bool> closed) : IDisposable
 {
-    /// <summary>Time in ms without traffic after which a connection is closed, as the original's batch does.</summary>
+    /// <summary>The time in ms without traffic after which the connection is closed, as in HAProxy.</summary>
     private const long IdleLimit = 5000;
 
-    /// <summary>Bytes that may wait for a nameserver that does not take them: hundreds of queries.</summary>
+    /// <summary>
+    /// The maximum number of bytes queued for a nameserver that does not read them. This holds hundreds of queries.
+    /// </summary>
     private const int MaxWaiting = 65536;
 
     private readonly DnsFrames _frames = new();
@@ -26,7 +28,7 @@ internal sealed class DnsConnection(
     private LinkStream? _stream;
     private bool _owesResponse;
 
-    /// <summary>Sends a query, over a new connection where there is none; false where that failed at once.</summary>
+    /// <summary>Sends a query, and opens a connection if there is none. Returns false if that fails at once.</summary>
     public bool Send(ReadOnlySpan<byte> query)
     {
         if (_out.Count + query.Length > MaxWaiting)
@@ -37,7 +39,7 @@ internal sealed class DnsConnection(
         _out.AddRange(DnsFrames.Frame(query));
         if (_stream is not null && !_owesResponse)
         {
-            // Only the first unanswered query starts the timer again, or a dead connection would stay.
+            // Only the first unanswered query restarts the timer, or a dead connection would never be closed.
             Touch();
         }
 

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Buoy.Balancer.Resolvers;
 
 /// <summary>
-/// DNS messages on a stream: each behind its length in two bytes (RFC 1035 4.2.2, RFC 7766). Pure; holds one message
-/// and what came with it at most.
+/// Frames DNS messages on a stream, where each is preceded by its length in two bytes (RFC 1035 4.2.2, RFC 7766). It
+/// does no I/O, and buffers at most one message and the bytes that arrived with it.
 /// </summary>
 internal sealed class DnsFrames
 {
@@ -13,11 +13,11 @@ internal sealed class DnsFrames
     private int _from;
     private int _to;
 
-    /// <summary>A query as it goes onto the stream.</summary>
+    /// <summary>Returns a message with its length prefix.</summary>
     public static byte[] Frame(ReadOnlySpan<byte> message) =>
         [(byte)(message.Length >> 8), (byte)message.Length, .. message];
 
-    /// <summary>Bytes came.</summary>
+    /// <summary>Appends received bytes.</summary>
     public void Add(ReadOnlySpan<byte> bytes)
     {
         if (_from > 0)
@@ -35,7 +35,9 @@ internal sealed class DnsFrames
         _to += bytes.Length;
     }
 
-    /// <summary>The next whole message, good until more is added; false where there is none yet.</summary>
+    /// <summary>
+    /// Takes the next complete message, which is valid until more bytes are added. Returns false if there is none yet.
+    /// </summary>
     public bool Take(out ReadOnlySpan<byte> message)
     {
         message = default;

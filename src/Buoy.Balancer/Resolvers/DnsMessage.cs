@@ -15,7 +15,7 @@ public enum DnsType : ushort
     Srv = 33,
 }
 
-/// <summary>What an answer amounts to; one counter of <c>show resolvers</c> each.</summary>
+/// <summary>The outcome of a DNS response. Each has a counter in <c>show resolvers</c>.</summary>
 public enum DnsOutcome
 {
     /// <summary>At least one address.</summary>
@@ -33,10 +33,10 @@ public enum DnsOutcome
     /// <summary>Another error of the server (SERVFAIL …).</summary>
     Other,
 
-    /// <summary>The answer did not fit. It has the SRV records that did.</summary>
+    /// <summary>The response was truncated. It still has the SRV records that fit.</summary>
     Truncated,
 
-    /// <summary>Not an answer to this question, or malformed.</summary>
+    /// <summary>The response is malformed or does not match the query.</summary>
     Invalid,
 
     /// <summary>A chain of CNAMEs that leads nowhere.</summary>
@@ -44,29 +44,33 @@ public enum DnsOutcome
 }
 
 /// <summary>A SRV record: where a service is (RFC 2782).</summary>
-/// <param name="Addresses">Those of the host that came with the record; empty = its name must be asked for.</param>
+/// <param name="Addresses">
+/// The host's addresses that came with the record. If there are none, its name must be resolved.
+/// </param>
 public readonly record struct DnsService(
     string Host, int Port, int Priority, int Weight, IReadOnlyList<IPAddress> Addresses);
 
-/// <summary>An answer, read.</summary>
+/// <summary>A parsed DNS response.</summary>
 public sealed record DnsAnswer(DnsOutcome Outcome, IReadOnlyList<IPAddress> Addresses, bool HasCname)
 {
-    /// <summary>The services, when they were asked for.</summary>
+    /// <summary>The SRV records, if the query was for them.</summary>
     public IReadOnlyList<DnsService> Services { get; init; } = [];
 }
 
 /// <summary>
-/// The DNS messages of RFC 1035 and the EDNS record of RFC 6891, as far as a stub resolver needs them. Reads hostile
-/// input: names are bounded, a compression pointer must point backwards, and nothing but what was asked for is
-/// believed.
+/// The DNS messages of RFC 1035 and the EDNS record of RFC 6891, as far as a stub resolver needs them. Input is treated
+/// as hostile: names are bounded, a compression pointer must point backwards, and only records that match the query are
+/// accepted.
 /// </summary>
 public static class DnsMessage
 {
     /// <summary>Longest name (RFC 1035 2.3.4).</summary>
     private const int MaxName = 255;
 
-    /// <summary>Labels of 1…63 characters of letters, digits, '-' and '_', 253 in all; a final dot is
-    /// allowed.</summary>
+    /// <summary>
+    /// Returns true for a valid name: labels of 1 to 63 letters, digits, '-' or '_', with at most 253 characters in
+    /// all. A final dot is allowed.
+    /// </summary>
     public static bool IsName(string name)
     {
         string n = name.EndsWith('.') ? name[..^1] : name;
@@ -75,7 +79,9 @@ public static class DnsMessage
     }
 
     /// <summary>A recursive query for one name.</summary>
-    /// <param name="payloadSize">Told in an EDNS record; 0 = there is none, for servers that do not know EDNS.</param>
+    /// <param name="payloadSize">
+    /// The size to announce in an EDNS record. 0 omits the record, for servers without EDNS.
+    /// </param>
     /// <exception cref="ArgumentException">The name cannot be sent.</exception>
     public static byte[] Query(ushort id, string name, DnsType type, int payloadSize)
     {
@@ -113,12 +119,12 @@ public static class DnsMessage
     }
 
     /// <summary>
-    /// Does a server say that it does not understand the question? So do those that do not know EDNS (RFC 6891 7).
+    /// Returns true if the response is a format error (FORMERR), which servers without EDNS also send (RFC 6891 7).
     /// </summary>
     public static bool IsFormatError(ReadOnlySpan<byte> message) =>
         message.Length >= 12 && (message[2] & 0x80) != 0 && (message[3] & 0x0F) == 1;
 
-    /// <summary>Reads the answer to a question.</summary>
+    /// <summary>Parses the response to a query.</summary>
     public static DnsAnswer Read(ReadOnlySpan<byte> m, string name, DnsType type)
     {
         if (m.Length < 12 || (m[2] & 0xF8) != 0x80)
@@ -200,7 +206,7 @@ public static class DnsMessage
                         return Failed(DnsOutcome.Invalid);
                     }
 
-                    // The target "." says that the service is not there.
+                    // The target "." means that the service is not available.
                     if (IsName(host))
                     {
                         services.Add(new DnsService(host, BinaryPrimitives.ReadUInt16BigEndian(m[(at + 4)..]),
@@ -227,9 +233,7 @@ public static class DnsMessage
             cname) { Services = services.Count == 0 ? services : WithAddresses(m, at, services) };
     }
 
-    /// <summary>
-    /// Services with the addresses that stand behind the answer, in its additional section (RFC 2782).
-    /// </summary>
+    /// <summary>Returns the services with their addresses from the response's additional section (RFC 2782).</summary>
     private static List<DnsService> WithAddresses(ReadOnlySpan<byte> m, int at, List<DnsService> services)
     {
         int authority = BinaryPrimitives.ReadUInt16BigEndian(m[8..]);
@@ -240,7 +244,7 @@ public static class DnsMessage
             if (!ReadName(m, ref at, out string of) || at + 10 > m.Length
                 || at + 10 + BinaryPrimitives.ReadUInt16BigEndian(m[(at + 8)..]) > m.Length)
             {
-                // What is missing here can be asked for.
+                // Addresses that are missing here can be resolved separately.
                 break;
             }
 
@@ -261,7 +265,9 @@ public static class DnsMessage
             s => known.TryGetValue(s.Host, out var addresses) ? s with { Addresses = addresses } : s);
     }
 
-    /// <summary>Reads a name and moves past it; false when it is malformed or leads round in a circle.</summary>
+    /// <summary>
+    /// Reads a name and advances past it. Returns false if it is malformed or its compression pointers could loop.
+    /// </summary>
     private static bool ReadName(ReadOnlySpan<byte> m, ref int at, out string name)
     {
         var s = new StringBuilder();

@@ -15,7 +15,7 @@ public enum ResolutionStatus
     Other,
 }
 
-/// <summary>What the host is to do after a step.</summary>
+/// <summary>What the caller must do after a step of a resolution.</summary>
 public enum ResolutionEffect
 {
     None,
@@ -24,7 +24,7 @@ public enum ResolutionEffect
     /// nameserver.</summary>
     Ask,
 
-    /// <summary>A round ended: look at <see cref="Resolution.Status"/> and the addresses.</summary>
+    /// <summary>A round has ended, with its result in <see cref="Resolution.Status"/> and the addresses.</summary>
     Ended,
 }
 
@@ -37,7 +37,7 @@ public enum ResolutionEffect
 /// </summary>
 public sealed class Resolution(ResolversConfig section, string name, bool preferIpv4, Func<ushort> newId)
 {
-    /// <summary>Most services kept of one name; what is more could have no server anyway.</summary>
+    /// <summary>The maximum number of services kept for one name. Any more could not get a server anyway.</summary>
     private const int MaxServices = 4096;
 
     private readonly List<(IPAddress Address, long Seen)> _records = [];
@@ -60,31 +60,33 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     /// <summary>The section that it belongs to.</summary>
     public ResolversConfig Section => section;
 
-    /// <summary>The name asked for.</summary>
+    /// <summary>The name that is resolved.</summary>
     public string Name => name;
 
-    /// <summary>A SRV name (it begins with an underscore): services are asked for instead of addresses.</summary>
+    /// <summary>
+    /// True for a SRV name, which begins with an underscore. SRV records are then queried instead of addresses.
+    /// </summary>
     public bool IsService { get; } = name.StartsWith('_');
 
-    /// <summary>The services known now, the newest first, each with a number that grows.</summary>
+    /// <summary>The known services, the newest first, each with an increasing sequence number.</summary>
     public IEnumerable<(DnsService Service, int Number)> Services => _services.Select(s => (s.Service, s.Number));
 
-    /// <summary>Which family is asked for first.</summary>
+    /// <summary>True if IPv4 addresses are queried first.</summary>
     public bool PreferIpv4 => preferIpv4;
 
-    /// <summary>A question is on its way.</summary>
+    /// <summary>True while a query is pending.</summary>
     public bool Asking { get; private set; }
 
-    /// <summary>Id of the question on its way.</summary>
+    /// <summary>The id of the pending query.</summary>
     public ushort QueryId { get; private set; }
 
-    /// <summary>Type of the question on its way.</summary>
+    /// <summary>The record type of the pending query.</summary>
     public DnsType QueryType { get; private set; } = First(section, name, preferIpv4);
 
     /// <summary>When <see cref="OnDeadline"/> is due, in ms.</summary>
     public long Deadline { get; private set; }
 
-    /// <summary>The last round's end.</summary>
+    /// <summary>The result of the last round.</summary>
     public ResolutionStatus Status { get; private set; }
 
     /// <summary>Addresses known now, those of the last answer first.</summary>
@@ -96,7 +98,9 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     public void NoteInitial(IPAddress address) => _hasPreferred |= Status == ResolutionStatus.None
         && address.AddressFamily == AddressFamily.InterNetwork == (Preferred == DnsType.A);
 
-    /// <summary>A state file names this service. It is held like one of an earlier answer. Gives its number.</summary>
+    /// <summary>
+    /// Adds a service from a server state file, and returns its number. It is held like one from an earlier response.
+    /// </summary>
     public int Restore(string host, int port, long now)
     {
         if (IndexOf(host, port) is >= 0 and var known)
@@ -108,7 +112,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         return _numbers;
     }
 
-    /// <summary>A round is due, or an answer is late.</summary>
+    /// <summary>Called when a round is due or a response is late.</summary>
     public ResolutionEffect OnDeadline(long now)
     {
         if (!Asking)
@@ -134,7 +138,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         return _triesLeft > 0 ? ResolutionEffect.Ask : End(_failure, now);
     }
 
-    /// <summary>A nameserver could not be asked, or answered.</summary>
+    /// <summary>Called when a nameserver has responded or could not be queried.</summary>
     public ResolutionEffect OnAnswer(int nameServer, DnsAnswer answer, long now)
     {
         if (!Asking)
@@ -162,7 +166,10 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         return End(_failure, now);
     }
 
-    /// <summary>A family that is in use is left when all nameservers deny it, or after the hold time.</summary>
+    /// <summary>
+    /// Returns true if the other address family may be queried. If the preferred family is in use, all nameservers must
+    /// report that it has no address, or the hold time must have passed.
+    /// </summary>
     private bool MayAskOther(long now) => !_bothAsked && (!_hasPreferred || now - _failingSince >= Hold(_failure)
         || _failed.Values.Count(static o => o is DnsOutcome.NoAddress or DnsOutcome.Nx) == section.NameServers.Count);
 
@@ -174,7 +181,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         _ => section.HoldOther,
     };
 
-    /// <summary>The failure has lasted for its hold time: servers lose their address.</summary>
+    /// <summary>Returns true if the failure has lasted for its hold time, so that servers lose their address.</summary>
     public bool HoldExpired(long now) =>
         Status is not (ResolutionStatus.None or ResolutionStatus.Valid) && now - _failingSince >= Hold(Status);
 

@@ -11,7 +11,7 @@ public sealed class NameServerCounters
         Invalid, TooBig;
     public long Truncated, Outdated;
 
-    /// <summary>Name and value of each, as printed.</summary>
+    /// <summary>Returns the printed name and the value of each counter.</summary>
     public IEnumerable<(string Name, long Value)> All() =>
     [
         ("sent", Sent), ("snd_error", SendErrors), ("valid", Valid), ("update", Updates), ("cname", Cname),
@@ -41,20 +41,22 @@ public sealed class NameServerCounters
 }
 
 /// <summary>
-/// Runs the resolutions on the control loop: one UDP socket or TCP connection per nameserver, one timer per resolution.
-/// What does not fit into a datagram is asked again over TCP (RFC 7766), which the original does not do: it knows TCP
-/// only where <c>tcp@</c> asks for it.
+/// Runs the resolutions on the control loop, with one UDP socket or TCP connection per nameserver and one timer per
+/// resolution. A query with a truncated response is repeated over TCP (RFC 7766). HAProxy does not do that, and uses
+/// TCP only with <c>tcp@</c>.
 /// </summary>
 public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : IDisposable
 {
     /// <summary>
-    /// So many rounds begin at once, which fits a socket's buffer on either side. Another one begins for each that
-    /// ends, and a whole burst after <see cref="BurstMs"/>.
+    /// The number of rounds that begin at once, chosen to fit the socket buffers on both sides. Another round begins
+    /// for each that ends, and a whole new burst after <see cref="BurstMs"/>.
     /// </summary>
     private const int Burst = 64;
     private const int BurstMs = 20;
 
-    /// <summary>Half of the ids stay free for names that rules ask for.</summary>
+    /// <summary>
+    /// The maximum number of pending queries. Half of the ids stay free for names that rules resolve.
+    /// </summary>
     private const int MaxQueries = 32768;
     private readonly List<Section> _sections = [];
     private readonly Dictionary<Resolution, Entry> _entries = [];
@@ -64,16 +66,16 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
     {
         internal DnsConnection? Connection { get; set; }
 
-        /// <summary>Questions on their way over TCP whose answers did not fit into a datagram.</summary>
+        /// <summary>The truncated responses whose queries are being repeated over TCP, by query id.</summary>
         internal Dictionary<ushort, DnsAnswer> Truncated { get; } = [];
 
-        /// <summary>It does not know EDNS: answers of more than 512 bytes come over TCP.</summary>
+        /// <summary>True if the nameserver lacks EDNS, so that responses of more than 512 bytes need TCP.</summary>
         internal bool Plain { get; set; }
 
-        /// <summary>Largest answer that it is told to give; 0 = it is told nothing.</summary>
+        /// <summary>The maximum response size that queries announce by EDNS, or 0 if they announce none.</summary>
         internal int PayloadSize => Plain ? 0 : Section.Config.AcceptedPayloadSize;
 
-        /// <summary>Asked over TCP only.</summary>
+        /// <summary>True if the nameserver is queried only over TCP.</summary>
         public bool Stream => config.Stream;
 
         internal Links.ServerLink Link => config.Link ?? new(Address);
@@ -84,14 +86,12 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         /// <summary>Its name in the configuration.</summary>
         public string Name => config.Name;
 
-        /// <summary>Where it is.</summary>
         public IPEndPoint Address => config.Address;
 
-        /// <summary>Its counters.</summary>
         public NameServerCounters Counters { get; } = new();
     }
 
-    /// <summary>A resolvers section at work.</summary>
+    /// <summary>The runtime state of a resolvers section.</summary>
     public sealed class Section
     {
         internal Section(ResolversConfig config)
@@ -100,18 +100,16 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
             NameServers = [.. config.NameServers.Select((n, i) => new NameServer(this, i, n))];
         }
 
-        /// <summary>The section.</summary>
         public ResolversConfig Config { get; }
 
-        /// <summary>Its nameservers.</summary>
         public IReadOnlyList<NameServer> NameServers { get; }
 
         internal Dictionary<(string, bool), Entry> Entries { get; } = [];
 
-        /// <summary>Those that wait for an answer, by the id of their query.</summary>
+        /// <summary>The resolutions that wait for a response, by query id.</summary>
         internal Dictionary<ushort, Entry> Queries { get; } = [];
 
-        /// <summary>Those whose next round waits for its turn.</summary>
+        /// <summary>The resolutions whose next round is due but has not begun.</summary>
         internal LinkedList<Entry> Due { get; } = [];
 
         /// <summary>Rounds of the current burst that have not ended.</summary>
@@ -134,10 +132,9 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         public HashSet<int> Answered { get; } = [];
     }
 
-    /// <summary>All sections.</summary>
     public IReadOnlyList<Section> Sections => _sections;
 
-    /// <summary>Rounds that ended without an address.</summary>
+    /// <summary>The number of rounds that ended without an address.</summary>
     public long Failed { get; private set; }
 
     /// <summary>The nameserver whose answer ended a resolution's last round.</summary>
@@ -146,8 +143,10 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
     /// <summary>Adds a section of the configuration.</summary>
     public void AddSection(ResolversConfig config) => _sections.Add(new Section(config));
 
-    /// <summary>Joins the resolution of a name, begun when it is the first to ask; null when there is no such
-    /// section.</summary>
+    /// <summary>
+    /// Returns the shared resolution of a name, and starts it for its first user. Returns null if there is no such
+    /// section.
+    /// </summary>
     public Resolution? Join(string section, string name, bool preferIpv4)
     {
         var s = _sections.Find(x => x.Config.Name == section);
@@ -169,7 +168,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         return e.Resolution;
     }
 
-    /// <summary>Leaves a resolution; without users it ends.</summary>
+    /// <summary>Releases a resolution. It stops when it has no users left.</summary>
     public void Leave(Resolution r)
     {
         if (_entries.TryGetValue(r, out var e) && --e.Users <= 0)
@@ -180,7 +179,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         }
     }
 
-    /// <summary>A client waits for the name: a round begins now, unless one is under way.</summary>
+    /// <summary>Begins a round at once, unless one is running. Called when a client waits for the name.</summary>
     public void Hurry(Resolution r)
     {
         if (!r.Asking && _entries.TryGetValue(r, out var e))
@@ -198,7 +197,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         }
     }
 
-    /// <summary>Cancels what the entry waits for: its deadline, its turn, and answers.</summary>
+    /// <summary>Cancels the entry's timer, its place in the queue of due rounds, and its pending query.</summary>
     private static void Withdraw(Entry e)
     {
         e.Timer?.Cancel();
@@ -324,7 +323,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
             n.Counters.SendErrors++;
             if (n.Fd >= 0)
             {
-                // The socket keeps its source address, which the machine may have lost.
+                // The socket is closed because it keeps its source address, which the host may have lost.
                 loop.Remove(n.Fd);
                 ControlSocket.Close(n.Fd);
                 n.Fd = -1;
@@ -332,7 +331,10 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         }
     }
 
-    /// <summary>The largest datagram: a shorter one would be taken for a cut answer (accepted_payload_size).</summary>
+    /// <summary>
+    /// The receive buffer. It holds the largest datagram, because a smaller one would cut a response above
+    /// accepted_payload_size, which would then look truncated.
+    /// </summary>
     private readonly byte[] _datagram = new byte[ushort.MaxValue];
 
     private void OnReadable(NameServer n)
@@ -348,7 +350,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
 
             if (got < 0)
             {
-                // An ICMP error of an earlier question: the next one is sent all the same.
+                // This is an ICMP error for an earlier query. The next query is still sent.
                 n.Counters.SendErrors++;
                 continue;
             }
@@ -361,8 +363,8 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         loop, n.Link, m => OnMessage(n, m, datagram: false), failed => OnClosed(n, failed));
 
     /// <summary>
-    /// The connection ended: what was to come over it does not come. A nameserver that has no TCP gave, after all, the
-    /// answer that did not fit.
+    /// Called when the TCP connection has closed. The queries that were being repeated over it fall back to their
+    /// truncated responses, as the nameserver may not support TCP.
     /// </summary>
     private void OnClosed(NameServer n, bool failed)
     {
@@ -384,7 +386,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
 
     private static Entry? Asking(Section s, ushort id) => s.Queries.GetValueOrDefault(id);
 
-    /// <summary>Asks again over TCP; false where that cannot be begun.</summary>
+    /// <summary>Repeats a query over TCP. Returns false if it cannot be sent.</summary>
     private bool AskOverTcp(NameServer n, Entry e, DnsAnswer part)
     {
         var r = e.Resolution;

@@ -9,7 +9,7 @@ public sealed record ResolversConfig
     public required string Name { get; init; }
     public required IReadOnlyList<NameServerConfig> NameServers { get; init; }
 
-    /// <summary>dns-accept-family: the only family that is asked for and accepted; null = both.</summary>
+    /// <summary>The only address family that is queried and accepted (dns-accept-family), or null for both.</summary>
     public System.Net.Sockets.AddressFamily? Family { get; init; }
     public int ResolveRetries { get; init; } = 3;
     public int TimeoutResolve { get; init; } = 1000;
@@ -26,14 +26,15 @@ public sealed record ResolversConfig
 
 /// <summary>A <c>nameserver</c> of a resolvers section.</summary>
 /// <param name="Stream">
-/// Asked over TCP only (<c>tcp@</c>); else over UDP, and over TCP for what does not fit there.
+/// True if the nameserver is queried only over TCP (<c>tcp@</c>). Otherwise UDP is used, and TCP only after a truncated
+/// response.
 /// </param>
 public sealed record NameServerConfig(string Name, IPEndPoint Address, bool Stream = false)
 {
     /// <summary>The options of a line with <c>tcp@</c>.</summary>
     public Links.ServerLink? Link { get; init; }
 
-    /// <summary>One that is asked over UDP.</summary>
+    /// <summary>Creates a nameserver that is queried over UDP.</summary>
     public static implicit operator NameServerConfig((string Name, IPEndPoint Address) server) =>
         new(server.Name, server.Address);
 }

@@ -4,7 +4,8 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Rules;
 
 /// <summary>
-/// The request line as it came: rules change it, and it is gone when the answer comes (<c>capture.req.*</c>).
+/// A copy of the request line as it was received, for <c>capture.req.*</c>. Rules may change the request, and it is
+/// gone when the response arrives.
 /// </summary>
 internal sealed class CapturedRequest
 {
@@ -12,7 +13,7 @@ internal sealed class CapturedRequest
     private int _method;
     private int _uri;
 
-    /// <summary>There is one.</summary>
+    /// <summary>True if a request line is stored.</summary>
     public bool Present { get; private set; }
 
     public int Minor { get; private set; }
@@ -21,11 +22,11 @@ internal sealed class CapturedRequest
 
     public ReadOnlySpan<byte> Uri => _text.Bytes.Slice(_method + 1, _uri);
 
-    /// <summary>The line; null = there is none.</summary>
+    /// <summary>The request line, or null if none is stored.</summary>
     public RetainedText? Text => Present ? _text : null;
 
     /// <param name="m">The request.</param>
-    /// <param name="major">2 = the client speaks HTTP/2.</param>
+    /// <param name="major">The client's major HTTP version, such as 2 for HTTP/2.</param>
     public void Keep(HttpMessage m, int major)
     {
         _method = m.MethodLength;

@@ -6,10 +6,14 @@ namespace Buoy.Balancer.Rules;
 /// <summary>Writes a message that rules changed.</summary>
 internal static unsafe class HeaderRewriter
 {
-    /// <summary>Bytes for what is added behind: start line's fixed parts, connection, x-forwarded-for.</summary>
+    /// <summary>
+    /// The bytes reserved for later additions: the start line's fixed parts, connection and x-forwarded-for.
+    /// </summary>
     public const int Reserve = 512;
 
-    /// <summary>The complete head with all its fields, to be read again.</summary>
+    /// <summary>
+    /// Writes the request line and all headers, including the hop-by-hop ones, so that they can be parsed again.
+    /// </summary>
     public static void WriteAsReceived(ref HeaderWriter w, HttpMessage m)
     {
         w.RequestLine(m.MethodBytes, m.UriBytes, VersionOf(m));
@@ -17,7 +21,7 @@ internal static unsafe class HeaderRewriter
         w.End();
     }
 
-    /// <summary>Status line and fields; the end of the head is the caller's.</summary>
+    /// <summary>Writes the status line and the headers. The caller writes the empty line that ends them.</summary>
     public static void WriteResponse(ref HeaderWriter w, HttpMessage m, bool hopByHop = false)
     {
         w.StatusLine(VersionOf(m), m.Status, m.ReasonBytes);
@@ -39,7 +43,7 @@ internal static unsafe class HeaderRewriter
 
             if (line.Known == KnownField.Connection && HttpHead.Contains(line.ValueBytes, "close"u8))
             {
-                // Who is told to close is told nothing else.
+                // If the Connection header contains "close", its other tokens are dropped.
                 w.Field("connection"u8, "close"u8);
                 continue;
             }

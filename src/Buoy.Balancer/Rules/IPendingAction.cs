@@ -6,19 +6,21 @@ namespace Buoy.Balancer.Rules;
 /// </summary>
 internal interface IPendingAction
 {
-    /// <summary>More of the message is read meanwhile, and each read resumes the action.</summary>
+    /// <summary>True if more of the message is read during the wait. Each read then resumes the action.</summary>
     bool WantsBytes => false;
 
-    /// <summary>The log's letter if the wait has already refused the request; 0 otherwise.</summary>
+    /// <summary>
+    /// The letter for the log's termination state if the request was already refused before the wait, otherwise 0.
+    /// </summary>
     char RefusalPhase => '\0';
 
     /// <summary>
-    /// Continues after a wake-up, new bytes or the deadline, or without any reason. The rule's condition is not
-    /// evaluated again.
+    /// Continues after a wake-up, new bytes or the deadline. It may also be called spuriously. The rule's condition is
+    /// not evaluated again.
     /// </summary>
     RuleResult Resume(RuleRun run);
 
-    /// <summary>The stream ended first. Called once.</summary>
+    /// <summary>Called once if the stream ends during the wait.</summary>
     void Cancel()
     {
     }
@@ -27,7 +29,7 @@ internal interface IPendingAction
 /// <summary>Resumes the waiting streams of one shard.</summary>
 internal interface IStreamWakeups
 {
-    /// <summary>For the stream whose rules run now.</summary>
+    /// <summary>The waker of the stream whose rules are running.</summary>
     StreamWaker Current { get; }
 
     void Wake(int index, int generation);

@@ -36,12 +36,14 @@ internal sealed class ServerRule(string name, IFormatString? format, Condition? 
     public int Server { get; set; } = -1;
 }
 
-/// <summary>A slot of captured text: of a header field, or declared for actions (name null). Length in bytes.</summary>
+/// <summary>
+/// A capture slot, for a header or, if the header is null, declared for actions. The length is in bytes.
+/// </summary>
 internal sealed record CaptureSlot(string? Header, int Length);
 
 /// <summary>
-/// All rules of one section in the order they are run, those of its defaults first. Null in a
-/// <see cref="ProxyConfig"/> means: no rule at all, and nothing is paid.
+/// All rules of one section in the order in which they run, those of its defaults first. A <see cref="ProxyConfig"/>
+/// without rules has null instead, so that it pays no cost for them.
 /// </summary>
 internal sealed class ProxyRules
 {
@@ -53,7 +55,7 @@ internal sealed class ProxyRules
 
     public RuleList ResponseContent { get; init; } = RuleList.Empty;
 
-    /// <summary>tcp-request inspect-delay, ms; 0 = none.</summary>
+    /// <summary>The <c>tcp-request inspect-delay</c> in ms, or 0 for none.</summary>
     public int InspectDelay { get; init; }
 
     public int ResponseInspectDelay { get; init; }
@@ -71,7 +73,9 @@ internal sealed class ProxyRules
 
     public RuleList AfterResponse { get; init; } = RuleList.Empty;
 
-    /// <summary>What its filters do, by <see cref="StreamEvent"/>; null if they do nothing.</summary>
+    /// <summary>
+    /// The actions of the section's filters, indexed by <see cref="StreamEvent"/>. Null if there are none.
+    /// </summary>
     public RuleList[]? Events { get; init; }
 
     public BackendRule[] Backends { get; init; } = [];
@@ -96,9 +100,11 @@ internal sealed class ProxyRules
 
     public CaptureSlot[] ResponseCaptures { get; init; } = [];
 
-    /// <summary>capture cookie; its header is the beginning of the cookie's <c>name=</c>.</summary>
+    /// <summary>
+    /// The slot of <c>capture cookie</c>. Its Header holds the prefix that the cookie's <c>name=</c> must start with.
+    /// </summary>
     public CaptureSlot? Cookie { get; init; }
 
-    /// <summary>Status code to the reply of errorfile, errorloc, http-error and errorfiles.</summary>
+    /// <summary>The replies of errorfile, errorloc, http-error and errorfiles, by status code.</summary>
     public IReadOnlyDictionary<int, Rules.Reply> Errors { get; init; } = new Dictionary<int, Rules.Reply>();
 }

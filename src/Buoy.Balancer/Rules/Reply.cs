@@ -5,55 +5,61 @@ using Buoy.Http;
 namespace Buoy.Balancer.Rules;
 
 /// <summary>
-/// A response of the balancer itself: of return, deny and their kind, of an errorfile, of http-error. Immutable; it is
-/// written into a message, so that http-after-response rules can change it.
+/// A response that the balancer generates itself, for actions such as return and deny, for an errorfile or for
+/// http-error. Immutable. It is written into a message, so that http-after-response rules can change it.
 /// </summary>
 internal sealed unsafe class Reply
 {
     private static readonly SampleArgument ContentLengthName = new(ArgumentType.Text, "content-length");
     private static readonly SampleArgument ContentTypeName = new(ArgumentType.Text, "content-type");
 
-    /// <summary>An empty file, <c>/dev/null</c>: the connection ends without a word.</summary>
+    /// <summary>
+    /// The reply of an empty errorfile such as <c>/dev/null</c>. The connection is closed without a response.
+    /// </summary>
     public static Reply Nothing { get; } = new() { Status = 0 };
 
-    /// <summary>0 = none is sent at all.</summary>
+    /// <summary>The status code, or 0 if no response is sent.</summary>
     public required int Status { get; init; }
 
     public string? Reason { get; init; }
 
     public int Minor { get; init; } = 1;
 
-    /// <summary>Fields given with <c>hdr</c>: lower-case name and format.</summary>
+    /// <summary>The headers given with <c>hdr</c>, each as a lower-case name and a log format.</summary>
     public IReadOnlyList<(SampleArgument Name, IFormatString Value)> Headers { get; init; } = [];
 
-    /// <summary>Fields of a file, as they are.</summary>
+    /// <summary>The headers from an errorfile, which are sent unchanged.</summary>
     public IReadOnlyList<(SampleArgument Name, SampleArgument Value)> FixedHeaders { get; init; } = [];
 
     public SampleArgument? ContentType { get; init; }
 
-    /// <summary>The body, or its format.</summary>
+    /// <summary>The fixed body. A body that is a log format is in <see cref="BodyFormat"/> instead.</summary>
     public SampleArgument? Body { get; init; }
 
     public IFormatString? BodyFormat { get; init; }
 
-    /// <summary>A complete response of a file: no length is added.</summary>
+    /// <summary>True for a complete response, as from an errorfile. No Content-Length is added to it.</summary>
     public bool Complete { get; init; }
 
-    /// <summary>The connection ends with it, as its file says.</summary>
+    /// <summary>True if the errorfile asks to close the connection after the response.</summary>
     public bool Closes { get; init; }
 
     private static readonly System.Collections.Concurrent.ConcurrentDictionary<byte[], Reply> Files = new();
 
-    /// <summary>The reply of an errorfile that the configuration accepted; read once.</summary>
+    /// <summary>
+    /// Returns the reply of an errorfile that the configuration accepted. Each file is parsed only once.
+    /// </summary>
     public static Reply OfErrorFile(byte[] content) =>
         Files.GetOrAdd(content, OfFile);
 
-    /// <summary>The same, read anew; a file that is wrong answers nothing.</summary>
+    /// <summary>
+    /// Parses an errorfile without caching the result. An empty or invalid file gives <see cref="Nothing"/>.
+    /// </summary>
     public static Reply OfFile(byte[] content) => content.Length == 0 ? Nothing : FromFile(content) ?? Nothing;
 
     /// <summary>
-    /// Reads a complete response; null where it is none. Field names become lower-case, fields about the connection
-    /// are taken out.
+    /// Parses a complete HTTP response, or returns null if it is invalid. Header names become lower-case, and headers
+    /// about the connection are removed.
     /// </summary>
     public static Reply? FromFile(byte[] content)
     {
@@ -88,7 +94,7 @@ internal sealed unsafe class Reply
         }
     }
 
-    /// <summary>An errorloc: a redirect.</summary>
+    /// <summary>Creates the redirect of an <c>errorloc</c>.</summary>
     public static Reply Location(int status, string url) => new()
     {
         Status = status,
@@ -103,7 +109,9 @@ internal sealed unsafe class Reply
         Body = new(ArgumentType.Text, ""),
     };
 
-    /// <summary>Writes it into the scope's response; false where a text cannot be made.</summary>
+    /// <summary>
+    /// Writes the reply into the scope's response. Returns false if one of its texts cannot be built.
+    /// </summary>
     public bool Write(RuleRun run)
     {
         var m = run.Scope.Response;
@@ -139,7 +147,7 @@ internal sealed unsafe class Reply
             var known = Known(name.Bytes);
             if (known is KnownField.ContentLength or KnownField.TransferEncoding)
             {
-                // The body says it.
+                // These headers are derived from the body.
                 continue;
             }
 
@@ -150,7 +158,7 @@ internal sealed unsafe class Reply
             }
         }
 
-        // Its own texts find no response yet.
+        // The response is marked as present last, so that the reply's own log formats do not see it.
         bool written = WriteBody(run, m);
         m.Present = true;
         return written;

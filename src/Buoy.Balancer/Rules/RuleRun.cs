@@ -4,8 +4,8 @@ using Buoy.Balancer.Expressions.Samples;
 namespace Buoy.Balancer.Rules;
 
 /// <summary>
-/// Runs a list of rules and gives actions what they need. One per shard, used again; it touches no socket: what an
-/// action wants of the connection is noted here, and the shard does it.
+/// Runs a list of rules and provides the context of their actions. Each shard has one and reuses it. It touches no
+/// socket: an action records here what should happen to the connection, and the shard carries it out.
 /// </summary>
 internal sealed unsafe class RuleRun : IDisposable
 {
@@ -19,7 +19,7 @@ internal sealed unsafe class RuleRun : IDisposable
     /// <summary>Writes a log line of the stream.</summary>
     public Action<Logging.LogStep>? Log { get; set; }
 
-    /// <summary>The message the rules are about.</summary>
+    /// <summary>The message to which the rules apply.</summary>
     public HttpMessage Message { get; set; } = null!;
 
     public StreamRules Stream { get; set; } = null!;
@@ -33,30 +33,36 @@ internal sealed unsafe class RuleRun : IDisposable
     /// </summary>
     public Reply? Reply { get; set; }
 
-    /// <summary>Status of the reply, where the reply itself leaves it open.</summary>
+    /// <summary>The status code to respond with if <see cref="Reply"/> does not determine one.</summary>
     public int ReplyStatus { get; set; }
 
-    /// <summary>For the log: P (deny, tarpit) or L (return, redirect, auth).</summary>
+    /// <summary>The cause in the log's termination state: P (deny, tarpit) or L (return, redirect, auth).</summary>
     public char ReplyCause { get; set; }
 
-    /// <summary>The reply stands in the scope's response already.</summary>
+    /// <summary>True if the reply has already been written to the scope's response.</summary>
     public bool ReplyWritten { get; set; }
 
-    /// <summary>A field that is added to the reply.</summary>
+    /// <summary>A header that is added to the reply.</summary>
     public (SampleArgument Name, SampleArgument Value)? ReplyHeader { get; set; }
 
-    /// <summary>What the client is sent first: in HTTP the field lines of early hints, in TCP plain bytes.</summary>
+    /// <summary>
+    /// Data to send to the client first: the header lines of early hints in HTTP, or plain bytes in TCP.
+    /// </summary>
     public List<byte[]> Hints { get; } = [];
 
-    /// <summary>The client, which asked whether to send its body, is told to go on (100).</summary>
+    /// <summary>True if the client sent <c>Expect: 100-continue</c> and must get a 100 Continue.</summary>
     public bool GoOn { get; set; }
 
-    /// <summary>tcp-response content close: the answer goes on, the server's connection ends with it.</summary>
+    /// <summary>
+    /// Set by <c>tcp-response content close</c>. The response is forwarded, and the server connection is then closed.
+    /// </summary>
     public bool ClosesServer { get; set; }
 
     public Filters.Caching.CacheBuffer CacheBuffer => field ??= new();
 
-    /// <summary>TOS byte and mark to be set on the client's socket; -1 = as it is.</summary>
+    /// <summary>
+    /// The TOS byte to set on the client's socket. For this and <see cref="Mark"/>, -1 means no change.
+    /// </summary>
     public long Tos { get; set; } = -1;
 
     public long Mark { get; set; } = -1;
@@ -67,10 +73,10 @@ internal sealed unsafe class RuleRun : IDisposable
     /// <summary>The deadline of the action that is being resumed has passed.</summary>
     public bool TimedOut => Stream.Pending is not null && Scope.Now >= Stream.WaitUntil;
 
-    /// <summary>No more of the message can come, or fit.</summary>
+    /// <summary>True if no more of the message can arrive or fit into the buffer.</summary>
     public bool NothingMore { get; set; }
 
-    /// <summary>Ready for a new list or a new message.</summary>
+    /// <summary>Resets the state for a new rule list or a new message.</summary>
     public void Begin(HttpMessage message, StreamRules stream)
     {
         Message = message;
@@ -85,7 +91,9 @@ internal sealed unsafe class RuleRun : IDisposable
         ReplyHeader = null;
     }
 
-    /// <summary>Parks the stream, for at most that many ms. The action returns the result.</summary>
+    /// <summary>
+    /// Suspends the stream for at most that many ms. The calling action must return this method's result.
+    /// </summary>
     public RuleResult Wait(IPendingAction pending, long ms)
     {
         Stream.Pending = pending;
@@ -144,7 +152,7 @@ internal sealed unsafe class RuleRun : IDisposable
 
     private RuleResult Run(RuleList rules, ref int index, ref int restart)
     {
-        // Strict at the beginning of each list (manual 4.2, "http-request strict-mode").
+        // Each list starts in strict mode (manual 4.2, "http-request strict-mode").
         Stream.Strict |= index == 0;
         var walk = new ConditionIndex.Walk(rules.Index, stackalloc ulong[rules.Index?.ScratchWords ?? 0]);
         for (; index < rules.Length && (index = walk.Next(Scope, index)) < rules.Length; index++)
@@ -191,7 +199,7 @@ internal sealed unsafe class RuleRun : IDisposable
         return Checked(RuleResult.Continue);
     }
 
-    /// <summary>The result, unless something has failed on the way to it.</summary>
+    /// <summary>Returns the result, or <see cref="RuleResult.Error"/> if the scope has recorded a failure.</summary>
     public RuleResult Checked(RuleResult result) => Scope.Failure is null ? result : RuleResult.Error;
 
     private void Record(Rule rule, RuleResult result)
@@ -202,7 +210,9 @@ internal sealed unsafe class RuleRun : IDisposable
         }
     }
 
-    /// <summary>Writes the reply an action asked for into the scope's response; false where that fails.</summary>
+    /// <summary>
+    /// Writes the reply that an action asked for into the scope's response. Returns false if that fails.
+    /// </summary>
     public bool BuildReply(Reply reply)
     {
         if (!reply.Write(this))
@@ -214,20 +224,20 @@ internal sealed unsafe class RuleRun : IDisposable
             || Scope.Response.Add(h.Name.Data, h.Name.Length, h.Value.Data, h.Value.Length);
     }
 
-    /// <summary>What a rewrite that does not fit means: an error in strict mode, else it is left out.</summary>
+    /// <summary>Counts a rewrite that does not fit. It is an error in strict mode, and is otherwise skipped.</summary>
     public RuleResult Failed()
     {
         CountFailure?.Invoke();
         return Stream.Strict ? RuleResult.Error : RuleResult.Continue;
     }
 
-    /// <summary>A format's text in the scope's memory; null if the scope has failed.</summary>
+    /// <summary>Evaluates a log format into the scope's memory. Returns null if the scope has failed.</summary>
     public byte* Format(IFormatString format, out int length) => ScratchText.Of(Scope, format, out length);
 
-    /// <summary>The same as a span, which is empty after a failure.</summary>
+    /// <summary>Like <see cref="Format"/>, but returns a span, which is empty after a failure.</summary>
     public ReadOnlySpan<byte> FormatOnce(IFormatString format) => new(Format(format, out int length), length);
 
-    /// <summary>The same as characters, to look a name up.</summary>
+    /// <summary>Like <see cref="FormatOnce"/>, but returns characters, for looking up a name.</summary>
     public ReadOnlySpan<char> FormatName(IFormatString format)
     {
         var text = FormatOnce(format);
@@ -239,7 +249,7 @@ internal sealed unsafe class RuleRun : IDisposable
         return _name.AsSpan(0, System.Text.Encoding.Latin1.GetChars(text, _name));
     }
 
-    /// <summary>Copies bytes into the scope's memory; null where that is used up.</summary>
+    /// <summary>Copies bytes into the scope's memory. Returns null if that memory is exhausted.</summary>
     public byte* Keep(ReadOnlySpan<byte> bytes)
     {
         byte* p = Scope.Temporary.Take(Math.Max(1, bytes.Length));

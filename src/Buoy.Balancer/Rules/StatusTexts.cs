@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Buoy.Balancer.Rules;
 
-/// <summary>Reason phrases and the pages of the original for its own errors.</summary>
+/// <summary>HTTP reason phrases and HAProxy's built-in error pages.</summary>
 internal static class StatusTexts
 {
     private static readonly Dictionary<int, string> Known = new()
@@ -59,10 +59,12 @@ internal static class StatusTexts
 
     private static readonly Dictionary<int, Reply> BuiltIn = Texts.ToDictionary(t => t.Status, Page);
 
-    /// <summary>Are pages of that status replaceable (errorfile and its kind)?</summary>
+    /// <summary>
+    /// Returns true if the status has a built-in page, which errorfile and similar keywords can replace.
+    /// </summary>
     public static bool HasPage(int status) => BuiltIn.ContainsKey(status);
 
-    /// <summary>The page of a status; of one that has none, that of 500.</summary>
+    /// <summary>Returns the built-in page of a status, or that of 500 if it has none.</summary>
     public static Reply Page(int status) => BuiltIn.TryGetValue(status, out var page) ? page : BuiltIn[500];
 
     public static string Reason(int status)

@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Rules;
 
-/// <summary>What a feature keeps for one request. It is pooled with the stream's rules, and used again.</summary>
+/// <summary>Per-request state of a feature. It is pooled with the stream's rule state and reused.</summary>
 internal abstract class StreamAttachment
 {
-    /// <summary>The request is over. This may be called more than once.</summary>
+    /// <summary>Called when the request is finished, possibly more than once.</summary>
     public abstract void Reset();
 }

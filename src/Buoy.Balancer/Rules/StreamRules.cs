@@ -8,7 +8,7 @@ using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Rules;
 
-/// <summary>Where the rules of a request stand when they wait.</summary>
+/// <summary>The rule list that a request has reached, so that it can be resumed after a wait.</summary>
 internal enum RulePhase : byte
 {
     /// <summary>Not begun.</summary>
@@ -21,14 +21,16 @@ internal enum RulePhase : byte
     Backend,
     BackendRedirect,
 
-    /// <summary>The rules of the statistics page, or else what the backend's servers need.</summary>
+    /// <summary>
+    /// The rules of the statistics page, or else the hidden rules that prepare the request for the backend's servers.
+    /// </summary>
     Last,
     ResponseContent,
     BackendResponse,
     FrontendResponse,
 }
 
-/// <summary>A stream's place in the list of its phase.</summary>
+/// <summary>A stream's position in the rule list of its current phase.</summary>
 internal struct RuleCursor
 {
     /// <summary>The current rule, and the first that runs again when more bytes have come.</summary>
@@ -38,19 +40,21 @@ internal struct RuleCursor
     public long InspectUntil;
 }
 
-/// <summary>What rules keep of one client's connection and its current request. Pooled per shard.</summary>
+/// <summary>The rule state of one client connection and its current request. Pooled per shard.</summary>
 internal sealed class StreamRules : IDisposable
 {
-    // Made when they are asked for: a stream of HTTP/2 has those of its connection.
+    // These are created on first use, because an HTTP/2 stream uses those of its connection instead.
     private VariableStore? _session;
     private TrackedCounters? _sessionCounters;
 
-    /// <summary>The connection that this is a stream of; null = it is its own.</summary>
+    /// <summary>
+    /// The state of the multiplexed connection that this stream belongs to, or null if it has its own connection.
+    /// </summary>
     private StreamRules? _connection;
 
     public VariableStore Session => _connection?.Session ?? (_session ??= new());
 
-    /// <summary>The <c>proto</c> of <c>switch-mode</c>; null = the client's first bytes decide.</summary>
+    /// <summary>The <c>proto</c> of <c>switch-mode</c>, or null if the client's first bytes decide.</summary>
     public string? SwitchedTo { get; set; }
 
     public VariableStore Transaction { get; } = new();
@@ -61,7 +65,9 @@ internal sealed class StreamRules : IDisposable
 
     public CaptureStore Captures { get; } = new();
 
-    /// <summary>What the connection tracks, and what the current stream does.</summary>
+    /// <summary>
+    /// The stick counters that the connection tracks. <see cref="Counters"/> has those of the current stream.
+    /// </summary>
     public TrackedCounters SessionCounters => _connection?.SessionCounters ?? (_sessionCounters ??= new());
 
     public TrackedCounters Counters { get; } = new();
@@ -69,15 +75,17 @@ internal sealed class StreamRules : IDisposable
     /// <summary>Keys of the backend's stick rules.</summary>
     public StickKeyStore StickKeys { get; } = new();
 
-    /// <summary>Hash of the key of <c>balance hash</c>; null = there is none.</summary>
+    /// <summary>The hash of the <c>balance hash</c> key, or null if there is none.</summary>
     public uint? KeyHash { get; set; }
 
-    /// <summary>The current HTTP request is counted: what is tracked from now on counts it, too.</summary>
+    /// <summary>
+    /// True once the current HTTP request has been counted. Entries that are tracked later count it too.
+    /// </summary>
     public bool RequestCounted { get; set; }
 
     /// <summary>
-    /// The client's address as the connection has it, and as the session's rules left it; likewise where it went to
-    /// (all zero = the socket's own address).
+    /// The client's address, as the connection has it and as the session's rules left it. The destination fields are
+    /// analogous, and all zero means the socket's own address.
     /// </summary>
     public SocketAddressBytes ConnectionSource;
     public SocketAddressBytes SessionSource;
@@ -88,23 +96,29 @@ internal sealed class StreamRules : IDisposable
 
     public RuleCursor Cursor;
 
-    /// <summary>Which filters act next: twice the <see cref="StreamEvent"/>, and one more for the backend's.</summary>
+    /// <summary>
+    /// Which filters act next: twice the <see cref="StreamEvent"/>, plus 1 for the backend's filters.
+    /// </summary>
     public int NextFilters { get; set; }
 
-    /// <summary>What the current rule waits for; null if that is only more bytes, or nothing.</summary>
+    /// <summary>
+    /// The action that the current rule waits for. Null if it waits only for more bytes, or not at all.
+    /// </summary>
     public IPendingAction? Pending { get; set; }
 
-    /// <summary>When the rules are resumed at the latest, ms; 0 = they do not wait.</summary>
+    /// <summary>The time in ms at which the rules are resumed at the latest, or 0 if they are not waiting.</summary>
     public long WaitUntil { get; set; }
 
     public bool IsWaiting => WaitUntil != 0;
 
-    /// <summary>Rules wait for something else than bytes, which stay in the socket meanwhile.</summary>
+    /// <summary>
+    /// True if the rules wait for something other than bytes. Incoming bytes stay in the socket meanwhile.
+    /// </summary>
     public bool IsParked => Pending is { WantsBytes: false };
 
     private List<(object Owner, StreamAttachment Value)>? _attachments;
 
-    /// <summary>What that owner keeps for the current request.</summary>
+    /// <summary>Returns the owner's state for the current request, and creates it on first use.</summary>
     public T Attachment<T>(object owner)
         where T : StreamAttachment, new()
     {
@@ -147,15 +161,17 @@ internal sealed class StreamRules : IDisposable
     /// <summary>The client may act on servers from the statistics page.</summary>
     public bool StatsAdmin { get; set; }
 
-    /// <summary>Level of the log line: -1 = as configured, <see cref="Silent"/> = no line.</summary>
+    /// <summary>The level of the log line. -1 means the default, and <see cref="Silent"/> means no line.</summary>
     public int LogLevel { get; set; } = -1;
 
     public const int Silent = 8;
 
-    /// <summary>A server is connected: its section's time-outs are in use from here on.</summary>
+    /// <summary>True once a server is connected. From then on the backend's timeouts apply.</summary>
     public bool IsConnected { get; set; }
 
-    /// <summary>set-timeout, ms; null = as configured.</summary>
+    /// <summary>
+    /// The value from <c>set-timeout</c> in ms, or null for the configured one. The timeouts below work alike.
+    /// </summary>
     public int? ServerTimeout { get; set; }
 
     public int? TunnelTimeout { get; set; }
@@ -174,37 +190,40 @@ internal sealed class StreamRules : IDisposable
     /// <inheritdoc cref="RequestBytesSaved"/>
     public long ResponseBytesSaved { get; set; }
 
-    /// <summary>set-retries, and whose rule it was.</summary>
+    /// <summary>The value from <c>set-retries</c>, and the section of the rule that set it.</summary>
     public (int Section, int Count)? Retries { get; set; }
 
-    /// <summary>Its server's connection has served others before.</summary>
+    /// <summary>True if the server connection has served earlier requests.</summary>
     public bool IsReused { get; set; }
 
     /// <summary>Why the last TLS handshake with a server failed.</summary>
     public Engine.ConnectionError? ServerError { get; set; }
 
-    /// <summary>Why the server has reset its stream. The log line comes after that is closed.</summary>
+    /// <summary>
+    /// The error code with which the server reset its stream. It is kept because the log line is written after that
+    /// stream is closed.
+    /// </summary>
     public uint? ServerResetCode { get; set; }
 
-    /// <summary>What the log needs of the server's connection.</summary>
+    /// <summary>The samples of the server connection that the log line needs.</summary>
     public FetchedSamples? OfServer { get; set; }
 
-    /// <summary>The status as the server gave it; 0 = none did.</summary>
+    /// <summary>The status code that the server sent, or 0 if there is none.</summary>
     public int ServerStatus { get; set; }
 
-    /// <summary>The server use-server asks for, -1 = none.</summary>
+    /// <summary>The server that use-server selected, or -1 for none.</summary>
     public int Server { get; set; } = -1;
 
     public bool Strict { get; set; }
 
-    /// <summary>Counts for all that is tracked.</summary>
+    /// <summary>Counts events in all tracked stick table entries.</summary>
     public void Count(StickEvents events, long now)
     {
         SessionCounters.Count(events, now);
         Counters.Count(events, now);
     }
 
-    /// <summary>An HTTP request is there, good or bad; counted once.</summary>
+    /// <summary>Counts the current HTTP request, valid or not, at most once.</summary>
     public void CountRequest(long now)
     {
         if (!RequestCounted)
@@ -214,7 +233,7 @@ internal sealed class StreamRules : IDisposable
         }
     }
 
-    /// <summary>A stream is over: its bytes are counted, and it tracks nothing more.</summary>
+    /// <summary>Called when a stream ends. Counts its bytes and releases the entries that it tracks.</summary>
     public void EndStream(long fromClient, long toClient, long now)
     {
         SessionCounters.CountBytes(fromClient, toClient, now);
@@ -227,13 +246,17 @@ internal sealed class StreamRules : IDisposable
         EndRules();
     }
 
-    /// <summary>force-persist and ignore-persist: a server that is down may be tried; a cookie says nothing.</summary>
+    /// <summary>
+    /// Set by force-persist: a server that is down may be tried. With <see cref="IgnorePersist"/>, the persistence
+    /// cookie is ignored.
+    /// </summary>
     public bool ForcePersist { get; set; }
 
     public bool IgnorePersist { get; set; }
 
     /// <summary>
-    /// How the answer is to be compressed, by what the request accepts; and the section that says so.
+    /// The algorithm for compressing the response, chosen from those that the request accepts.
+    /// <see cref="CompressionOf"/> has the section's settings.
     /// </summary>
     public CompressionAlgorithm Compression { get; set; }
 
@@ -242,28 +265,28 @@ internal sealed class StreamRules : IDisposable
     /// <summary>Null until the first cache-use.</summary>
     public CacheRequest? CacheRequest { get; set; }
 
-    /// <summary>The same, if a cache has the response.</summary>
+    /// <summary>The cache request that has a hit, or null if no cache has the response.</summary>
     public CacheRequest? Cached => CacheRequest?.Hit;
 
-    /// <summary>The client has the kept answer already.</summary>
+    /// <summary>True if the client already has the cached response.</summary>
     public bool NotModified { get; set; }
 
     /// <summary>The response has its persistence cookie already.</summary>
     public bool IsCookieApplied { get; set; }
 
-    /// <summary>The answer was compressed.</summary>
+    /// <summary>True if the response was compressed.</summary>
     public bool Compressed { get; set; }
 
-    /// <summary>The last rule that ended its list; null = none did.</summary>
+    /// <summary>The position of the last rule that ended its list, or null if none did.</summary>
     public SourcePlace? LastRule { get; set; }
 
-    /// <summary>The request line as it came.</summary>
+    /// <summary>The request line as it was received.</summary>
     public CapturedRequest Line { get; } = new();
 
-    /// <summary>HTTP/1.x of the server's answer; -1 = there is none yet.</summary>
+    /// <summary>The minor HTTP/1.x version of the server's response, or -1 if there is no response yet.</summary>
     public int ResponseMinor { get; set; } = -1;
 
-    /// <summary>What the client's PROXY header said beside addresses.</summary>
+    /// <summary>True if the client sent a PROXY header. The properties below hold its TLVs.</summary>
     public bool ReceivedProxy { get; set; }
 
     public byte[]? ProxyAuthority { get; set; }
@@ -272,14 +295,14 @@ internal sealed class StreamRules : IDisposable
 
     public byte[]? ProxyValues { get; set; }
 
-    /// <summary>What each body goes through; null until the first filter.</summary>
+    /// <summary>The filters of the request body, or null until the first is added.</summary>
     public BodyFilters? RequestFilters { get; private set; }
 
     public BodyFilters? ResponseFilters { get; private set; }
 
     public BodyFilters FiltersOf(bool response) => response ? ResponseFilters ??= new() : RequestFilters ??= new();
 
-    /// <summary>disable-l7-retry.</summary>
+    /// <summary>True if L7 retries are disabled, as by <c>disable-l7-retry</c>.</summary>
     public bool NoReplay { get; set; }
 
     /// <summary>set-bc-mark and set-bc-tos.</summary>
@@ -288,13 +311,16 @@ internal sealed class StreamRules : IDisposable
     public byte? ServerTos { get; set; }
 
     /// <summary>
-    /// The place in a queue: lower classes first, and in a class who came first, later by the offset (ms).
+    /// The priority class in a queue. Lower classes go first. Within a class the order is by arrival time plus
+    /// <see cref="PriorityOffset"/> (ms).
     /// </summary>
     public int PriorityClass { get; set; }
 
     public int PriorityOffset { get; set; }
 
-    /// <summary>What <c>capture cookie</c> found, for the log; null until it first looks.</summary>
+    /// <summary>
+    /// The cookie that <c>capture cookie</c> found, for the log. Null until the first capture attempt.
+    /// </summary>
     public RetainedText? RequestCookie { get; set; }
 
     public RetainedText? ResponseCookie { get; set; }
@@ -302,12 +328,13 @@ internal sealed class StreamRules : IDisposable
     /// <summary>A rule of the connection asks for a PROXY header (expect-proxy).</summary>
     public bool ExpectsProxy { get; set; }
 
-    /// <summary>expect-netscaler-cip: the magic number, 0 = none.</summary>
+    /// <summary>The magic number for expect-netscaler-cip, or 0 if no such header is expected.</summary>
     public uint ExpectsNetScaler { get; set; }
 
     /// <summary>
-    /// The connection was TCP and became HTTP; its first request is still to come. <see cref="OpenBackend"/>: a rule
-    /// switched, before a backend was chosen; else the backend whose mode asked for it.
+    /// Set if the connection was upgraded from TCP to HTTP and its first request is still to come. It is the backend
+    /// whose mode caused the upgrade, or <see cref="OpenBackend"/> if a rule switched the mode before a backend was
+    /// chosen.
     /// </summary>
     public int? Upgraded { get; set; }
 
@@ -316,7 +343,7 @@ internal sealed class StreamRules : IDisposable
     /// <summary>The headers of a cache hit as rules left them before they waited.</summary>
     public Reply? CachedHeaders { get; set; }
 
-    /// <summary>The server said all it will.</summary>
+    /// <summary>True if the server has sent all the data that it is going to send.</summary>
     public bool HeldToTheEnd { get; set; }
 
     /// <summary>Forgets the request; the session's variables and addresses stay.</summary>
@@ -355,7 +382,7 @@ internal sealed class StreamRules : IDisposable
 
     public bool IsJoined => _connection is not null;
 
-    /// <summary>It is one of many streams of a connection, and shares what is kept of that.</summary>
+    /// <summary>Makes this one of the streams of a multiplexed connection, whose state it then shares.</summary>
     public void Join(StreamRules connection)
     {
         _connection = connection;
@@ -369,7 +396,7 @@ internal sealed class StreamRules : IDisposable
         ProxyUniqueId = connection.ProxyUniqueId;
     }
 
-    /// <summary>Forgets everything: ready for another connection.</summary>
+    /// <summary>Clears all state, so that the object can serve another connection.</summary>
     public void Reset()
     {
         NextRequest();

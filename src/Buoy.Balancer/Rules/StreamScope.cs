@@ -5,9 +5,7 @@ using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Rules;
 
-/// <summary>
-/// A scope with a stream: what rules keep of it, what it tracks, and what the log would say of it now.
-/// </summary>
+/// <summary>The sample scope of a stream, with its rule state, its tracked counters and its current log data.</summary>
 internal sealed class StreamScope : SampleScope, ILoggedScope
 {
     /// <inheritdoc/>
@@ -19,22 +17,27 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
     /// <inheritdoc/>
     public override ReadOnlySpan<byte> ClientMethod => Stream?.Line is { Present: true } line ? line.Method : default;
 
-    /// <summary>How far the stream has come; null where there is none.</summary>
+    /// <summary>Returns the stream's timers and counts so far. Null if there is no stream.</summary>
     public Func<SessionLog>? Progress { get; set; }
 
-    /// <summary>On the server's connection if asked so, else on the client's.</summary>
+    /// <summary>
+    /// Returns the stream's position on the server connection if the argument is true, else on the client connection.
+    /// </summary>
     public Func<bool, StreamPosition?>? Multiplexed { get; set; }
 
-    /// <summary>What the connection and its stream track; null where there are no streams.</summary>
+    /// <summary>The tracked stick counters of the connection or the stream. Null outside of a stream.</summary>
     public TrackedCounters? SessionCounters { get; set; }
 
     /// <inheritdoc cref="SessionCounters"/>
     public TrackedCounters? StreamCounters { get; set; }
 
-    /// <summary>What rules keep of the current stream; null outside of one.</summary>
+    /// <summary>The rule state of the current stream, or null outside of one.</summary>
     public StreamRules? Stream { get; set; }
 
-    /// <summary>It takes up to three system calls, so later stages and requests get the same result.</summary>
+    /// <summary>
+    /// Looks up the destination address and stores it for later stages and requests, because that takes up to three
+    /// system calls.
+    /// </summary>
     protected override Engine.SocketAddressBytes AskDestination()
     {
         if (Stream is null)
@@ -48,24 +51,28 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
 }
 
 /// <summary>
-/// A stream's number; how many its connection has, and may have; the peer's protocol errors in HTTP/2.
+/// A stream's id, the number of open and of allowed streams on its connection, and the count of the peer's HTTP/2
+/// protocol errors.
 /// </summary>
 internal readonly record struct StreamPosition(int Id, int Open, int Max, int? Glitches)
 {
-    /// <summary>Why the peer has reset it.</summary>
+    /// <summary>The error code with which the peer reset the stream.</summary>
     public uint? ResetCode { get; init; }
 }
 
-/// <summary>The stream of a scope, for fetches: they are given any scope, and most have one.</summary>
+/// <summary>
+/// Gives fetches access to the stream of a scope. They receive any kind of scope, and most scopes have a stream.
+/// </summary>
 internal static class StreamScopeExtensions
 {
     extension(SampleScope scope)
     {
-        /// <summary>What rules keep of the stream; null where there is none.</summary>
+        /// <summary>The stream's rule state, or null if the scope has no stream.</summary>
         public StreamRules? Stream => (scope as StreamScope)?.Stream;
 
         /// <summary>
-        /// The tracked counter of a number, the connection's before the stream's; without an entry where there is none.
+        /// Returns the tracked counter with that number, preferring the connection's to the stream's. Its entry is null
+        /// if nothing is tracked.
         /// </summary>
         public TrackedCounter Tracked(long number)
         {

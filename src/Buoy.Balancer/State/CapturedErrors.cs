@@ -2,22 +2,22 @@ using System.Net;
 
 namespace Buoy.Balancer.State;
 
-/// <summary>A message that was no HTTP, for <c>show errors</c> (management manual 9.3).</summary>
-/// <param name="Backend">-1 = none was chosen.</param>
-/// <param name="Bytes">What was received of it.</param>
-/// <param name="At">Where it is wrong.</param>
+/// <summary>An invalid HTTP message, for <c>show errors</c> (management manual 9.3).</summary>
+/// <param name="Backend">The backend, or -1 if none was chosen.</param>
+/// <param name="Bytes">The bytes of the message that were received.</param>
+/// <param name="At">The offset of the error.</param>
 internal sealed record CapturedError(
     int Number, DateTimeOffset Time, bool Request, int Frontend, int Backend, int Server, IPEndPoint? Client,
     byte[] Bytes, int At);
 
-/// <summary>The last bad request of each frontend and the last bad answer of each backend.</summary>
+/// <summary>The last invalid request of each frontend and the last invalid response of each backend.</summary>
 internal sealed class CapturedErrors(int proxies)
 {
     private readonly CapturedError?[] _requests = new CapturedError?[proxies];
     private readonly CapturedError?[] _responses = new CapturedError?[proxies];
     private int _count;
 
-    /// <summary>How many there were.</summary>
+    /// <summary>The total number of errors captured so far.</summary>
     public int Count => Volatile.Read(ref _count);
 
     public void Add(
@@ -29,7 +29,7 @@ internal sealed class CapturedErrors(int proxies)
         Volatile.Write(ref (request ? ref _requests[frontend] : ref _responses[backend]), error);
     }
 
-    /// <summary>Those of a proxy; of a proxy's two, the request comes first.</summary>
+    /// <summary>Returns the errors of a proxy, the request before the response.</summary>
     public IEnumerable<CapturedError> Of(int proxy, bool requests, bool responses)
     {
         if (requests && Volatile.Read(ref _requests[proxy]) is { } request)

@@ -5,7 +5,8 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Balancer.State;
 
-/// <summary>One shard's totals for one address and port. <see cref="Replication.ClientCounts"/> says what each is.
+/// <summary>
+/// One shard's totals for one address and port. <see cref="Replication.ClientCounts"/> describes the fields.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Size = 128)]
 internal record struct ClientTally
@@ -17,16 +18,20 @@ internal record struct ClientTally
 /// <summary>The tallies of all shards. Each is written by its shard, and read by the control thread.</summary>
 internal sealed unsafe class ClientTallies
 {
-    /// <summary>A cluster daemon asks for them. Without one, no client's destination is looked up.</summary>
+    /// <summary>
+    /// True if a cluster daemon uses the tallies. Otherwise the destination of clients is not looked up.
+    /// </summary>
     public bool AreWanted { get; set; }
 
-    /// <summary>Null: the cluster has no probes. The control thread replaces it.</summary>
+    /// <summary>Recognizes the cluster's probes, or is null if it has none. The control thread replaces it.</summary>
     public ProbeFilter? Probes { get; set; }
 
-    /// <summary>The first cell is the shard's, and the second what was reported last.</summary>
+    /// <summary>
+    /// All tallies. The shard writes the first cell of each, and the second holds the values reported last.
+    /// </summary>
     public ConcurrentQueue<(IPEndPoint? At, ClientTally[] Cells)> All { get; } = new();
 
-    /// <param name="at">Null: it is not reported.</param>
+    /// <param name="at">The address and port, or null for a tally that is not reported.</param>
     public ClientTally* Add(IPEndPoint? at)
     {
         var cells = GC.AllocateArray<ClientTally>(2, pinned: true);

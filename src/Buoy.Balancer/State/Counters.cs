@@ -42,11 +42,13 @@ public enum Counter
     HttpOther,
     IdleConnections,
 
-    /// <summary>Of the idle ones those that were used again: their server takes more than one request.</summary>
+    /// <summary>
+    /// The idle connections that have been reused before, which proves that their server accepts more than one request.
+    /// </summary>
     ProvenConnections,
     BytesSpliced,
 
-    /// <summary>Those of <see cref="BytesSpliced"/> that clients sent.</summary>
+    /// <summary>The part of <see cref="BytesSpliced"/> that clients sent.</summary>
     BytesSplicedUp,
 
     /// <summary>
@@ -62,10 +64,13 @@ public enum Counter
     ResponseTimeMax,
     TotalTimeMax,
 
-    /// <summary>Monotonic seconds of the last session, 0 = none yet.</summary>
+    /// <summary>The monotonic time of the last session in seconds, or 0 if there was none.</summary>
     LastSession,
 
-    /// <summary>HTTP compression: bytes before it, behind it, those that went past it, and answers.</summary>
+    /// <summary>
+    /// This and the next three count HTTP compression: bytes before it, bytes after it, bytes that bypassed it, and
+    /// responses.
+    /// </summary>
     CompressedIn,
     CompressedOut,
     CompressionBypassed,
@@ -73,7 +78,9 @@ public enum Counter
     CacheLookups,
     CacheHits,
 
-    /// <summary>HTTP/2 of a frontend's clients: frames received, errors of theirs, connections and streams.</summary>
+    /// <summary>
+    /// The Http2 counters cover a frontend's clients: frames received, protocol errors, connections and streams.
+    /// </summary>
     Http2Headers,
     Http2Data,
     Http2Settings,
@@ -89,14 +96,14 @@ public enum Counter
     Http3Connections,
     Http3Streams,
 
-    /// <summary>TLS: handshakes, those that went on with an earlier session, and those that failed.</summary>
+    /// <summary>This and the next two count TLS handshakes, resumed sessions and failed handshakes.</summary>
     TlsSessions,
     TlsResumed,
     TlsFailed,
     OcspStapled,
     OcspFailed,
 
-    /// <summary>Rules whose change of a head did not fit.</summary>
+    /// <summary>Header rewrites that did not fit into the buffer.</summary>
     FailedRewrites,
 
     /// <summary>Streams that ended because their rules could not be carried out.</summary>
@@ -105,13 +112,13 @@ public enum Counter
     /// <summary>A listener of the frontend was paused because of the global maxconn.</summary>
     MaxConnReached,
 
-    /// <summary>Those of a backend's sessions that were the cluster's own probes.</summary>
+    /// <summary>The sessions of a backend that were the cluster's own probes.</summary>
     ProbeSessions,
 
     /// <summary>Real clients that have passed a backend's rules, and found no server.</summary>
     FoundNoServer,
 
-    /// <summary>Not a counter: all stand before it.</summary>
+    /// <summary>Not a counter. It marks the end of the counters.</summary>
     End,
 
     /// <summary>
@@ -121,8 +128,8 @@ public enum Counter
 }
 
 /// <summary>
-/// All counters: one block of <see cref="Counter.Count"/> 64-bit cells per entity and shard, in unmanaged memory. Only
-/// the owning shard writes its blocks (plain adds); whoever reads sums over the shards.
+/// All counters, as one block of <see cref="Counter.Count"/> 64-bit cells per entity and shard, in unmanaged memory.
+/// Only the owning shard writes its blocks, with plain additions. Readers sum over the shards.
 /// </summary>
 public sealed unsafe class Counters : IDisposable
 {
@@ -133,8 +140,9 @@ public sealed unsafe class Counters : IDisposable
     private readonly int _entities;
 
     /// <summary>
-    /// Entities (<paramref name="servers"/> counts those there is room for): first two per proxy (frontend side,
-    /// backend side), then servers, then listeners, then <see cref="Nowhere"/>.
+    /// Allocates the counters. The entities are numbered in this order: two per proxy (frontend side, backend side),
+    /// the servers, the listeners, and <see cref="Nowhere"/>. <paramref name="servers"/> is the number of server slots,
+    /// including unused ones.
     /// </summary>
     public Counters(int shards, int proxies, int servers, int binds)
     {
@@ -144,7 +152,7 @@ public sealed unsafe class Counters : IDisposable
         _entities = (2 * proxies) + servers + binds + 1;
         nuint bytes = (nuint)shards * (nuint)_entities * (nuint)Counter.Count * sizeof(long);
 
-        // Zeroed by the kernel: pages of servers that never come are never touched.
+        // The kernel zeroes the memory, so the pages of unused server slots are never touched.
         _memory = NativeMemory.AllocZeroed(bytes + Alignment);
         _cells = (long*)(((nuint)_memory + Alignment - 1) & ~(nuint)(Alignment - 1));
     }
@@ -154,7 +162,7 @@ public sealed unsafe class Counters : IDisposable
     /// <summary>How many entities there are.</summary>
     public int Entities => _entities;
 
-    /// <summary>The entity for what no row of the statistics shows.</summary>
+    /// <summary>The entity for counts that belong to no row of the statistics.</summary>
     public int Nowhere => _entities - 1;
 
     private int Proxies { get; }

@@ -17,17 +17,19 @@ internal sealed class DynamicCookies
     public DynamicCookies(ProxyConfig backend) =>
         _settings = new Settings(backend.Cookie is { Dynamic: true }, backend.DynamicCookieKey, 0);
 
-    /// <summary>One state of it.</summary>
+    /// <summary>An immutable snapshot of the settings.</summary>
     /// <param name="Version">Grows with every change.</param>
     public sealed record Settings(bool Enabled, string? Key, int Version);
 
     public Settings Now => _settings;
 
-    /// <summary>Runtime API: on, off, or with another secret. On the control thread only.</summary>
+    /// <summary>
+    /// Enables or disables dynamic cookies or changes the secret, for the runtime API. Control thread only.
+    /// </summary>
     public void Change(bool? enabled = null, string? key = null) =>
         _settings = new Settings(enabled ?? _settings.Enabled, key ?? _settings.Key, _settings.Version + 1);
 
-    /// <summary>A server's value.</summary>
+    /// <summary>Computes the cookie value of a server.</summary>
     public static string Value(string key, IPAddress address, int port)
     {
         byte[] secret = ByteText.Bytes(key);

@@ -1,9 +1,9 @@
 namespace Buoy.Balancer.State;
 
 /// <summary>
-/// Events per second of entities, for rules: those of the current second, and of the one before as much as still lies
-/// within the last 1000 ms. The control thread marks the seconds, shards read; a reading beside the mark may be off by
-/// one second's share, which no limit can tell from a late packet.
+/// The events per second of each entity, for rules. A rate is the count of the current second, plus the share of the
+/// previous second that lies within the last 1000 ms. The control thread marks the seconds, and shards read the rates.
+/// A read during a tick may be off by one second's share, which a rate limit cannot distinguish from a late packet.
 /// </summary>
 internal sealed class EventRates(Counters counters)
 {
@@ -12,7 +12,7 @@ internal sealed class EventRates(Counters counters)
     private readonly long[] _before = new long[counters.Entities * Counted.Length];
     private long _lastTick;
 
-    /// <summary>A second has passed; <paramref name="now"/> in ms.</summary>
+    /// <summary>Called once a second. <paramref name="now"/> is in ms.</summary>
     public void Tick(long now)
     {
         long seconds = _lastTick == 0 ? 1 : Math.Max(1, (now - _lastTick + 500) / 1000);

@@ -10,9 +10,9 @@ internal static class FullConn
 {
     private const int Tenth = 10;
 
-    /// <summary>By proxy, at least 1.</summary>
+    /// <summary>Returns the default for each proxy, which is at least 1.</summary>
     /// <param name="proxies">All sections.</param>
-    /// <param name="limit">What a frontend without maxconn counts as.</param>
+    /// <param name="limit">The maxconn that is assumed for a frontend without one.</param>
     public static int[] Defaults(IReadOnlyList<ProxyConfig> proxies, int limit)
     {
         long[] sums = new long[proxies.Count];

@@ -1,18 +1,20 @@
 namespace Buoy.Balancer.State;
 
-/// <summary>The limits that end or refuse traffic, and that HAProxy lacks (limits.md, "Guards").</summary>
+/// <summary>
+/// The limits that close connections or refuse traffic, and that HAProxy lacks (limits.md, "Guards").
+/// </summary>
 internal enum Guard { Http2Frames, Http2Headers, Http3Frames, QuicHandshakes, TlsRecords, UdpFlows }
 
-/// <summary>Names a guard in the log when it acts, because a session's own line blames the peer.</summary>
+/// <summary>Logs the name of a guard when it acts, because the session's own log line would blame the peer.</summary>
 internal sealed class GuardLog
 {
-    /// <summary>For each guard: a flood must not fill the log.</summary>
+    /// <summary>The minimum interval between two reports of one guard, so that a flood does not fill the log.</summary>
     private const int ReportEveryMs = 1000;
     private readonly long[] _mutedUntil = new long[Enum.GetValues<Guard>().Length];
 
     public Action<string>? Write { get; set; }
 
-    /// <summary>Any thread may call it.</summary>
+    /// <summary>Logs that a guard has acted. Thread-safe.</summary>
     public void Report(Guard guard, string proxy, System.Net.IPEndPoint? peer = null)
     {
         ref long silentUntil = ref _mutedUntil[(int)guard];

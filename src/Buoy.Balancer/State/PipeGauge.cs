@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.State;
 
 /// <summary>
-/// How many pipes for splice are in use and kept for later, as <c>PipesUsed</c> and <c>PipesFree</c> of <c>show
-/// info</c>. Each shard writes only its own two cells; whoever reads sums over the shards.
+/// The number of splice(2) pipes that are in use or kept for reuse, for <c>PipesUsed</c> and <c>PipesFree</c> of
+/// <c>show info</c>. Each shard writes only its own two cells. Readers sum over the shards.
 /// </summary>
 public sealed class PipeGauge(int shards)
 {

@@ -11,18 +11,21 @@ namespace Buoy.Balancer.State;
 /// </summary>
 internal sealed class PortShortage(int proxies)
 {
-    /// <summary>A shortage counts for so long after the last such connect, and is logged once in that time.</summary>
+    /// <summary>A shortage lasts this long after the last failed connect, and is logged once in that time.</summary>
     private const int LastsMs = 10_000;
 
     private readonly long[] _lastsUntil = new long[proxies];
     private readonly long[] _mutedUntil = new long[proxies];
 
-    /// <summary>Logs the shortage of a backend, which it gets by index.</summary>
+    /// <summary>Logs the shortage of the backend with that index.</summary>
     public Action<int>? Log { get; set; }
 
     public bool Affects(int backend) => EventLoop.Now < Volatile.Read(ref _lastsUntil[backend]);
 
-    /// <summary>A connect has failed with EADDRNOTAVAIL. Returns true, and notes it, if ports are the cause.</summary>
+    /// <summary>
+    /// Called when a connect has failed with EADDRNOTAVAIL. If the cause is a lack of local ports, records that and
+    /// returns true.
+    /// </summary>
     public bool Confirm(ServerConfig server, IPEndPoint destination)
     {
         if (!HasSourceAddress(server, destination))
@@ -43,8 +46,8 @@ internal sealed class PortShortage(int proxies)
     }
 
     /// <summary>
-    /// In IPv6 the same error also means that the node has no usable address. Connecting a UDP socket tells that, and
-    /// sends nothing.
+    /// Returns false if the error may instead mean that the node has no usable source address, which is possible with
+    /// IPv6. Connecting a UDP socket shows that without sending anything.
     /// </summary>
     private static bool HasSourceAddress(ServerConfig server, IPEndPoint destination)
     {

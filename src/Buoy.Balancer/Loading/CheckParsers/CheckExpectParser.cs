@@ -251,7 +251,10 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
             Value = value };
     }
 
-    /// <param name="shown">What a message about a format shows; the original shows the name also for the value.</param>
+    /// <param name="shown">
+    /// The text that an error about a log format quotes, or null for the format itself. HAProxy quotes the header's
+    /// name even if the error is in its value.
+    /// </param>
     private HeaderPattern Part(string word, string kind, string part, string? shown)
     {
         string method = "str";

@@ -4,7 +4,9 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Loading.CheckParsers;
 
-/// <summary>What about checks can only be said when all of a section is read.</summary>
+/// <summary>
+/// Validates the health check settings that can be judged only after the whole section has been read.
+/// </summary>
 internal static class CheckFinisher
 {
     public static void Check(LoadingContext context, ProxyBuilder proxy, GlobalConfig global)
@@ -31,7 +33,8 @@ internal static class CheckFinisher
         string rule = s.TcpCheckOption && s.CheckRules.Tcp.Count > 0
             ? " nor tcp_check rule 'connect' with port information" : "";
 
-        // A server without an address, as from variables that are not set, may get address and port at run time.
+        // A server without an address, for example because of unset environment variables, may get its address and port
+        // at run time.
         foreach (var server in proxy.Servers.Where(
             v => v is { Check: true, MapPort: true, CheckPort: null, CheckAddressPort: null }
                 && v.Host is not ("" or "*" or "0.0.0.0")))
@@ -67,7 +70,7 @@ internal static class CheckFinisher
         }
     }
 
-    /// <summary>The first step of the check's rules says to which port it connects.</summary>
+    /// <summary>Returns true if the first connect rule of the check has its own port.</summary>
     private static bool ConnectsElsewhere(ICheckedSection s) =>
         RulesOf(s).OfType<CheckConnect>().FirstOrDefault() is { Port: not null } or { PortExpression: not null };
 
@@ -87,7 +90,7 @@ internal static class CheckFinisher
         return [];
     }
 
-    /// <summary>Does every <c>track</c> lead to a server that is checked?</summary>
+    /// <summary>Checks that every <c>track</c> chain leads to a server with a health check or an agent check.</summary>
     public static void Tracking(LoadingContext context, List<ProxyBuilder> proxies)
     {
         var tied = new HashSet<string>();
@@ -104,7 +107,10 @@ internal static class CheckFinisher
         }
     }
 
-    /// <summary>As the original, links are made one after the other: the last of a circle is to blame.</summary>
+    /// <summary>
+    /// Returns the error in a server's tracking chain, or null. As in HAProxy, servers are linked one after the other,
+    /// so a loop is reported for the server that closes it.
+    /// </summary>
     private static string? Problem(
         List<ProxyBuilder> proxies, ProxyBuilder proxy, ServerConfig server, HashSet<string> tied)
     {

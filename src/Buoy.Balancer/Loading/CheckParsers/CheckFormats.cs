@@ -8,10 +8,12 @@ namespace Buoy.Balancer.Loading.CheckParsers;
 /// <summary>
 /// Log-formats, expressions and variables of check rules (configuration manual 4.2 <c>tcp-check set-var</c> …).
 /// </summary>
-/// <param name="proxy">Name of the section, empty in defaults: names without a section in expressions mean it.</param>
+/// <param name="proxy">
+/// The name of the section, empty in defaults. Names in expressions that have no section refer to this one.
+/// </param>
 internal sealed class CheckFormats(LoadingContext context, string proxy)
 {
-    /// <summary>A log-format as an argument; <paramref name="shown"/> is what the message calls it.</summary>
+    /// <summary>Parses an argument as a log format. An error message quotes <paramref name="shown"/>.</summary>
     public CheckText Text(string text, string shown)
     {
         try
@@ -24,7 +26,7 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
         }
     }
 
-    /// <summary>A log-format; the error is the reader's own.</summary>
+    /// <summary>Parses a log format, and throws the format parser's error message unchanged.</summary>
     public CheckText Text(string text)
     {
         var format = LogFormat.Parse(text, Samples("log-format"), out string error);
@@ -36,8 +38,8 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
         return new CheckText(text) { Format = format };
     }
 
-    /// <summary>An expression in one word.</summary>
-    /// <param name="what">"port", "status-code".</param>
+    /// <summary>Parses a sample expression that is written as one word.</summary>
+    /// <param name="what">What the expression is for, in messages: "port" or "status-code".</param>
     public SampleExpression Expression(string text, string what)
     {
         string head = $"error detected while parsing {what} expression : ";
@@ -55,7 +57,7 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
         return expression;
     }
 
-    /// <summary>set-var(NAME[,CONDITION…]), set-var-fmt(…), unset-var(NAME).</summary>
+    /// <summary>Parses <c>set-var(NAME[,CONDITION…])</c>, <c>set-var-fmt(…)</c> or <c>unset-var(NAME)</c>.</summary>
     public CheckStep Variable(string verb)
     {
         string head = $"'{verb}' : ";
@@ -117,7 +119,9 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
     private const string Expected =
         "Expects 'set-var(<var-name>)', 'set-var-fmt(<var-name>)' or 'unset-var(<var-name>)'.";
 
-    /// <summary>What set-var sets; words behind the expression are passed over, as the original does.</summary>
+    /// <summary>
+    /// Parses the expression of <c>set-var</c>. As in HAProxy, words after the expression are ignored.
+    /// </summary>
     private SampleExpression Value()
     {
         int at = 2;

@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Loading.CheckParsers;
 /// <summary><c>option httpchk</c> and the other options that choose a check, and <c>external-check</c>.</summary>
 internal sealed class CheckOptionParser(LoadingContext context, ProxySettings settings, string proxy = "")
 {
-    /// <summary>The options read here.</summary>
+    /// <summary>Returns true for the options that this class parses.</summary>
     public static bool Knows(string option) => option is "httpchk" or "tcp-check" or "ssl-hello-chk" or "mysql-check"
         or "pgsql-check" or "redis-check" or "smtpchk" or "ldap-check" or "spop-check"
         or "external-check";
@@ -152,7 +152,10 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
             });
     }
 
-    /// <summary>The host is a log format. An invalid one stays a text, because releases started with it.</summary>
+    /// <summary>
+    /// Parses the host argument as a log format; other header values are plain text. An invalid format is kept as plain
+    /// text too, because earlier releases accepted it.
+    /// </summary>
     private CheckText HeaderValue(string text)
     {
         try

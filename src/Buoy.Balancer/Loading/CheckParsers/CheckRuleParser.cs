@@ -67,7 +67,9 @@ internal static class CheckRuleParser
         }
     }
 
-    /// <summary>A proxy's own rules take the place of those of its defaults section, all of them.</summary>
+    /// <summary>
+    /// Drops all rules inherited from the defaults section, because a proxy's own rules replace them.
+    /// </summary>
     public static void BeginOwn(ProxySettings settings, bool http)
     {
         if (http && settings.InheritedHttpRules)
@@ -196,7 +198,7 @@ internal static class CheckRuleParser
         return connect;
     }
 
-    /// <summary>null = it is an expression.</summary>
+    /// <summary>Parses a port number. Returns null if the argument is an expression instead.</summary>
     private static int? Port(string a)
     {
         if (a.Length == 0)
@@ -219,7 +221,9 @@ internal static class CheckRuleParser
             $"expects a valid TCP port (from range 1 to 65535) or a sample expression, got {a}..");
     }
 
-    /// <summary>Where checks go: <c>addr</c> of a server line and of a connect rule. Port 0 = none was given.</summary>
+    /// <summary>
+    /// Parses the <c>addr</c> argument of a server line or a connect rule. The port is 0 if none was given.
+    /// </summary>
     public static (IPAddress Address, int Port) CheckAddress(
         LoadingContext context, string a, string afterAddress, string end)
     {
@@ -343,7 +347,9 @@ internal static class CheckRuleParser
         }
     }
 
-    /// <summary>What a send rule does not say, the option before it may have said.</summary>
+    /// <summary>
+    /// Fills in what a send rule leaves out from the preceding <c>option httpchk</c>, if there is one.
+    /// </summary>
     private static CheckHttpSend Over(CheckHttpSend send, HttpCheckConfig? option)
     {
         if (option is null)
@@ -359,7 +365,10 @@ internal static class CheckRuleParser
         };
     }
 
-    /// <summary>option httpchk: its request, into the first send rule where there is one already.</summary>
+    /// <summary>
+    /// Stores the request of <c>option httpchk</c>. If a send rule exists already, the request is merged into the first
+    /// one.
+    /// </summary>
     public static void SetOption(ProxySettings settings, HttpCheckConfig? option)
     {
         var rules = settings.InheritedHttpRules ? [] : settings.CheckRules.Http.ToList();

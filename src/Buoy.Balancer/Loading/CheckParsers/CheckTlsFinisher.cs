@@ -7,14 +7,15 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Loading.CheckParsers;
 
 /// <summary>
-/// Makes what TLS checks are opened with, once all of the configuration is read: here files are loaded, as later the
-/// process may have lost the right to read them. Servers with the same settings share one.
+/// Creates the TLS contexts of servers and their checks after the whole configuration has been read. Files are loaded
+/// here, because the process may later lack the permission to read them. Servers with the same settings share one
+/// context.
 /// </summary>
 internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig global)
 {
     private readonly Dictionary<CheckTls, BackendTlsContext> _made = [];
 
-    /// <summary>Gives the servers of a proxy what their checks need.</summary>
+    /// <summary>Completes the TLS settings of each server of a proxy.</summary>
     public void Finish(ProxyBuilder proxy)
     {
         var s = proxy.Settings;
@@ -38,12 +39,15 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         }
     }
 
-    /// <summary>The settings of one server, complete; throws <see cref="ConfigurationException"/>.</summary>
-    /// <param name="mode">How its traffic is spoken.</param>
-    /// <param name="backend">Its check applies, unless the server names another one.</param>
+    /// <summary>
+    /// Returns the completed TLS settings of one server. Throws <see cref="ConfigurationException"/> if they are
+    /// invalid.
+    /// </summary>
+    /// <param name="mode">The mode of the server's traffic.</param>
+    /// <param name="backend">The section whose check applies, unless the server names a healthcheck section.</param>
     public CheckTls Finish(ServerConfig server, string proxy, ProxyMode mode, ICheckedSection backend)
     {
-        // Checks go the way of the traffic, unless they go elsewhere.
+        // Checks use TLS if the traffic does, unless they have their own address or port, or no-check-ssl is set.
         bool apart = server is not { CheckPort: null, CheckAddress: null, CheckAddressPort: null }
             || server.Tls.HasPlainChecks;
         var tls = server.Tls.IsOn && !apart ? server.Tls with { Always = true } : server.Tls;
@@ -74,7 +78,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
             _made.Add(key, made = Make(tls, server, proxy));
         }
 
-        // A stream of bytes may be anything; of HTTP the line may allow for one version only.
+        // In TCP mode any ALPN protocol may be offered. In HTTP mode, "proto h1" on the server line rules out h2.
         return tls with
         {
             Exit = made,
@@ -84,7 +88,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         };
     }
 
-    /// <summary>Does a rule of a check connect with TLS?</summary>
+    /// <summary>Returns true if a connect rule of the section's check uses TLS.</summary>
     private static bool IsRuled(ICheckedSection section) =>
         CheckFinisher.RulesOf(section).Any(static r => r is CheckConnect { Tls: true });
 
@@ -130,7 +134,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         return new BackendTlsContext(() => Open(whole, versions, level, keepsSecrets, store));
     }
 
-    /// <summary>A context of the files as the store has them now.</summary>
+    /// <summary>Creates a TLS context from the current contents of the certificate store.</summary>
     private static TlsClientContext Open(
         CheckTls tls, (int Lowest, int Highest) versions, int? level, bool keepsSecrets, CertificateStore store)
     {

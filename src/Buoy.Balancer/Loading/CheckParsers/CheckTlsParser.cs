@@ -13,9 +13,9 @@ internal static class CheckTlsParser
     private const int Tls10 = 0x301, Tls13 = 0x304;
 
     /// <summary>
-    /// The settings with the option at <paramref name="i"/> applied; null = not one of these options.
+    /// Returns the settings with the option at <paramref name="i"/> applied, or null if it is not a TLS option.
     /// </summary>
-    /// <param name="proxy">Its name.</param>
+    /// <param name="proxy">The name of the proxy.</param>
     public static CheckTls? Option(LoadingContext context, CheckTls tls, string o, string proxy, ref int i)
     {
         switch (o)
@@ -102,7 +102,10 @@ internal static class CheckTlsParser
         }
     }
 
-    /// <summary>ssl-default-server-options: what server lines begin with. The words are known to be right.</summary>
+    /// <summary>
+    /// Returns the default TLS versions of server lines from the words of <c>ssl-default-server-options</c>, which have
+    /// already been validated.
+    /// </summary>
     public static TlsVersions Defaults(string words)
     {
         var versions = default(TlsVersions);
@@ -117,7 +120,9 @@ internal static class CheckTlsParser
 
     public const string NoProtocols = "missing the comma-delimited ALPN protocol suite.";
 
-    /// <summary>Applies ssl-min-ver, ssl-max-ver, force-… and no-…; null = none of these, or no such version.</summary>
+    /// <summary>
+    /// Applies ssl-min-ver, ssl-max-ver, force-… or no-…. Returns null for any other option or an unknown version.
+    /// </summary>
     public static TlsVersions? Version(TlsVersions before, string o, string value)
     {
         if (o is "ssl-min-ver" or "ssl-max-ver")
@@ -154,7 +159,7 @@ internal static class CheckTlsParser
         };
     }
 
-    /// <summary>The path of a file that must have something in PEM.</summary>
+    /// <summary>Returns the path of a CA or CRL file. Throws if the file has no PEM content.</summary>
     private static string Readable(LoadingContext context, string option, string name)
     {
         string path = name == PemFiles.SystemAuthorities ? name : context.FilePath(name, context.AuthorityBase);

@@ -9,10 +9,10 @@ internal sealed class HealthCheckParser(LoadingContext context)
 {
     private readonly ProxySettings _settings = new();
 
-    /// <summary>What its type or its first rule has made it.</summary>
+    /// <summary>The check type, as set by the section's <c>type</c> line or its first rule.</summary>
     private string? _type;
 
-    /// <summary>Begins a section; gives what parses its lines.</summary>
+    /// <summary>Begins a section, and returns the parser of its lines.</summary>
     public Action Begin(string name)
     {
         if (name.Length == 0)
@@ -27,7 +27,9 @@ internal sealed class HealthCheckParser(LoadingContext context)
         return Parse;
     }
 
-    /// <summary>All sections are read: gives the servers of a proxy those that they name.</summary>
+    /// <summary>
+    /// Links each server of a proxy to the healthcheck section that it names. Called after the last section.
+    /// </summary>
     public static void Finish(LoadingContext context, ProxyBuilder proxy)
     {
         for (int i = 0; i < proxy.Servers.Count; i++)

@@ -8,10 +8,13 @@ namespace Buoy.Balancer.Loading.CheckParsers;
 /// <summary>Options of a server line about its checks and its agent (configuration manual 5.2).</summary>
 internal static class ServerCheckParser
 {
-    /// <summary>The server with the option at <paramref name="i"/> applied; null = not one of these options.</summary>
+    /// <summary>
+    /// Returns the server with the option at <paramref name="i"/> applied, or null if this class does not parse that
+    /// option.
+    /// </summary>
     /// <param name="delay">Reads a delay in ms.</param>
-    /// <param name="mode">The proxy's, null in defaults.</param>
-    /// <param name="proxy">Its name.</param>
+    /// <param name="mode">The mode of the proxy, or null in a defaults section.</param>
+    /// <param name="proxy">The name of the proxy.</param>
     public static ServerConfig? Option(
         LoadingContext context, ServerConfig server, string o, Func<string, int> delay, ProxyMode? mode,
         string proxy, ref int i)
@@ -87,8 +90,8 @@ internal static class ServerCheckParser
     }
 
     /// <summary>
-    /// The server at the end of its line: an agent is where checks go (<c>addr</c>, <c>port</c>) unless it says
-    /// otherwise.
+    /// Completes a server at the end of its line. An agent without its own address or port gets those of the health
+    /// check (<c>addr</c>, <c>port</c>).
     /// </summary>
     public static ServerConfig Complete(ServerConfig server)
     {
@@ -104,7 +107,7 @@ internal static class ServerCheckParser
         });
     }
 
-    /// <summary>What is wrong with the whole of a server line; null = nothing.</summary>
+    /// <summary>Returns an error message if the options of a server line conflict or are incomplete, or null.</summary>
     public static string? Problem(ServerConfig server)
     {
         if (server is { Check: true, Track: not null })
@@ -135,7 +138,7 @@ internal static class ServerCheckParser
             case "layer4":
                 return ObserveMode.Layer4;
             case "layer7" when mode == ProxyMode.Tcp:
-                // The original says this loudly, and starts.
+                // HAProxy prints an alert here, but still starts.
                 string name = server.Name.Length > 0 ? $"'server {proxy}/{server.Name}' : " : "";
                 context.Diagnostics.Add(new Diagnostic(Severity.Alert,
                     $"config : [{context.Place}] : {name}'layer7' can only be used in http proxies.."));
@@ -253,7 +256,7 @@ internal static class ServerCheckParser
         }
         catch (SocketException)
         {
-            // The same message as for a name without an address.
+            // A failed lookup gets the same message below as a name without an address.
         }
 
         throw new ConfigurationException($"parsing agent-addr failed. Check if '{a}' is correct address..");

@@ -4,19 +4,24 @@ using Buoy.Balancer.Expressions.Samples;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>Reads ACLs and conditions. Errors have the original's words, without the place and the full stop.</summary>
+/// <summary>
+/// Parses ACLs and conditions. Error messages have HAProxy's wording, without the file position and the full stop.
+/// </summary>
 internal static class AclParser
 {
-    /// <summary>What an expression of an ACL is part of (<see cref="SampleContext.What"/>).</summary>
+    /// <summary>The value of <see cref="SampleContext.What"/> for expressions in an ACL.</summary>
     public const string What = "ACL";
     private static readonly char[] EndOfName = ['(', ','];
 
-    /// <summary>One line's criterion, flags and values from <paramref name="index"/> to the end of the words.</summary>
-    /// <param name="warning">What the original warns of, null = nothing.</param>
+    /// <summary>
+    /// Parses the criterion, flags and values of one ACL line, from <paramref name="index"/> to the last word.
+    /// </summary>
+    /// <param name="warning">The warning that HAProxy gives for this line, or null.</param>
     public static AclExpression? Line(
         RuleSection section, IReadOnlyList<string> words, int index, out string error, out string? warning)
     {
-        // HAProxy applies such a converter behind a fetch, and also takes its name for the first pattern.
+        // If a blank follows the comma after a fetch, HAProxy applies the next word as a converter, and also takes it
+        // as the first pattern.
         if (index + 1 < words.Count && words[index].EndsWith(','))
         {
             section.Context.Advise($"config : parsing [{section.Place}] : the words behind '{words[index]}' are "
@@ -47,7 +52,7 @@ internal static class AclParser
         {
             if (criterion is null && error.StartsWith("fetch method ", StringComparison.Ordinal))
             {
-                // Fetches that are no criteria of their own.
+                // The word names a fetch that is not an ACL keyword itself.
                 error = $"{error} in ACL expression '{word}'";
             }
             else if (error == "missing fetch method"
@@ -81,8 +86,8 @@ internal static class AclParser
     }
 
     /// <summary>
-    /// A condition: <paramref name="words"/>[<paramref name="index"/>] is <c>if</c> or <c>unless</c>. Null and an error
-    /// where it is wrong.
+    /// Parses a condition, where <paramref name="words"/>[<paramref name="index"/>] is <c>if</c> or <c>unless</c>.
+    /// Returns null and sets <paramref name="error"/> if it is invalid.
     /// </summary>
     public static Condition? Condition(
         RuleSection section, IReadOnlyList<string> words, int index, SamplePlaces places, string what, out string error)

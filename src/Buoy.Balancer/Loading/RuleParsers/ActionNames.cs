@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>The names of all actions the original knows, as its messages list them.</summary>
+/// <summary>The names of all actions that HAProxy knows, as its error messages list them.</summary>
 internal static class ActionNames
 {
     private static readonly Dictionary<string, string> Lists = new(StringComparer.Ordinal)
@@ -46,7 +46,9 @@ internal static class ActionNames
     public static string List(string ruleset) =>
         Lists[ruleset == "tcp-request session" ? "tcp-request connection" : ruleset];
 
-    /// <summary>Does the original know that action? Then it is refused by name where we do not.</summary>
+    /// <summary>
+    /// Returns true if HAProxy knows the action. If Buoy lacks such an action, it is reported by name as unsupported.
+    /// </summary>
     public static bool Knows(string ruleset, string name)
     {
         int open = name.IndexOf('(');

@@ -4,36 +4,36 @@ using Buoy.Balancer.Rules;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>The words of an action behind its name, and where an error goes.</summary>
+/// <summary>Reads the words that follow an action's name, and stores the error message if parsing fails.</summary>
 internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> words, int nameAt, string ruleset)
 {
     public RuleSection Section { get; } = section;
 
     public IReadOnlyList<string> Words { get; } = words;
 
-    /// <summary>The next word to be read.</summary>
+    /// <summary>The index of the next word to read.</summary>
     public int At { get; set; } = nameAt + 1;
 
     /// <summary>The action as written: <c>set-var(txn.a)</c>.</summary>
     public string Name { get; } = nameAt < words.Count ? words[nameAt] : "";
 
-    /// <summary><c>http-request</c> …</summary>
+    /// <summary>The name of the ruleset, such as <c>http-request</c>.</summary>
     public string Ruleset { get; } = ruleset;
 
-    /// <summary>The rule is about a response.</summary>
+    /// <summary>True if the rule applies to a response.</summary>
     public bool Response => Ruleset is "http-response" or "http-after-response" or "tcp-response content";
 
     public required SamplePlaces Places { get; init; }
 
     public string Error { get; private set; } = "";
 
-    /// <summary>The error was told by the parser itself, with a head of its own.</summary>
+    /// <summary>True if the action's parser has already reported the error, with its own prefix.</summary>
     public bool Reported { get; set; }
 
-    /// <summary>The word, empty behind the last.</summary>
+    /// <summary>The word at the given offset from <see cref="At"/>, or an empty string past the last word.</summary>
     public string this[int ahead] => At + ahead < Words.Count ? Words[At + ahead] : "";
 
-    /// <summary>No argument is left: the condition or the end follows.</summary>
+    /// <summary>True if no argument is left, because the condition or the end of the line follows.</summary>
     public bool Ended => At >= Words.Count || Words[At] is "if" or "unless";
 
     public string Take() => At < Words.Count ? Words[At++] : "";
@@ -46,7 +46,7 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
         return taken;
     }
 
-    /// <summary>Notes the error; always null.</summary>
+    /// <summary>Stores the error message. Always returns null.</summary>
     public RuleAction? Fail(string error)
     {
         Error = error;
@@ -54,7 +54,7 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
     }
 
     /// <param name="text">A log format.</param>
-    /// <param name="raw">It becomes a value, not a part of a message.</param>
+    /// <param name="raw">True if the result is used as a plain value, and not as part of an HTTP message.</param>
     public IFormatString? Format(string text, bool raw = false)
     {
         var format = Logging.LogFormat.Parse(
@@ -63,7 +63,7 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
         return format;
     }
 
-    /// <summary>What messages call a format's samples.</summary>
+    /// <summary>The name by which error messages refer to the samples in a log format.</summary>
     private string FormatOf
     {
         get
@@ -92,8 +92,12 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
         return expression;
     }
 
-    /// <summary>As <see cref="Expression"/>, which must be allowed in this place.</summary>
-    /// <param name="subject">What the message about its place names; null = the action.</param>
+    /// <summary>
+    /// Parses an expression like <see cref="Expression"/>, and checks that its fetch is allowed in this ruleset.
+    /// </summary>
+    /// <param name="subject">
+    /// The name that the error message quotes if it is not allowed. The default is the action's name.
+    /// </param>
     public SampleExpression? PlacedExpression(string? subject = null)
     {
         var expression = Expression();
@@ -106,8 +110,8 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
         return expression;
     }
 
-    /// <param name="text">Latin-1.</param>
-    /// <param name="capture">A replacement refers to groups.</param>
+    /// <param name="text">The pattern, as Latin-1 text.</param>
+    /// <param name="capture">True if groups must be captured, because a replacement refers to them.</param>
     public ByteRegex? Regex(string text, bool capture = true)
     {
         var regex = ByteRegex.Create(text, ignoreCase: false, capture, out string error);
@@ -115,7 +119,9 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
         return regex;
     }
 
-    /// <summary>What stands in the parentheses of the name.</summary>
+    /// <summary>
+    /// The text in the parentheses of the action's name, such as <c>txn.a</c> in <c>set-var(txn.a)</c>.
+    /// </summary>
     public string Inside
     {
         get

@@ -9,8 +9,8 @@ using Buoy.Balancer.Rules.Actions;
 namespace Buoy.Balancer.Loading.RuleParsers;
 
 /// <summary>
-/// Actions by name: which rulesets know them, and their parsers. A name with <c>(</c> behind it takes an argument
-/// there. To add an action: a class derived from <see cref="RuleAction"/>, and an entry below.
+/// Maps each action's name to the rulesets that allow it and to its parser. A name that ends in <c>(</c> takes an
+/// argument in parentheses. To add an action, derive a class from <see cref="RuleAction"/> and add an entry below.
 /// </summary>
 internal static class ActionTable
 {
@@ -22,7 +22,7 @@ internal static class ActionTable
     private const string Content = "tcp-request content";
     private const string TcpResponse = "tcp-response content";
 
-    /// <summary>A number follows.</summary>
+    /// <summary>The start of the names <c>track-sc0</c>, <c>track-sc1</c> and so on.</summary>
     private const string TrackPrefix = "track-sc";
     private static readonly string[] Http = [Request, Response, After];
     private static readonly string[] Tcp = [Connection, Session, Content];
@@ -113,7 +113,7 @@ internal static class ActionTable
             ["expect-proxy"] = (Tcp, StreamActionParser.ExpectProxy),
         };
 
-    /// <summary>The parser of a ruleset's action; null = none of ours.</summary>
+    /// <summary>Returns the parser of an action, or null if Buoy has no such action in that ruleset.</summary>
     public static Func<ActionReader, RuleAction?>? Find(string ruleset, string name)
     {
         int open = name.IndexOf('(');
@@ -133,7 +133,7 @@ internal static class ActionTable
         return null;
     }
 
-    /// <summary>The ruleset belongs to a stream, which can be parked.</summary>
+    /// <summary>Returns true if the ruleset runs on a stream, which can be suspended while an action waits.</summary>
     public static bool MayWait(string ruleset) => ruleset is Request or Response or Content or TcpResponse;
 
     private static CacheReference? Cache(ActionReader r)
@@ -300,7 +300,9 @@ internal static class ActionTable
         return new StatusAction((int)status, reason);
     }
 
-    /// <summary>The variable in parentheses, and the conditions behind it (manual 7.3.1, "set-var").</summary>
+    /// <summary>
+    /// Parses the variable name in the action's parentheses, and the conditions after it (manual 7.3.1, "set-var").
+    /// </summary>
     private static VariableName? Variable(ActionReader r, out string[]? conditions)
     {
         string[] parts = r.Inside.Split(',');

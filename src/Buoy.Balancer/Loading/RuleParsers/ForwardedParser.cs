@@ -6,14 +6,14 @@ namespace Buoy.Balancer.Loading.RuleParsers;
 /// <summary><c>option forwarded</c> (configuration manual of 3.2, 4.2).</summary>
 internal static class ForwardedParser
 {
-    /// <summary>What each word stands for, unless <c>WORD-expr</c> gives an expression.</summary>
+    /// <summary>The default expression of each parameter. <c>WORD-expr</c> replaces it.</summary>
     private static readonly Dictionary<string, string> Usual = new()
     {
         ["host"] = "req.fhdr(host)", ["by"] = "dst", ["by_port"] = "dst_port", ["for"] = "src",
         ["for_port"] = "src_port",
     };
 
-    /// <summary>Null after an alert.</summary>
+    /// <summary>Returns null after reporting an alert.</summary>
     public static ForwardedAction? Parse(RuleSection section)
     {
         string[] words = section.Context.Words.Count > 2 ? [.. section.Context.Words.Skip(2)] : ["proto", "for"];

@@ -6,7 +6,8 @@ using Buoy.Balancer.Rules.Actions;
 namespace Buoy.Balancer.Loading.RuleParsers;
 
 /// <summary>
-/// global <c>set-var</c> and <c>set-var-fmt</c> (manual 3.1): variables of the process before the first connection.
+/// Parses the global <c>set-var</c> and <c>set-var-fmt</c> (manual 3.1), which set process variables before the first
+/// connection.
 /// </summary>
 internal static class InitialVariableParser
 {

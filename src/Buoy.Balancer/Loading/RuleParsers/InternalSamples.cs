@@ -3,7 +3,7 @@ using Buoy.Balancer.Expressions.Samples;
 namespace Buoy.Balancer.Loading.RuleParsers;
 
 /// <summary>
-/// Fetches that describe HAProxy's own internals. Log formats have them, so they only cause a warning.
+/// Fetches that describe HAProxy's own internals. Existing log formats use them, so they are accepted with a warning.
 /// </summary>
 internal static class InternalSamples
 {

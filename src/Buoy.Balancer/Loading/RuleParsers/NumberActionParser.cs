@@ -52,7 +52,9 @@ internal static class NumberActionParser
         return r.Fail("'rst-ttl' expects a number from 1 to 255");
     }
 
-    /// <summary>Decimal, or hexadecimal behind 0x; null after a failure.</summary>
+    /// <summary>
+    /// Parses a decimal number, a hexadecimal number with the prefix 0x, or an expression. Returns null on an error.
+    /// </summary>
     public static RuleNumber? Number(ActionReader r, long max)
     {
         bool hex = r[0].StartsWith("0x", StringComparison.OrdinalIgnoreCase);

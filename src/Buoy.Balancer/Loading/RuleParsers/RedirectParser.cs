@@ -84,7 +84,7 @@ internal static class RedirectParser
             return r.Fail("response only supports redirect type 'location'");
         }
 
-        // The keyword of old takes plain text, the action a format.
+        // The legacy "redirect" keyword takes plain text, whereas the redirect action takes a log format.
         var format = r.Ruleset == "redirect" ? new TextFormat(target) : r.Format(target);
         if (format is null)
         {

@@ -48,7 +48,10 @@ internal static class ReplyParser
         return null;
     }
 
-    /// <summary>http-error's: null where the section's page is meant.</summary>
+    /// <summary>
+    /// Parses the arguments of <c>http-error</c>. <paramref name="reply"/> is null if they ask for the default page or
+    /// for a page of the http-errors section <paramref name="group"/>.
+    /// </summary>
     public static bool Error(ActionReader r, out int status, out Reply? reply, out string? group)
     {
         var p = new Parts { Status = 0, MinStatus = 200, MaxStatus = 599 };
@@ -254,7 +257,9 @@ internal static class ReplyParser
         return true;
     }
 
-    /// <summary>A page of an http-errors section, which may be declared later.</summary>
+    /// <summary>
+    /// Defers the lookup of a page in an http-errors section, because that section may be declared later.
+    /// </summary>
     private static ReplyAction Late(ActionReader r, Parts p, ReplyAction action)
     {
         if (p.Group is { } name)

@@ -6,13 +6,15 @@ using Buoy.Balancer.Rules.Actions;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>What of rules can only be looked up when all sections are read.</summary>
+/// <summary>Resolves the names that rules refer to, once all sections have been read.</summary>
 internal sealed class RuleFinisher(
     LoadingContext context, IReadOnlyList<ProxyBuilder> proxies, IReadOnlyList<UserListParser> userLists)
 {
     private readonly ProxyIndex _byName = new(proxies);
 
-    /// <summary>Servers of the sections before each, which the numbers of its own follow.</summary>
+    /// <summary>
+    /// The global index of each section's first server, which is the number of servers in earlier sections.
+    /// </summary>
     private readonly int[] _firstServers = FirstServers(proxies);
 
     private static int[] FirstServers(IReadOnlyList<ProxyBuilder> proxies)
@@ -210,7 +212,8 @@ internal sealed class RuleFinisher(
     }
 
     /// <summary>
-    /// Tables of track-sc rules: are they there, can the key be one of theirs, is there something to wait for?
+    /// Checks the track-sc rules: the table must exist, the key must be convertible to the table's type, and a key from
+    /// the request's contents needs an inspect-delay.
     /// </summary>
     private void Tracks(ProxyBuilder proxy)
     {
@@ -305,7 +308,9 @@ internal sealed class RuleFinisher(
         }
     }
 
-    /// <summary>A section with rules answers through messages, so its errorfiles become replies, too.</summary>
+    /// <summary>
+    /// Converts the errorfiles of a section with rules to replies, because such a section sends its errors as replies.
+    /// </summary>
     private static void ErrorFiles(ProxyBuilder proxy)
     {
         if (!proxy.Settings.Rules.Any)

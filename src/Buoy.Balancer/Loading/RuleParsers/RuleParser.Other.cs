@@ -94,7 +94,8 @@ internal sealed partial class RuleParser
     }
 
     /// <summary>
-    /// stats admin: who may act on servers from the page. False where the condition is wrong, which is said.
+    /// Parses the condition of <c>stats admin</c>, which decides who may change servers from the statistics page.
+    /// Returns false after reporting an invalid condition.
     /// </summary>
     public bool ParseStatsAdmin()
     {
@@ -201,7 +202,7 @@ internal sealed partial class RuleParser
         slots.Add(new CaptureSlot(null, (int)length));
     }
 
-    /// <summary>A rule behind one that is run later is suspicious.</summary>
+    /// <summary>Warns if a rule is written after a rule of a kind that runs later.</summary>
     private void WarnOfOrder(RuleKind kind)
     {
         var r = section.Rules;

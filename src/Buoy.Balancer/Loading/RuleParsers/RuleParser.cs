@@ -5,13 +5,13 @@ using Buoy.Balancer.Rules;
 namespace Buoy.Balancer.Loading.RuleParsers;
 
 /// <summary>
-/// The lines of a section that are rules: acl, http-request and its kin, redirect, use_backend, use-server.
+/// Parses the rule lines of a section, such as acl, http-request, http-response, redirect, use_backend and use-server.
 /// </summary>
 internal sealed partial class RuleParser(RuleSection section)
 {
     private readonly LoadingContext _context = section.Context;
 
-    /// <summary>Keywords of this parser.</summary>
+    /// <summary>Returns true for the keywords that this class parses.</summary>
     public static bool Knows(string keyword) =>
         keyword is "acl" or "http-request" or "http-response" or "http-after-response"
         or "redirect" or "use_backend" or "use-server" or "monitor" or "monitor-uri" or "capture" or "declare"
@@ -19,7 +19,9 @@ internal sealed partial class RuleParser(RuleSection section)
         or "tcp-response" or "stick" or "errorfiles" or "errorloc" or "errorloc302" or "errorloc303" or "http-error"
         or "force-persist" or "ignore-persist";
 
-    /// <summary>What the original says of keywords that are gone; null = it is none of them.</summary>
+    /// <summary>
+    /// Returns HAProxy's error message for a keyword that it has removed, or null for any other keyword.
+    /// </summary>
     public static string? Removed(string keyword)
     {
         string? instead = keyword switch
@@ -83,7 +85,7 @@ internal sealed partial class RuleParser(RuleSection section)
         }
     }
 
-    /// <summary>A rule behind <c>stats</c>: for requests of the statistics page.</summary>
+    /// <summary>Parses a <c>stats http-request</c> rule, which applies to requests for the statistics page.</summary>
     public void ParseStats()
     {
         _stats = section.OfStatistics = true;
@@ -114,7 +116,9 @@ internal sealed partial class RuleParser(RuleSection section)
         return wrong;
     }
 
-    /// <summary>Warns where the section lacks the side the keyword is for; it is read all the same.</summary>
+    /// <summary>
+    /// Warns if the section lacks the frontend or backend capability that the keyword needs. The line is still parsed.
+    /// </summary>
     private void WarnOfSide(string keyword, bool frontend)
     {
         if (section.Proxy is { } p && !(frontend ? p.HasFrontend : p.HasBackend))
@@ -244,7 +248,10 @@ internal sealed partial class RuleParser(RuleSection section)
 
     private void NotYet(string ruleset, string name) => _context.NotSupported($"{ruleset} {name}");
 
-    /// <summary>What follows an action: nothing, or a condition. False, with an alert, where it is neither.</summary>
+    /// <summary>
+    /// Parses the optional condition after an action. Returns false after an alert if anything but a valid condition
+    /// follows.
+    /// </summary>
     private bool Condition(ActionReader reader, string what, out Condition? condition)
     {
         condition = null;

@@ -4,8 +4,8 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>The section a rule stands in, as its parsers need it.</summary>
-/// <param name="proxy">Null inside defaults.</param>
+/// <summary>The section that contains a rule, as the rule parsers see it.</summary>
+/// <param name="proxy">The proxy, or null in a defaults section.</param>
 internal sealed class RuleSection(
     LoadingContext context, ProxyBuilder? proxy, ProxySettings settings, bool namedDefaults)
 {
@@ -23,17 +23,17 @@ internal sealed class RuleSection(
 
     public SourcePlace Place => Context.Place;
 
-    /// <summary>defaults with a name may have rules.</summary>
+    /// <summary>True in a named defaults section, which may have rules.</summary>
     public bool NamedDefaults { get; } = namedDefaults;
 
-    /// <summary>The rule being read is about requests of the statistics page.</summary>
+    /// <summary>True while a <c>stats http-request</c> rule is parsed.</summary>
     public bool OfStatistics { get; set; }
 
     public bool HasFrontend => Proxy?.HasFrontend ?? true;
 
     public bool HasBackend => Proxy?.HasBackend ?? true;
 
-    /// <summary>How messages call it: <c>frontend 'f'</c>.</summary>
+    /// <summary>The section as messages name it, such as <c>frontend 'f'</c>.</summary>
     public string Title
     {
         get
@@ -49,7 +49,9 @@ internal sealed class RuleSection(
 
     public string Name => Proxy?.Name ?? "";
 
-    /// <summary>The places of the sides this section has.</summary>
+    /// <summary>
+    /// Returns the frontend places, the backend places or both, according to the section's capabilities.
+    /// </summary>
     public SamplePlaces Sides(SamplePlaces frontend, SamplePlaces backend) =>
         (HasFrontend ? frontend : SamplePlaces.None) | (HasBackend ? backend : SamplePlaces.None);
 
@@ -61,7 +63,7 @@ internal sealed class RuleSection(
         Added = Context.Samples,
     };
 
-    /// <summary>The ACL of that name: a declared one, else a predefined one.</summary>
+    /// <summary>Returns the declared ACL of that name, else the predefined one, else null.</summary>
     public Acl? FindAcl(string name)
     {
         if (Rules.Acls.TryGetValue(name, out var declared))
@@ -85,7 +87,10 @@ internal sealed class RuleSection(
         return acl;
     }
 
-    /// <summary>A warning; the original puts the place before some of them only.</summary>
+    /// <summary>
+    /// Adds a warning. <paramref name="parsing"/> prefixes it with the file position, which HAProxy does only for some
+    /// warnings.
+    /// </summary>
     public void Warn(string text, bool parsing = false)
     {
         if (parsing)

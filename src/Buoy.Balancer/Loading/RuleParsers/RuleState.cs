@@ -6,18 +6,24 @@ using Buoy.Balancer.Rules;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>What the rules of all sections share while a configuration is read.</summary>
+/// <summary>The state that the rules of all sections share while a configuration is parsed.</summary>
 internal sealed class RuleState
 {
-    /// <summary>Arguments of samples that name sections.</summary>
+    /// <summary>
+    /// Arguments of fetches and converters that name a section, and are resolved after the last section.
+    /// </summary>
     public List<PendingArgument> Pending { get; } = [];
 
-    /// <summary>Tables of peers sections by their full names; they are numbered behind the proxies.</summary>
+    /// <summary>
+    /// The stick tables of peers sections, with their full names. Their indexes follow those of the proxies.
+    /// </summary>
     public IReadOnlyList<(string Name, StickTables.StickTableConfig Table)> PeerTables { get; set; } = [];
 
-    /// <summary>The table of that name: of a proxy, or of a peers section. Index -1 = there is none.</summary>
-    /// <param name="proxies">All sections: nothing is added to them any more.</param>
-    /// <param name="name">Of a section, or SECTION/TABLE.</param>
+    /// <summary>
+    /// Finds the stick table of a proxy or a peers section by name. The index is -1 if there is none.
+    /// </summary>
+    /// <param name="proxies">All proxies. The list must be complete, because the first call caches it.</param>
+    /// <param name="name">The name of a proxy, or SECTION/TABLE.</param>
     public (int Index, StickTables.StickTableConfig? Table) FindTable(IReadOnlyList<ProxyBuilder> proxies, string name)
     {
         if (_tables is null)
@@ -40,11 +46,12 @@ internal sealed class RuleState
     private Dictionary<string, (int Index, StickTables.StickTableConfig? Table)>? _tables;
 
     /// <summary>
-    /// Defaults sections with rules, and the side of those that take them over: it is the same for all.
+    /// For each defaults section with rules, whether frontends or backends inherit from it. All proxies that inherit
+    /// from one section must be of the same kind.
     /// </summary>
     public Dictionary<ProxySettings, ProxyKind> DefaultsUsers { get; } = [];
 
-    /// <summary>global expose-experimental-directives was seen.</summary>
+    /// <summary>True once the global <c>expose-experimental-directives</c> has been read.</summary>
     public bool Experimental { get; set; }
 
     /// <summary>global set-var and set-var-fmt, in order.</summary>
@@ -54,7 +61,8 @@ internal sealed class RuleState
     public Dictionary<string, Dictionary<int, Reply>> ErrorGroups { get; } = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Actions that name something; done when all sections are read. A message where it is not there.
+    /// Lookups of names that actions refer to, run after the last section. Each returns an error message if the name
+    /// does not exist, or null.
     /// </summary>
     public List<Func<IReadOnlyList<ProxyBuilder>, string?>> Later { get; } = [];
 }
@@ -62,13 +70,18 @@ internal sealed class RuleState
 /// <summary>A reference of a section to an http-errors section: all its pages, or those of some codes.</summary>
 internal sealed record ErrorGroupReference(string Name, IReadOnlyList<int> Codes, SourcePlace Place)
 {
-    /// <summary>Codes that a later line of the section, or the section itself, has a page for.</summary>
+    /// <summary>
+    /// Status codes to which the reference does not apply, because a later line or the section itself defines their
+    /// page.
+    /// </summary>
     public IReadOnlyList<int> Replaced { get; init; } = [];
 
     public bool Concerns(int status) => (Codes.Count == 0 || Codes.Contains(status)) && !Replaced.Contains(status);
 }
 
-/// <summary>The rules of one section as they are read; copied from named defaults.</summary>
+/// <summary>
+/// The rules of one section while it is parsed. They start as a copy of those in its named defaults section.
+/// </summary>
 internal sealed class RuleSettings
 {
     /// <summary>ACLs by name.</summary>
@@ -88,7 +101,7 @@ internal sealed class RuleSettings
 
     public List<Rule> Request { get; private set; } = [];
 
-    /// <summary>stats http-request.</summary>
+    /// <summary>The <c>stats http-request</c> rules.</summary>
     public List<Rule> StatsRequest { get; private set; } = [];
 
     public List<Rule> Redirect { get; private set; } = [];
@@ -105,26 +118,29 @@ internal sealed class RuleSettings
 
     public List<ServerRule> Servers { get; private set; } = [];
 
-    /// <summary>They are not inherited.</summary>
+    /// <summary>The force-persist and ignore-persist rules. They are not inherited from defaults.</summary>
     public List<PersistRule> Persists { get; } = [];
 
     public List<Condition> MonitorFail { get; private set; } = [];
 
-    /// <summary>stats admin, where the request must be looked at.</summary>
+    /// <summary>The conditions of <c>stats admin</c> that depend on the request.</summary>
     public List<Condition> StatsAdmin { get; private set; } = [];
 
-    /// <summary>stick lines; they are not inherited.</summary>
+    /// <summary>The <c>stick</c> rules. They are not inherited from defaults.</summary>
     public List<StickRule> Sticks { get; } = [];
 
-    /// <summary>balance hash.</summary>
+    /// <summary>The expression of <c>balance hash</c>.</summary>
     public SampleExpression? HashKey { get; set; }
 
     public string? MonitorUri { get; set; }
 
-    /// <summary>There is a switch-mode rule: HTTP rules make sense in a TCP frontend.</summary>
+    /// <summary>True if there is a switch-mode rule, so that HTTP rules make sense in a TCP frontend.</summary>
     public bool SwitchesMode { get; set; }
 
-    /// <summary>capture cookie: the beginning of a name, and how much of pair is kept.</summary>
+    /// <summary>
+    /// The setting of <c>capture cookie</c>: the prefix of the cookie's name, and how many bytes of the name=value pair
+    /// are kept.
+    /// </summary>
     public CaptureSlot? Cookie { get; set; }
 
     public List<CaptureSlot> RequestCaptures { get; private set; } = [];
@@ -135,14 +151,16 @@ internal sealed class RuleSettings
 
     public List<ErrorGroupReference> ErrorGroups { get; private set; } = [];
 
-    /// <summary>A line brings a page for the code: whatever named one before does not count any more.</summary>
+    /// <summary>Discards all earlier pages for a status code. Called when a line defines a new one.</summary>
     public void ReplaceError(int status)
     {
         Errors.Remove(status);
         ErrorGroups = ErrorGroups.ConvertAll(g => g with { Replaced = [.. g.Replaced, status] });
     }
 
-    /// <summary>Are there TCP or HTTP rules? They limit who may inherit from a defaults section.</summary>
+    /// <summary>
+    /// True if there are TCP or HTTP rules. They restrict which proxies may inherit from a defaults section.
+    /// </summary>
     public bool HasRules => Connection.Count + Session.Count + Content.Count + ResponseContent.Count + Request.Count
         + Response.Count + AfterResponse.Count > 0;
 
@@ -156,7 +174,7 @@ internal sealed class RuleSettings
         || Sticks.Exists(s => !s.Plain)
         || Cookie is not null || HashKey is not null || BeforeServer.Count + Events.Count > 0;
 
-    /// <summary>What a section takes over from its defaults: rules, but not their ACLs.</summary>
+    /// <summary>Copies what a section inherits from its defaults: the rules, but not the ACLs.</summary>
     public RuleSettings Copy() => new()
     {
         Connection = [.. Connection], Session = [.. Session], Content = [.. Content],
@@ -172,7 +190,7 @@ internal sealed class RuleSettings
         ErrorGroups = [.. ErrorGroups],
     };
 
-    /// <param name="filtered">Answers must be looked at whatever the rules are.</param>
+    /// <param name="filtered">True if responses must be inspected even if there are no rules.</param>
     public ProxyRules? Build(bool filtered)
     {
         if (!Any && !filtered)

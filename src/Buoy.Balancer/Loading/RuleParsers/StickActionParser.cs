@@ -165,7 +165,7 @@ internal static class StickActionParser
         return true;
     }
 
-    /// <summary>A number, as one without a value 0; else an expression.</summary>
+    /// <summary>Parses a number or an expression. A missing argument counts as the number 0.</summary>
     private static bool Value(ActionReader r, out long value, out SampleExpression? expression)
     {
         expression = null;

@@ -4,7 +4,9 @@ using Buoy.Balancer.Rules.Actions;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>Actions on the stream as a whole: its place in a queue, its protocol, its target's normal form.</summary>
+/// <summary>
+/// Parses actions on the stream as a whole, such as its queue priority, its protocol and the normalization of its URI.
+/// </summary>
 internal static class StreamActionParser
 {
     private static readonly string[] Protocols = ["h1", "h2", "fcgi", "none"];

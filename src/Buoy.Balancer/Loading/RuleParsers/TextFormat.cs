@@ -2,7 +2,7 @@ using Buoy.Balancer.Expressions.Samples;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>Text that stands for itself where a format may stand.</summary>
+/// <summary>Literal text that is used in place of a log format.</summary>
 internal sealed unsafe class TextFormat(string text) : IFormatString
 {
     private readonly SampleArgument _text = new(ArgumentType.Text, text);

@@ -8,8 +8,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Loading.TlsParsers;
 
 /// <summary>
-/// Makes what connections with TLS come in through, once all of the configuration is read: here the global defaults are
-/// known, and files can still be read.
+/// Creates the TLS contexts of bind lines after the whole configuration has been read. At that point the global
+/// defaults are known, and files can still be read.
 /// </summary>
 internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig global)
 {
@@ -20,10 +20,10 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
 
     private const string DhSize = "tune.ssl.default-dh-param";
 
-    /// <summary>The group is no larger than the certificate's key either.</summary>
+    /// <summary>The default size of the DH group. The group is also never larger than the certificate's key.</summary>
     private const int DefaultDhBits = 4096;
 
-    /// <summary>Gives the binds of a proxy what they need.</summary>
+    /// <summary>Creates the TLS context of each TLS bind of a proxy.</summary>
     public void Finish(ProxyBuilder proxy)
     {
         for (int i = 0; i < proxy.Binds.Count; i++)
@@ -51,7 +51,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         }
     }
 
-    /// <summary>The same for a QUIC bind. Throws <see cref="ConfigurationException"/>.</summary>
+    /// <summary>Creates the TLS context of a QUIC bind. Throws <see cref="ConfigurationException"/>.</summary>
     public BindConfig FinishQuic(ProxyBuilder proxy, BindConfig bind)
     {
         var tls = bind.Tls! with
@@ -62,7 +62,10 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         return bind with { Tls = Finish(tls, proxy, bind) };
     }
 
-    /// <summary>Lists and defaults are shared with TCP binds, so they may name what QUIC cannot use.</summary>
+    /// <summary>
+    /// Restricts settings to what QUIC can use. This is needed because crt-lists and defaults are shared with TCP
+    /// binds.
+    /// </summary>
     private static TlsServerSettings ForQuic(TlsServerSettings s) => s with
     {
         Protocols = "h3", Lowest = Tls13, Highest = Tls13,
@@ -130,7 +133,9 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
                 $"cannot enable certificate generation {where}: '{path}' must have a certificate and its key, in PEM.");
     }
 
-    /// <summary>Certificates of a bind line, or of a line in a list, with the settings that count for them.</summary>
+    /// <summary>
+    /// Builds the entry for the certificates of a bind line or a crt-list line, with their effective settings.
+    /// </summary>
     private CertificateEntry Entry(
         BindTls tls, NamedCertificates named, TlsServerSettings general, string proxy, string where)
     {
@@ -145,7 +150,9 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         };
     }
 
-    /// <summary>A line that a list gets at run time, for one of the binds that have the list.</summary>
+    /// <summary>
+    /// Builds the entry for a line that is added to a crt-list at run time, for one of the binds that use the list.
+    /// </summary>
     public CertificateEntry Entry(BindConfig bind, ProxyConfig proxy, NamedCertificates named)
     {
         string where = $"for bind '{bind.Text}'";
@@ -154,7 +161,8 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
     }
 
     /// <summary>
-    /// The original says nothing of them, and clients turn away. It is no warning: those may forbid a start.
+    /// Reports expired certificates, which clients reject and HAProxy does not mention. The message is a notice,
+    /// because a warning can prevent a start (<c>zero-warning</c>).
     /// </summary>
     private void Outdated(List<CertificateEntry> entries, string proxy, string where)
     {
@@ -181,7 +189,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         _ => $"unable to configure CRL file '{settings.Revocations}'",
     };
 
-    /// <summary>The settings with the global defaults.</summary>
+    /// <summary>Returns the settings with the global defaults filled in.</summary>
     private TlsServerSettings Complete(BindTls tls, string proxy, string where)
     {
         string[] options = (Setting("ssl-default-bind-options") ?? "").Split(' ');
@@ -214,7 +222,10 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         return s.IsQuic ? ForQuic(s) : s;
     }
 
-    /// <summary>Buoy 0.1.0 served DHE without parameters. Who asks for it by name still gets it.</summary>
+    /// <summary>
+    /// Returns true if the cipher list names DHE explicitly. Buoy 0.1.0 served DHE without configured parameters, so
+    /// such a list still gets it.
+    /// </summary>
     private static bool NamesDhe(string? ciphers) => (ciphers ?? "").Split(':', ',', ' ').Any(static cipher =>
         cipher is not ['!' or '-' or '+', ..]
         && cipher.Split('-', '+').Any(static part => part is "DHE" or "EDH" or "DH" or "kDHE" or "kEDH"));
@@ -229,13 +240,17 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         }
     }
 
-    /// <summary>Of two opposite words in ssl-default-bind-options, the last one counts.</summary>
+    /// <summary>
+    /// Returns true if ssl-default-bind-options sets the option. Of two opposite options, the last one wins.
+    /// </summary>
     private bool IsDefault(string option, string unless) =>
         Setting("ssl-default-bind-options")?.Split(' ').LastOrDefault(o => o == option || o == unless) == option;
 
     private string? Setting(string keyword) => global.Kept.TryGetValue(keyword, out string? value) ? value : null;
 
-    /// <summary>From TLS 1.2 on, unless a lower or a highest version is named.</summary>
+    /// <summary>
+    /// Returns the range of TLS versions. It starts at TLS 1.2, unless a minimum or a lower maximum is configured.
+    /// </summary>
     private (int Lowest, int Highest) Versions(TlsVersions own, TlsVersions general, string proxy, string where)
     {
         int low = own.Lowest > 0 ? own.Lowest : general.Lowest;

@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Loading.TlsParsers;
 /// <summary>Options of a bind line about TLS (configuration manual 5.1).</summary>
 internal static class BindTlsParser
 {
-    /// <summary>OpenSSL's numbers for errors of a verification end here.</summary>
+    /// <summary>The highest of OpenSSL's error numbers for certificate verification.</summary>
     private const int LastError = 94;
 
     private static readonly Dictionary<string, string> Missing = new()
@@ -27,18 +27,17 @@ internal static class BindTlsParser
         ["crt-list"] = "missing certificate location",
     };
 
-    /// <summary>What a crt-list may have in brackets.</summary>
+    /// <summary>The options that a crt-list line may have in brackets.</summary>
     private static readonly HashSet<string> Listed =
         [.. ("allow-0rtt alpn ca-file ca-verify-file ciphers ciphersuites client-sigalgs crl-file curves ecdhe "
             + "no-alpn no-ca-names npn sigalgs ssl-min-ver ssl-max-ver verify").Split(' ')];
 
-    /// <summary>Has the option a value?</summary>
     public static bool TakesValue(string option) => Missing.ContainsKey(option);
 
-    /// <summary>May a crt-list have it in brackets?</summary>
+    /// <summary>Returns true if a crt-list line may have the option in brackets.</summary>
     public static bool IsListed(string option) => Listed.Contains(option);
 
-    /// <summary>The error for an option that may not stand in a list.</summary>
+    /// <summary>Returns the error message for an option that is not allowed in a crt-list.</summary>
     public static string NotListed(string o)
     {
         if (o is "ech" or "ktls")
@@ -50,13 +49,14 @@ internal static class BindTlsParser
     }
 
     /// <summary>
-    /// The settings with the option at <paramref name="i"/> applied; null = not one of these options.
+    /// Returns the settings with the option at <paramref name="i"/> applied, or null if it is not a TLS option.
     /// </summary>
     public static BindTls? Option(LoadingContext context, BindTls tls, string o, ref int i)
     {
         if (o is "crt" or "default-crt" or "crt-list")
         {
-            // They are read when the line is: only then it is known whether there is TLS at all.
+            // The certificates are loaded after the whole line has been parsed, because only then is it known whether
+            // the bind uses TLS.
             _ = Value(o, context[++i]);
             return tls;
         }
@@ -64,7 +64,9 @@ internal static class BindTlsParser
         return Apply(context, tls, o, TakesValue(o) ? context[++i] : "");
     }
 
-    /// <summary>The settings with an option applied that may also stand in a list; null = unknown.</summary>
+    /// <summary>
+    /// Returns the settings with an option of a bind line or a crt-list applied, or null if the option is unknown.
+    /// </summary>
     public static BindTls? Apply(LoadingContext context, BindTls tls, string o, string value)
     {
         var s = tls.Settings;
@@ -75,7 +77,7 @@ internal static class BindTlsParser
             case "strict-sni" or "no-strict-sni":
                 return tls with { IsStrict = o == "strict-sni" };
             case "allow-0rtt":
-                // Clients may send early data; they are asked to send it again.
+                // The option has no effect: early data is rejected, so the client sends it again after the handshake.
                 return tls;
             case "npn":
                 // As in HAProxy, a line with npn gets no default for ALPN.
@@ -159,7 +161,7 @@ internal static class BindTlsParser
         return value;
     }
 
-    /// <summary>The path of a file that must have something in PEM.</summary>
+    /// <summary>Returns the path of a CA or CRL file. Throws if the file has no PEM content.</summary>
     private static string Readable(LoadingContext context, string option, string value)
     {
         string name = Value(option, value);

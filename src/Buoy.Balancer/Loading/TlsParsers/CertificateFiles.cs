@@ -3,18 +3,19 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Loading.TlsParsers;
 
 /// <summary>
-/// Global settings about the files beside certificates (configuration manual 3.1): <c>ssl-load-extra-files</c>,
-/// <c>ssl-load-extra-del-ext</c>, <c>issuers-chain-path</c>. They count for the lines behind them.
+/// Global settings for the extra files that are loaded with a certificate (configuration manual 3.1):
+/// <c>ssl-load-extra-files</c>, <c>ssl-load-extra-del-ext</c>, <c>issuers-chain-path</c>. They apply to the lines that
+/// follow them.
 /// </summary>
 internal static class CertificateFiles
 {
     private static readonly string[] Kinds = ["bundle", "sctl", "ocsp", "issuer", "key"];
 
-    /// <summary>Is it one of these?</summary>
+    /// <summary>Returns true for the keywords that this class parses.</summary>
     public static bool Knows(string keyword) =>
         keyword is "ssl-load-extra-files" or "ssl-load-extra-del-ext" or "issuers-chain-path";
 
-    /// <summary>What is wrong with the line; null = nothing, and it counts from here on.</summary>
+    /// <summary>Applies the setting of the current line. Returns an error message, or null on success.</summary>
     public static string? Apply(LoadingContext context)
     {
         string k = context.Keyword;

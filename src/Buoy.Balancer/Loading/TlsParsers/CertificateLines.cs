@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Loading.TlsParsers;
 /// </summary>
 internal static class CertificateLines
 {
-    /// <summary>Those of the line that is being read; throws <see cref="ConfigurationException"/>.</summary>
+    /// <summary>Loads the certificates of the current line. Throws <see cref="ConfigurationException"/>.</summary>
     public static IReadOnlyList<NamedCertificates> Read(LoadingContext context)
     {
         var found = new List<NamedCertificates>();
@@ -50,7 +50,10 @@ internal static class CertificateLines
         return new NamedCertificates(all, first);
     }
 
-    /// <summary>A directory is a list of its files, so that the runtime API can add to it.</summary>
+    /// <summary>
+    /// Loads a file or a directory. A directory is treated as a crt-list of its files, so that the runtime API can add
+    /// to it.
+    /// </summary>
     private static IEnumerable<NamedCertificates> Files(LoadingContext context, string path)
     {
         if (!ReferencedFiles.IsDirectory(path))
@@ -63,7 +66,9 @@ internal static class CertificateLines
         return [directory, .. Find(context, name).Paths.Select(file => directory with { Paths = [file] })];
     }
 
-    /// <summary>What the runtime API calls a list or a directory: its path without a final slash.</summary>
+    /// <summary>
+    /// Returns the name of a crt-list or a directory in the runtime API: its path without a final slash.
+    /// </summary>
     public static string ListName(string path) => path.TrimEnd('/') is { Length: > 0 } name ? name : path;
 
     private static List<NamedCertificates> List(LoadingContext context, string path)
@@ -106,7 +111,8 @@ internal static class CertificateLines
     }
 
     /// <summary>
-    /// A line of a list: <c>FILE [option value …] name !other-name</c>; null = it says nothing.
+    /// Parses a crt-list line: <c>FILE [option value …] name !other-name</c>. Returns null for an empty line or a
+    /// comment.
     /// </summary>
     public static NamedCertificates? Line(LoadingContext context, string line, SourcePlace place)
     {
@@ -138,7 +144,7 @@ internal static class CertificateLines
 
         if (open >= 0 && close < open)
         {
-            // The original takes the rest of the line for options and names alike.
+            // HAProxy would instead read the rest of the line both as options and as names.
             throw new ConfigurationException($"{head}missing ']'");
         }
 

@@ -15,16 +15,16 @@ internal sealed class CertificateLoad
     private string? _acme;
     private string[] _domains = [];
 
-    /// <summary>crt.</summary>
+    /// <summary>The argument of <c>crt</c>.</summary>
     public string? File { get; private set; }
 
-    /// <summary>ocsp-update.</summary>
+    /// <summary>The argument of <c>ocsp-update</c>.</summary>
     public string? StatusUpdate { get; private set; }
 
-    /// <summary>alias.</summary>
+    /// <summary>The argument of <c>alias</c>.</summary>
     public string? Alias { get; private set; }
 
-    /// <summary>Takes a word with its value; false where it is none of these.</summary>
+    /// <summary>Stores a parameter and its value. Returns false if the parameter is unknown.</summary>
     public bool Take(string word, string value)
     {
         if (word is "bits" or "generate-dummy" or "ips" or "jwt" or "keytype")
@@ -68,10 +68,10 @@ internal sealed class CertificateLoad
         return true;
     }
 
-    /// <summary>Loads it; gives the name that it has among the certificates.</summary>
-    /// <param name="store">Its crt-store; empty = it has no name.</param>
-    /// <param name="directory">Where relative names begin; null = as elsewhere.</param>
-    /// <param name="keyDirectory">Likewise keys.</param>
+    /// <summary>Loads the certificate, and returns its name in the certificate store.</summary>
+    /// <param name="store">The name of its crt-store section, or empty for the unnamed store.</param>
+    /// <param name="directory">The base directory of relative paths, or null for the usual one.</param>
+    /// <param name="keyDirectory">The base directory of a relative key path, or null for the usual one.</param>
     public string Load(LoadingContext context, string store, string? directory, string? keyDirectory)
     {
         if (File is null)
@@ -114,7 +114,9 @@ internal sealed class CertificateLoad
         return name;
     }
 
-    /// <summary>An authority gives it. Until it has, there is a temporary one.</summary>
+    /// <summary>
+    /// Registers the certificate to be ordered by ACME. A temporary certificate is used until it has been issued.
+    /// </summary>
     private void Order(LoadingContext context, string name, string path)
     {
         if (!context.Rules.Experimental)

@@ -8,7 +8,9 @@ namespace Buoy.Balancer.Loading.TlsParsers;
 /// <summary>Reports the damaged PEM files of a configuration.</summary>
 internal static class DamagedFiles
 {
-    /// <summary>Warns of each, also beside errors, which a damage may explain.</summary>
+    /// <summary>
+    /// Warns about each damaged file, even if the configuration has errors, because the damage may explain them.
+    /// </summary>
     public static void Warn(LoadingContext context, GlobalConfig? global)
     {
         var store = context.Certificates;
@@ -18,7 +20,7 @@ internal static class DamagedFiles
             Inspect(store, file, ReferencedFiles.ReadAllBytes);
         }
 
-        // This one is not among the files that the nodes share.
+        // The HTTP client's CA file is not among the files that the cluster nodes share, so it is read directly.
         if (global?.Kept.GetValueOrDefault("httpclient.ssl.ca-file") is { } authorities)
         {
             Inspect(store, authorities, File.ReadAllBytes);
@@ -27,7 +29,7 @@ internal static class DamagedFiles
         Messages(store).ForEach(context.Advise);
     }
 
-    /// <summary>Turns those warnings into errors.</summary>
+    /// <summary>Turns the warnings about damaged files into errors.</summary>
     public static LoadResult Refuse(LoadResult loaded)
     {
         if (loaded.Config is not { Certificates: { Damage.Count: > 0 } store })

@@ -5,8 +5,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Loading.TlsParsers;
 
 /// <summary>
-/// <c>ssl-f-use</c> (configuration manual of 3.2, 4.2): a certificate for all bind lines of a frontend that speak
-/// TLS. They are a list of their own, called as the frontend behind an @.
+/// Parses <c>ssl-f-use</c> (configuration manual of 3.2, 4.2), which adds a certificate to all TLS binds of a frontend.
+/// These certificates form a crt-list named <c>@FRONTEND</c>.
 /// </summary>
 internal static class FrontendCertificates
 {

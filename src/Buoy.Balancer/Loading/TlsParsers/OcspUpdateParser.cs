@@ -7,10 +7,10 @@ namespace Buoy.Balancer.Loading.TlsParsers;
 /// <summary><c>ocsp-update</c> of a certificate, and its global settings (manual of 3.2, 3.1 and 12.7.1).</summary>
 internal static class OcspUpdateParser
 {
-    /// <summary>Is it one of the global settings?</summary>
+    /// <summary>Returns true for the global <c>ocsp-update</c> keywords.</summary>
     public static bool Knows(string keyword) => keyword.Contains("ocsp-update.", StringComparison.Ordinal);
 
-    /// <summary>What is wrong with such a line; null = nothing.</summary>
+    /// <summary>Validates a global <c>ocsp-update</c> line. Returns an error message, or null if it is valid.</summary>
     public static string? Check(LoadingContext context)
     {
         string k = context.Keyword, value = string.Join(' ', context.Words.Skip(1));
@@ -23,7 +23,9 @@ internal static class OcspUpdateParser
         return expected is null ? null : $"'{k}' expects {expected} but got '{value}'.";
     }
 
-    /// <summary>A line says it of a certificate; a null value = it does not.</summary>
+    /// <summary>
+    /// Records the <c>ocsp-update</c> value of a certificate. The value is null if the line does not set it.
+    /// </summary>
     public static void Note(LoadingContext context, string name, string? value)
     {
         var store = context.Certificates;
@@ -45,7 +47,7 @@ internal static class OcspUpdateParser
         }
     }
 
-    /// <summary>All lines are read.</summary>
+    /// <summary>Checks the settings against each other. Called after the last line.</summary>
     public static void Finish(LoadingContext context, OcspUpdateSettings settings)
     {
         if (settings.MinDelay > settings.MaxDelay)

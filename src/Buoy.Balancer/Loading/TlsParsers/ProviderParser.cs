@@ -4,8 +4,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Loading.TlsParsers;
 
 /// <summary>
-/// <c>ssl-provider</c>, <c>ssl-provider-path</c> and <c>ssl-propquery</c>. They act at once, since later lines read
-/// keys.
+/// Parses <c>ssl-provider</c>, <c>ssl-provider-path</c> and <c>ssl-propquery</c>. They take effect at once, because
+/// later lines load keys.
 /// </summary>
 internal sealed class ProviderParser(ParseContext context)
 {
@@ -29,7 +29,10 @@ internal sealed class ProviderParser(ParseContext context)
         _unchecked = error is null ? context.Place : null;
     }
 
-    /// <summary>Before the next section: each later use of OpenSSL would fail, with a misleading message.</summary>
+    /// <summary>
+    /// Checks that OpenSSL can still serve TLS. Called before the next section, because each later use of OpenSSL would
+    /// otherwise fail with a misleading message.
+    /// </summary>
     public void Check()
     {
         if (_unchecked is { } place && !TlsProviders.CanServeTls())

@@ -5,8 +5,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Loading.TlsParsers;
 
 /// <summary>
-/// Files of <c>tls-ticket-keys</c> (configuration manual 5.1): a key per line in base64, of which the last three count.
-/// Binds that name the same file share its keys.
+/// Reads the files of <c>tls-ticket-keys</c> (configuration manual 5.1). Each line has one key in base64, and the last
+/// three keys are used. Binds that name the same file share its keys.
 /// </summary>
 internal sealed class TicketFiles
 {

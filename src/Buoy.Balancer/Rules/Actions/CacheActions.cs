@@ -8,7 +8,7 @@ using Buoy.Http;
 
 namespace Buoy.Balancer.Rules.Actions;
 
-/// <summary>A cache named by rules; found when all sections are read.</summary>
+/// <summary>A cache that rules refer to by name. It is resolved after the last section.</summary>
 internal sealed class CacheReference(string name)
 {
     public string Name { get; } = name;
@@ -17,7 +17,8 @@ internal sealed class CacheReference(string name)
 }
 
 /// <summary>
-/// http-request cache-use (configuration manual 6.2.2): looks for an answer, and notes what one would be kept under.
+/// http-request cache-use (configuration manual 6.2.2): looks up the response, and records the key under which one
+/// would be stored.
 /// </summary>
 internal sealed class CacheUseAction(CacheReference reference) : RuleAction
 {
@@ -42,7 +43,8 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         if (m.Find("authorization"u8) >= 0
             || (cache.Config.ProcessVary && (IsRepeated(m, "origin"u8) || IsRepeated(m, "referer"u8))))
         {
-            // The response is personal, or the server may read another of the values. A write still evicts.
+            // The response is private, or the server may use another value of the repeated header. An unsafe method
+            // still evicts the cached entry.
             request.MayStore = false;
             return RuleResult.Continue;
         }
@@ -75,7 +77,10 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         }
     }
 
-    /// <summary>The answer is for this client only (RFC 9111, 5.2.1.5). A kept one may still be given.</summary>
+    /// <summary>
+    /// Returns true if the request forbids storing its response (RFC 9111, 5.2.1.5). A cached response may still be
+    /// served.
+    /// </summary>
     private static bool IsPrivate(HttpMessage m)
     {
         for (int i = m.Find("cache-control"u8); i >= 0; i = m.Find("cache-control"u8, i + 1))
@@ -93,7 +98,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         return false;
     }
 
-    /// <summary>The client wants it from the server itself.</summary>
+    /// <summary>Returns true if the client asks for a response from the server and not from a cache.</summary>
     private static bool BypassesCache(HttpMessage m)
     {
         bool controlled = false;
@@ -116,7 +121,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         return pragma >= 0 && Ascii.EqualsIgnoreCase(m.Lines[pragma].ValueBytes, "no-cache"u8);
     }
 
-    /// <summary>The client has it already (RFC 9110, 13.2.2).</summary>
+    /// <summary>Returns true if the client already has the cached response (RFC 9110, 13.2.2).</summary>
     private static bool IsKnown(HttpMessage m, CacheRequest hit, CacheBuffer buffer)
     {
         int match = m.Find("if-none-match"u8);
@@ -147,7 +152,10 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
     private static ReadOnlySpan<byte> Weak(ReadOnlySpan<byte> tag) => tag.StartsWith("W/"u8) ? tag[2..] : tag;
 }
 
-/// <summary>http-response cache-store (configuration manual 6.2.2): the answer's head is taken as it is now.</summary>
+/// <summary>
+/// http-response cache-store (configuration manual 6.2.2). The response headers are stored as they are when this rule
+/// runs.
+/// </summary>
 internal sealed class CacheStoreAction(CacheReference reference) : RuleAction
 {
     public CacheReference Reference => reference;

@@ -6,7 +6,7 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Rules.Actions;
 
 /// <summary>
-/// set-src, set-src-port, set-dst, set-dst-port: what the stream calls its client and itself from now on.
+/// set-src, set-src-port, set-dst and set-dst-port: change the stream's source or destination address.
 /// </summary>
 internal sealed unsafe class AddressAction(SampleExpression expression, bool source, bool port) : RuleAction
 {
@@ -115,7 +115,7 @@ internal sealed class TimeoutAction(Action<StreamRules, int> set, int? fixedTime
     }
 }
 
-/// <summary>strict-mode: do rewrites that fail end the request?</summary>
+/// <summary>strict-mode: sets whether a failed rewrite aborts the request.</summary>
 internal sealed class StrictModeAction(bool on) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
@@ -125,14 +125,16 @@ internal sealed class StrictModeAction(bool on) : RuleAction
     }
 }
 
-/// <summary>Actions whose effect is on what we do not have: a nice value of tasks, a TLS handshake.</summary>
+/// <summary>Stands in for actions that have no effect in Buoy: set-nice and wait-for-handshake.</summary>
 internal sealed class NoAction : RuleAction
 {
     public override RuleResult Run(RuleRun run) => RuleResult.Continue;
 }
 
-/// <summary>wait-for-body: until all of it, or so many bytes, or the time is over.</summary>
-/// <param name="time">Null: the client may be silent for its own time-out between any two parts.</param>
+/// <summary>wait-for-body: waits until the body is complete, has enough bytes, or the time is up.</summary>
+/// <param name="time">
+/// The total time in ms. If null, the client timeout applies between any two parts of the body.
+/// </param>
 internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, IPendingAction
 {
     public bool WantsBytes => true;
@@ -183,8 +185,8 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
         run.Stream.ClientTimeout ?? run.Scope.Config?.Proxies[run.Scope.Frontend].Timeouts.Client;
 
     /// <summary>
-    /// Who waits for the body tells the client to send it, also where it is here already; the server is not asked any
-    /// more (RFC 9110, 10.1.1).
+    /// Answers <c>Expect: 100-continue</c> locally, even if the body has already arrived. The header is removed, so the
+    /// server does not see it (RFC 9110, 10.1.1).
     /// </summary>
     private static void ReplyToExpect(RuleRun run, HttpMessage m)
     {

@@ -4,11 +4,13 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Rules.Actions;
 
-/// <summary>Where a node of a Forwarded field comes from.</summary>
-/// <param name="Quoted">Also where its text needs no quotes.</param>
+/// <summary>The expressions for the "by" or "for" node of a Forwarded header.</summary>
+/// <param name="Quoted">True if the value is quoted even when its text does not need quotes.</param>
 internal sealed record ForwardedNode(string Key, SampleExpression Name, SampleExpression? Port, bool Quoted);
 
-/// <summary>option forwarded: this hop, behind those that the request tells of already (RFC 7239, 4).</summary>
+/// <summary>
+/// option forwarded: appends this hop to those already in the request's Forwarded header (RFC 7239, 4).
+/// </summary>
 internal sealed unsafe class ForwardedAction(bool protocol, SampleExpression? host, ForwardedNode[] nodes) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
@@ -23,7 +25,7 @@ internal sealed unsafe class ForwardedAction(bool protocol, SampleExpression? ho
 
         if (host is not null)
         {
-            // The client wrote it: it must not end the quotes, and go on with a "for" of its own.
+            // The host comes from the client, so it must not be able to close the quotes and inject its own "for".
             string text = host.Evaluate(scope, SampleType.Str, out var sample) ? ByteText.Of(sample.Bytes) : "";
             pairs.Add($"host=\"{(ForwardedText.IsHost(text) ? text : "")}\"");
         }

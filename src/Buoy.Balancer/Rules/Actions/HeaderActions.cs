@@ -41,8 +41,8 @@ internal sealed unsafe class HeaderAction(string name, IFormatString format, boo
     }
 
     /// <summary>
-    /// Bytes of the buffer that a body takes which was waited for. One that merely came early does not count: a request
-    /// must not fail by how its packets were cut.
+    /// Returns the buffer space taken by a body that was waited for. A body that merely arrived early does not count,
+    /// because a request must not fail depending on how it was split into packets.
     /// </summary>
     private static int HeldBody(RuleRun run, HttpMessage m)
     {
@@ -165,7 +165,7 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
                 replaced = new ReadOnlySpan<byte>(p, n);
                 changed = true;
 
-                // The original takes the blanks before a value it replaces, too.
+                // HAProxy also drops the blanks before a value that it replaces.
                 item = item[lead..];
                 lead = 0;
             }
@@ -198,7 +198,9 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
 /// <summary>A format whose text holds references to the groups of a match.</summary>
 internal static unsafe class Replacement
 {
-    /// <summary>Null and -1 where it does not fit.</summary>
+    /// <summary>
+    /// Builds the replacement text. Returns null and a length of -1 if it is invalid or does not fit.
+    /// </summary>
     public static byte* Make(
         RuleRun run, IFormatString format, ReadOnlySpan<byte> subject, ReadOnlySpan<ByteGroup> groups, out int length)
     {
@@ -211,10 +213,12 @@ internal static unsafe class Replacement
     }
 }
 
-/// <summary>Names the proxy understands.</summary>
+/// <summary>The headers that have a special meaning for the proxy.</summary>
 internal static unsafe class HeaderNames
 {
-    /// <summary>An absolute target names the host that Host does; false where there is no room.</summary>
+    /// <summary>
+    /// Updates an absolute request URI to match a changed Host header. Returns false if memory is exhausted.
+    /// </summary>
     public static bool FollowHost(RuleRun run, ReadOnlySpan<byte> host)
     {
         var m = run.Message;

@@ -108,7 +108,7 @@ internal sealed unsafe class RequestLineAction(LinePart part, ByteRegex? regex, 
         return part != LinePart.Uri || SetHost(m, made, length);
     }
 
-    /// <summary>An absolute target and Host must agree.</summary>
+    /// <summary>Updates the Host header to match an absolute request URI.</summary>
     private static bool SetHost(HttpMessage m, byte* uri, int length)
     {
         var text = new ReadOnlySpan<byte>(uri, length);

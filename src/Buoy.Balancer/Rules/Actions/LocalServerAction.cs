@@ -10,7 +10,7 @@ internal sealed class LocalServerAction(string name, IExtension service) : RuleA
 {
     public const string Prometheus = "prometheus-exporter";
 
-    /// <summary>By section: a rule of <c>defaults</c> is in several.</summary>
+    /// <summary>The hidden server of each section. A rule from <c>defaults</c> belongs to several sections.</summary>
     private readonly Dictionary<int, int> _servers = [];
 
     public ServerConfig Adopt(ServerConfig hidden)
@@ -26,7 +26,7 @@ internal sealed class LocalServerAction(string name, IExtension service) : RuleA
         run.Stream.UsesExporter = name == Prometheus;
         if (run.Stream.Cached is not null)
         {
-            // The service may be there to refuse the request.
+            // Discard the cache hit, because the service may be meant to refuse the request.
             run.Stream.CacheRequest!.Reset();
         }
 

@@ -8,8 +8,8 @@ namespace Buoy.Balancer.Rules.Actions;
 internal enum MapChange : byte { SetMap, DeleteMap, AddAcl, DeleteAcl }
 
 /// <summary>
-/// set-map, del-map, add-acl, del-acl (configuration manual 4.2). The change is seen at once by all shards. A file that
-/// nothing looks into is not kept: then there is nothing to do, as in the original.
+/// set-map, del-map, add-acl, del-acl (configuration manual 4.2). All shards see the change at once. As in HAProxy, the
+/// action does nothing for a file that no ACL or map uses, because that file is not loaded.
 /// </summary>
 internal sealed unsafe class MapAction(
     PatternStore store, string file, MapChange change, IFormatString key, IFormatString? value) : RuleAction

@@ -3,10 +3,12 @@ using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Rules.Actions;
 
-/// <summary>An action's number: written out, or an expression.</summary>
+/// <summary>A numeric argument of an action: a constant or an expression.</summary>
 internal sealed record RuleNumber(long Fixed, SampleExpression? Expression, long MaxCount)
 {
-    /// <summary>Null where the expression gives nothing from 0 to <see cref="MaxCount"/>.</summary>
+    /// <summary>
+    /// Returns the number, or null if the expression gives no value from 0 to <see cref="MaxCount"/>.
+    /// </summary>
     public long? Of(RuleRun run)
     {
         if (Expression is null)
@@ -23,7 +25,7 @@ internal sealed record RuleNumber(long Fixed, SampleExpression? Expression, long
     }
 }
 
-/// <summary>Sets something to a number; nothing happens where there is none.</summary>
+/// <summary>Passes a number to a setter. Does nothing if the expression gives no valid number.</summary>
 internal sealed class SetNumberAction(RuleNumber number, Action<RuleRun, long> set) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
@@ -37,7 +39,7 @@ internal sealed class SetNumberAction(RuleNumber number, Action<RuleRun, long> s
     }
 }
 
-/// <summary>sc-add-gpc: the counter and its rate, whichever is stored.</summary>
+/// <summary>sc-add-gpc: adds to the counter and to its rate, whichever the table stores.</summary>
 internal sealed class AddCounterAction(int tracked, int index, RuleNumber number) : RuleAction
 {
     public override RuleResult Run(RuleRun run)

@@ -6,11 +6,11 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Actions;
 
-/// <summary>deny, tarpit, return: an answer of the balancer.</summary>
-/// <param name="reply">Null: the section's page of <paramref name="status"/>.</param>
+/// <summary>deny, tarpit and return: the balancer responds itself.</summary>
+/// <param name="reply">The reply, or null to use the section's error page for <paramref name="status"/>.</param>
 internal sealed class ReplyAction(bool tarpit, int status, Reply? reply, char cause) : RuleAction, IPendingAction
 {
-    /// <summary>Set later where it is a page of another section.</summary>
+    /// <summary>The reply. A page of an http-errors section is set only after the last section has been read.</summary>
     public Reply? Reply { get; set; } = reply;
 
     public char RefusalPhase => 'T';
@@ -40,7 +40,10 @@ internal sealed class ReplyAction(bool tarpit, int status, Reply? reply, char ca
     }
 }
 
-/// <summary>reject, silent-drop: an end without an answer; allow and accept: the end of this list.</summary>
+/// <summary>
+/// An action with a fixed result. reject and silent-drop close the connection without a response, and allow and accept
+/// end the rule list.
+/// </summary>
 internal sealed class EndAction(RuleResult result) : RuleAction
 {
     public override RuleResult Run(RuleRun run) => result;
@@ -49,7 +52,9 @@ internal sealed class EndAction(RuleResult result) : RuleAction
 /// <summary>auth: 401 with the realm, or 407 for requests to a proxy.</summary>
 internal sealed unsafe class AuthAction(string realm) : RuleAction
 {
-    /// <summary>By realm. A rule of <c>defaults</c> without one takes the name of each section.</summary>
+    /// <summary>
+    /// The header value for each realm. A rule in <c>defaults</c> without a realm uses the name of each section.
+    /// </summary>
     private readonly System.Collections.Concurrent.ConcurrentDictionary<string, SampleArgument> _values = new();
     private static readonly SampleArgument Name = new(ArgumentType.Text, "www-authenticate");
     private static readonly SampleArgument ProxyName = new(ArgumentType.Text, "proxy-authenticate");
@@ -70,13 +75,13 @@ internal sealed unsafe class AuthAction(string realm) : RuleAction
 /// <summary>What a redirect points to.</summary>
 internal enum RedirectKind : byte
 {
-    /// <summary>This very location.</summary>
+    /// <summary>The argument is the whole location.</summary>
     Location,
 
-    /// <summary>This text, then the request's path and query.</summary>
+    /// <summary>The argument is followed by the request's path and query.</summary>
     Prefix,
 
-    /// <summary>This scheme, then host, path and query.</summary>
+    /// <summary>The argument is the scheme, followed by the request's host, path and query.</summary>
     Scheme,
 }
 
@@ -96,7 +101,7 @@ internal sealed unsafe class RedirectAction(
 
     public bool IgnoresEmpty => ignoreEmpty;
 
-    /// <summary>keep-query: a location gets the query of the request, behind its own.</summary>
+    /// <summary>keep-query: the request's query is appended to that of the location.</summary>
     public bool KeepsQuery { get; init; }
 
     public override RuleResult Run(RuleRun run)
@@ -183,7 +188,7 @@ internal sealed unsafe class RedirectAction(
         m.SetReason(reason, _reason.Length);
         m.SetBody(null, 0, complete: true);
 
-        // A client that sends a body may still be at it: the connection is not used again, as in the original.
+        // The client may still be sending its body, so the connection is not reused, as in HAProxy.
         var request = run.Scope.Request;
         m.Closes = !run.Scope.IsResponse && request.HasBody;
         m.Add(LengthName.Data, LengthName.Length, Zero.Data, Zero.Length, Buoy.Http.KnownField.ContentLength);
@@ -214,7 +219,7 @@ internal sealed class EarlyHintAction(string name, IFormatString format) : RuleA
     {
         if (run.Message.Minor == 0)
         {
-            return RuleResult.Continue; // HTTP/1.0 knows no interim answers
+            return RuleResult.Continue; // HTTP/1.0 has no interim responses.
         }
 
         const int StatusLine = 28;

@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Rules.Actions;
 internal sealed class ResolveAction(VariableName variable, string resolvers, bool ipv4, SampleExpression expression)
     : RuleAction
 {
-    /// <summary>Beyond what all queries of a resolution take, ms.</summary>
+    /// <summary>The extra time in ms that the stream waits beyond the resolution's own timeout.</summary>
     private const int Spare = 500;
 
     /// <summary>Name of the resolvers section.</summary>

@@ -6,21 +6,25 @@ using Buoy.Balancer.StickTables;
 namespace Buoy.Balancer.Rules.Actions;
 
 /// <summary>
-/// track-sc0 to track-sc2: the first that finds a key begins to track (manual 4.2 "http-request track-sc0"). Rules of
-/// connection and session track until the connection ends, others until the stream does.
+/// track-sc0 to track-sc2 (manual 4.2 "http-request track-sc0"). For each counter, the first rule that gets a key
+/// starts the tracking. Connection and session rules track until the connection ends, and other rules until the stream
+/// ends.
 /// </summary>
 internal sealed class TrackAction(
     string name, int number, SampleExpression key, string? table, bool session, bool response) : RuleAction
 {
-    /// <summary>As written.</summary>
+    /// <summary>The action's name as written in the configuration.</summary>
     public string Name { get; } = name;
 
     public SampleExpression Key { get; } = key;
 
-    /// <summary>Section whose table it is; null = the one the rule stands in.</summary>
+    /// <summary>The section that owns the table, or null for the rule's own section.</summary>
     public string? TableName { get; } = table;
 
-    /// <summary>Index of the section named, known when all sections are read; -1 = the rule's own.</summary>
+    /// <summary>
+    /// The index of the named table, set after the last section has been read. -1 means the table of the rule's own
+    /// section.
+    /// </summary>
     public int Table { get; set; } = -1;
 
     public override bool KeepsMemory => false;
@@ -53,7 +57,10 @@ internal sealed class TrackAction(
         return RuleResult.Continue;
     }
 
-    /// <summary>The connection, and what was counted of this request for others already.</summary>
+    /// <summary>
+    /// Returns the events to count in a newly tracked entry: the connection, and those of this request that other
+    /// entries have already counted.
+    /// </summary>
     private StickEvents Events(RuleRun run)
     {
         var events = StickEvents.Connection;
@@ -71,8 +78,10 @@ internal sealed class TrackAction(
     }
 }
 
-/// <summary>sc-inc-gpc0, sc-inc-gpc1, sc-inc-gpc; nothing happens where nothing is tracked, or that is not
-/// stored.</summary>
+/// <summary>
+/// sc-inc-gpc0, sc-inc-gpc1 and sc-inc-gpc. Does nothing if no entry is tracked or the table does not store the
+/// counter.
+/// </summary>
 internal sealed class IncrementCounterAction(int number, StickKeyword counter, int index) : RuleAction
 {
     public override bool KeepsMemory => false;

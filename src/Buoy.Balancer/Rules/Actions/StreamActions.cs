@@ -13,7 +13,7 @@ internal sealed class DisableL7RetryAction : RuleAction
     }
 }
 
-/// <summary>do-log: one more line, now.</summary>
+/// <summary>do-log: writes an extra log line immediately.</summary>
 internal sealed class LogAction(Logging.LogStep step) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
@@ -34,7 +34,8 @@ internal sealed class ExpectProxyAction : RuleAction
 }
 
 /// <summary>
-/// expect-netscaler-cip layer4: a header of a NetScaler comes first, with the magic number of its bind line.
+/// expect-netscaler-cip layer4: the connection starts with a NetScaler header that has the magic number of the bind
+/// line.
 /// </summary>
 internal sealed class ExpectNetScalerAction : RuleAction
 {
@@ -48,7 +49,8 @@ internal sealed class ExpectNetScalerAction : RuleAction
 }
 
 /// <summary>
-/// set-priority-class and set-priority-offset: the place in a queue (manual 4.2). Values out of range are cut.
+/// set-priority-class and set-priority-offset: set the stream's priority in a queue (manual 4.2). Values out of range
+/// are clamped.
 /// </summary>
 internal sealed class PriorityAction(SampleExpression expression, bool offset) : RuleAction
 {

@@ -9,7 +9,7 @@ internal enum UriNormalization : byte
     PathStripDot,
     PathStripDotDot,
 
-    /// <summary>With "../" at the beginning taken away, too.</summary>
+    /// <summary>Also removes "../" at the beginning of the path.</summary>
     PathStripDotDotFull,
     PercentDecodeUnreserved,
     PercentDecodeUnreservedStrict,
@@ -18,10 +18,14 @@ internal enum UriNormalization : byte
     QuerySortByName,
 }
 
-/// <summary>Pure text work on targets; each writes what becomes of its input and says how long it is.</summary>
+/// <summary>
+/// The text transformations of the normalizers. Each writes its result into a buffer and returns its length.
+/// </summary>
 internal static class UriNormalizer
 {
-    /// <summary>The input has a percent sign that no two digits follow, and the normalizer is strict.</summary>
+    /// <summary>
+    /// The result of a strict normalizer if a percent sign is not followed by two hexadecimal digits.
+    /// </summary>
     public const int Invalid = -1;
 
     /// <summary>Writes "%23" for each "#"; <paramref name="into"/> must hold three times the input.</summary>
@@ -70,7 +74,7 @@ internal static class UriNormalizer
         return n;
     }
 
-    /// <summary>Takes segments "." away; a last one leaves its slash.</summary>
+    /// <summary>Removes "." segments. A final one leaves its slash.</summary>
     public static int StripDots(ReadOnlySpan<byte> path, Span<byte> into)
     {
         int n = 0;
@@ -94,15 +98,15 @@ internal static class UriNormalizer
     }
 
     /// <summary>
-    /// Merges segments ".." with the one before; one that has none before it stays, or goes where
-    /// <paramref name="full"/>. A last one leaves a slash. <paramref name="into"/> must hold one byte more than the
-    /// input.
+    /// Removes each ".." segment together with the segment before it. One without a segment before it is kept, unless
+    /// <paramref name="full"/> is set. A final one leaves a slash. <paramref name="into"/> must hold one byte more than
+    /// the input.
     /// </summary>
     public static int StripDotDots(ReadOnlySpan<byte> path, Span<byte> into, bool full)
     {
         int n = 0;
 
-        // What begins before here are ".." that nothing can be merged with.
+        // The output before this index consists of ".." segments that cannot be merged.
         int kept = 0;
         for (int at = 0; at < path.Length;)
         {
@@ -191,8 +195,8 @@ internal static class UriNormalizer
     }
 
     /// <summary>
-    /// Sorts parameters by their names, those of one name in their order; an empty one at the end goes. Selection from
-    /// the input, without memory of its own: parameters are few.
+    /// Sorts the parameters by name, keeping the order of equal names. An empty parameter at the end is dropped. It is
+    /// a selection sort that needs no extra memory, because there are few parameters.
     /// </summary>
     public static int SortQuery(ReadOnlySpan<byte> query, Span<byte> into)
     {
@@ -207,7 +211,7 @@ internal static class UriNormalizer
 
         for (int done = 0; done < count; done++)
         {
-            // The smallest of those behind the last one taken.
+            // Find the smallest parameter that sorts after the last one written.
             int best = -1;
             var bestName = default(ReadOnlySpan<byte>);
             for (int at = 0; at < query.Length; at = ParameterEnd(query, at) + 1)
@@ -266,7 +270,7 @@ internal static class UriNormalizer
     }
 }
 
-/// <summary>normalize-uri: the part of the target that the normalizer is about is replaced.</summary>
+/// <summary>normalize-uri: rewrites the part of the request URI to which the normalizer applies.</summary>
 internal sealed unsafe class NormalizeUriAction(UriNormalization kind) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
@@ -279,7 +283,7 @@ internal sealed unsafe class NormalizeUriAction(UriNormalization kind) : RuleAct
             return RuleResult.Continue;
         }
 
-        // "/" + path, query, fragment: which of it is worked on.
+        // Select the part to normalize: the path, the query, or everything including the fragment.
         int start = uri.Length - whole.Length;
         int mark = whole.IndexOf((byte)'?');
         int pathEnd = mark < 0 ? whole.Length : mark;

@@ -60,7 +60,7 @@ internal sealed class UnsetVariableAction(VariableName name) : RuleAction
 /// <summary>capture into a slot.</summary>
 internal sealed class CaptureAction(SampleExpression expression, int slot, CaptureSlot? own, bool response) : RuleAction
 {
-    /// <summary>The slot; known once the frontend is.</summary>
+    /// <summary>The index of the capture slot, known once the frontend is.</summary>
     public int Slot { get; set; } = slot;
 
     public override bool KeepsMemory => false;
@@ -89,7 +89,7 @@ internal sealed class CaptureAction(SampleExpression expression, int slot, Captu
         return RuleResult.Continue;
     }
 
-    /// <summary>The frontend's slot.</summary>
+    /// <summary>Returns the slot as the stream's frontend declares it.</summary>
     private CaptureSlot? Declared(SampleScope scope)
     {
         if (scope.Config?.Proxies[scope.Frontend].Rules is { } rules)

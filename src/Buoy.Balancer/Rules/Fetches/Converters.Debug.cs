@@ -4,10 +4,10 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Fetches;
 
-/// <summary>A look at values on their way (manual 7.3.1, "debug").</summary>
+/// <summary>The <c>debug</c> converter, which logs the sample that passes through it (manual 7.3.1, "debug").</summary>
 internal static class DebugConverters
 {
-    /// <summary>Where they are told when no other place is named.</summary>
+    /// <summary>The sink that is used if none is named.</summary>
     private const string UsualSink = "buf0";
 
     public static IEnumerable<ConverterEntry> Entries() =>

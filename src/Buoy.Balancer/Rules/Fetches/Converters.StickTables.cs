@@ -3,8 +3,10 @@ using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Rules.Fetches;
 
-/// <summary>Converters that look their input up in a stick table (manual 7.3.1, in_table and table_…), and do not use
-/// the entry thereby.</summary>
+/// <summary>
+/// Converters that look up their input in a stick table (manual 7.3.1, in_table and table_…). A lookup does not count
+/// as a use of the entry.
+/// </summary>
 internal static class StickConverters
 {
     public static IEnumerable<ConverterEntry> Entries()
@@ -37,7 +39,7 @@ internal static class StickConverters
         yield return new ConverterEntry("in_table", "table", SampleType.Any, SampleType.Bool, InTable);
     }
 
-    /// <param name="otherwise">What an entry that is not there counts as; null = no sample.</param>
+    /// <param name="otherwise">The value for a missing entry, or null to return no sample.</param>
     private static bool LookUp(
         SampleScope scope, SampleArguments arguments, StickKeyword keyword, int tableAt, long? otherwise,
         ref Sample sample)

@@ -5,8 +5,8 @@ using Buoy.Balancer.Expressions.Samples;
 namespace Buoy.Balancer.Rules.Fetches;
 
 /// <summary>
-/// The fetches and converters that look into the running balancer. See <see cref="SampleRegistry"/> for how to add
-/// some.
+/// Registers the fetches and converters that need the running balancer. See <see cref="SampleRegistry"/> for how to add
+/// more.
 /// </summary>
 internal static class FetchTables
 {

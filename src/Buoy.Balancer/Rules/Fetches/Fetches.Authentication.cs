@@ -21,7 +21,9 @@ internal static unsafe class AuthenticationFetches
         new("http_auth_bearer", "[string]", SampleType.Str, SampleSource.RequestHeaders, Bearer),
     ];
 
-    /// <summary>The field with credentials, its scheme and what follows; false where there is none.</summary>
+    /// <summary>
+    /// Finds the header with the credentials, and the length of its scheme. Returns false if there is none.
+    /// </summary>
     private static bool Find(SampleScope scope, ReadOnlySpan<byte> name, out int line, out int scheme)
     {
         var m = scope.Request;
@@ -37,18 +39,18 @@ internal static unsafe class AuthenticationFetches
     }
 
     /// <summary>
-    /// Does the client speak to a proxy: with an absolute target, where that is looked at (option
-    /// http-use-proxy-header)?
+    /// Returns true if the client uses the balancer as a proxy: the request URI is absolute, and the frontend has
+    /// option http-use-proxy-header.
     /// </summary>
     public static bool AsksProxy(SampleScope scope) =>
         scope.Request.UriLength > 0 && scope.Request.Uri[0] != '/' && scope.Request.Uri[0] != '*'
         && scope.Config!.Proxies[scope.Frontend].UsesProxyHeader;
 
-    /// <summary>Which field carries a client's credentials.</summary>
+    /// <summary>Returns the name of the header that carries the client's credentials.</summary>
     private static ReadOnlySpan<byte> FieldName(SampleScope scope) =>
         AsksProxy(scope) ? "proxy-authorization"u8 : "authorization"u8;
 
-    /// <summary>Decoded <c>user:password</c> in the scope's memory.</summary>
+    /// <summary>Decodes Basic credentials to <c>user:password</c> in the scope's memory.</summary>
     private static bool Basic(SampleScope scope, ref Sample sample, out int colon)
     {
         colon = -1;
@@ -71,8 +73,8 @@ internal static unsafe class AuthenticationFetches
             return false;
         }
 
-        // A deny rule must not miss these spellings. The first decoder takes spare bits and inner padding, as HAProxy
-        // does, and the second takes blanks.
+        // A deny rule must not miss unusual encodings. The first decoder accepts spare bits and inner padding, as
+        // HAProxy does, and the second accepts blanks.
         var decoded = new Span<byte>(p, encoded.Length);
         int n = Base64Text.Decode(encoded, decoded, url: false);
         if (n < 0 && Base64.DecodeFromUtf8(encoded, decoded, out _, out n) != System.Buffers.OperationStatus.Done)

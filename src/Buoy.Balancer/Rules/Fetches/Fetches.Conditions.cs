@@ -8,7 +8,10 @@ namespace Buoy.Balancer.Rules.Fetches;
 /// <summary>Conditions inside of expressions: the fetch <c>acl</c>, the converter <c>when</c>.</summary>
 internal static class ConditionFetches
 {
-    /// <summary>ACLs that this thread is inside of. A later line of one may lead back to it.</summary>
+    /// <summary>
+    /// The ACLs that this thread is evaluating. It prevents recursion, because a later line of an ACL may refer back to
+    /// it.
+    /// </summary>
     [ThreadStatic]
     private static HashSet<Acl>? _open;
 

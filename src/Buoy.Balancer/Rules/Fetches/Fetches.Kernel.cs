@@ -54,7 +54,7 @@ internal static unsafe class KernelFetches
         return scope.Stream?.ServerError;
     }
 
-    /// <summary>A number of a TCP connection; times are in ms unless "us" is asked for.</summary>
+    /// <summary>Creates a fetch for a field of TCP_INFO. Times are in ms, unless the argument is "us".</summary>
     private static FetchEntry Info(string name, int offset, bool time = false, bool server = false) => new(
         name, "[string]", SampleType.Sint, SampleSource.ClientAddress,
         (SampleScope scope, SampleArguments arguments, ref Sample sample) =>
@@ -83,7 +83,10 @@ internal static unsafe class KernelFetches
         return $"expects 'us' or 'ms', got '{arguments[0]!.Text}'";
     }
 
-    /// <summary>An address is local if it reaches itself. With ip_nonlocal_bind, any can be bound.</summary>
+    /// <summary>
+    /// Tests whether an address is local by connecting a UDP socket from it to itself. A bind alone is no proof,
+    /// because ip_nonlocal_bind allows any address.
+    /// </summary>
     private static bool IsLocal(in SocketAddressBytes address, ref Sample sample)
     {
         bool local = true;

@@ -7,7 +7,9 @@ using static Buoy.Balancer.Expressions.Samples.SampleSource;
 
 namespace Buoy.Balancer.Rules.Fetches;
 
-/// <summary>What the variables of log formats tell, as samples for rules and converters (manual of 3.2, 7.3).</summary>
+/// <summary>
+/// Fetches that expose the values of log format variables to rules and converters (manual of 3.2, 7.3).
+/// </summary>
 internal static class ProgressFetches
 {
     public static IEnumerable<FetchEntry> Entries() =>
@@ -73,10 +75,10 @@ internal static class ProgressFetches
         },
     ];
 
-    /// <summary>Null where there is no stream.</summary>
+    /// <summary>Returns the stream's log data so far, or null if the scope has no stream.</summary>
     public static SessionLog? Of(SampleScope scope) => (scope as StreamScope)?.Progress?.Invoke();
 
-    /// <summary>Those of the backend, or of the frontend while the stream has none.</summary>
+    /// <summary>Returns the timeouts of the backend, or of the frontend while the stream has no backend.</summary>
     private static TimeoutsConfig? Timeouts(SampleScope scope) =>
         Timeouts(scope, scope.Backend >= 0 ? scope.Backend : scope.Frontend);
 

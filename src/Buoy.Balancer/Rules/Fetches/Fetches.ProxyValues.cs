@@ -4,7 +4,7 @@ using Buoy.Balancer.Expressions.Samples;
 
 namespace Buoy.Balancer.Rules.Fetches;
 
-/// <summary><c>fc_pp_tlv</c>: any value of the client's PROXY header, such as a cloud's name for an endpoint.</summary>
+/// <summary><c>fc_pp_tlv</c>: any TLV of the client's PROXY header, such as a cloud provider's endpoint id.</summary>
 internal static class ProxyTlvFetches
 {
     public static IEnumerable<FetchEntry> Entries() =>

@@ -3,7 +3,9 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Fetches;
 
-/// <summary>Rates and free places of sections and servers, and what the work on a stream cost (manual 7.3.2).</summary>
+/// <summary>
+/// Fetches for the rates and free connection slots of proxies and servers, and for a stream's CPU cost (manual 7.3.2).
+/// </summary>
 internal static class RateFetches
 {
     public static IEnumerable<FetchEntry> Entries() =>
@@ -20,7 +22,7 @@ internal static class RateFetches
         new("srv_conn_free", "server", SampleType.Sint, SampleSource.InternalState, ServerFree),
         new("srv_uweight", "server", SampleType.Sint, SampleSource.InternalState, UserWeight),
 
-        // Measured by the original with "profiling.tasks on" only; else these are 0.
+        // HAProxy measures these only with "profiling.tasks on", and otherwise returns 0. Here they are always 0.
         Nothing("cpu_ns_avg"), Nothing("cpu_ns_tot"), Nothing("lat_ns_avg"), Nothing("lat_ns_tot"),
     ];
 
@@ -49,7 +51,8 @@ internal static class RateFetches
     }
 
     /// <summary>
-    /// Places of servers with maxconn; -1 where one has no limit. Backup servers count where no other is left.
+    /// be_conn_free: the sum of the servers' free connection slots, or -1 if one has no maxconn. Backup servers count
+    /// only if no other server is usable.
     /// </summary>
     private static bool BackendFree(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {

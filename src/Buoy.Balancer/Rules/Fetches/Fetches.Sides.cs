@@ -4,8 +4,10 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Fetches;
 
-/// <summary>Both connections, the time-outs in force, and what is kept of a request for later (manual 7.3.2,
-/// 7.3.3).</summary>
+/// <summary>
+/// Fetches for the client and server connections, the configured timeouts, and the captured request line (manual 7.3.2,
+/// 7.3.3).
+/// </summary>
 internal static unsafe class SideFetches
 {
     public static IEnumerable<FetchEntry> Entries() =>
@@ -46,14 +48,17 @@ internal static unsafe class SideFetches
     private static bool Version(SampleScope scope, int minor, ref Sample sample) =>
         sample.SetCopy(scope, minor == 0 ? "HTTP/1.0"u8 : "HTTP/1.1"u8);
 
-    /// <summary>The address the connection itself came to.</summary>
+    /// <summary>fc_dst: the destination address of the client connection itself.</summary>
     private static bool ClientDestination(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         SocketSamples.Address(scope.LoadConnectionDestination(), ref sample);
 
     private static bool ClientDestinationPort(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         SocketSamples.Port(scope.LoadConnectionDestination(), ref sample);
 
-    /// <summary>Files make Alt-Svc depend on it, so a bind that was skipped must not count.</summary>
+    /// <summary>
+    /// quic_enabled: true only if QUIC is really listening. Configurations make Alt-Svc depend on it, so a bind that
+    /// was skipped must not count.
+    /// </summary>
     private static bool QuicEnabled(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         sample.SetBool(scope.State is { Quic.IsListening: true });
@@ -75,7 +80,7 @@ internal static unsafe class SideFetches
     private static bool TunnelTimeout(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         BackSide(scope) >= 0 && Timeout(scope.Config?.Proxies[BackSide(scope)].Timeouts.Tunnel, ref sample);
 
-    /// <summary>A stream that has no backend yet counts as its frontend's own.</summary>
+    /// <summary>Returns the stream's backend, or its frontend while it has no backend.</summary>
     private static int BackSide(SampleScope scope) => scope.Backend >= 0 ? scope.Backend : scope.Frontend;
 
     private static bool Timeout(int? milliseconds, ref Sample sample)

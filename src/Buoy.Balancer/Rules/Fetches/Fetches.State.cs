@@ -38,7 +38,7 @@ internal static unsafe class StateFetches
         new("dst_conn", "", SampleType.Sint, SampleSource.Frontend, ListenerConnections),
     ];
 
-    /// <summary>Converters that find a section or server by a name that is only known now.</summary>
+    /// <summary>Converters that look up a proxy or a server by a name that is known only at run time.</summary>
     public static IEnumerable<ConverterEntry> Converters() =>
     [
         new("nbsrv", "", SampleType.Str, SampleType.Sint, UsableOfName),
@@ -55,8 +55,8 @@ internal static unsafe class StateFetches
     };
 
     /// <summary>
-    /// 1 while a backend's rules look at a request that a frontend sent there: it counts there already, and the
-    /// counters follow once the rules let it pass.
+    /// Returns 1 while a backend's rules run for a request from a frontend, else 0. The request already counts for the
+    /// backend then, but the counters are updated only after the rules let it pass.
     /// </summary>
     public static int Entering(SampleScope scope, int backend)
     {
@@ -147,7 +147,10 @@ internal static unsafe class StateFetches
         return true;
     }
 
-    /// <summary>Queued requests per usable server, rounded up; without a server, the queue itself.</summary>
+    /// <summary>
+    /// avg_queue: the queued requests per usable server, rounded up. Without a usable server it is twice the queue
+    /// length.
+    /// </summary>
     private static bool AverageQueue(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int proxy = Proxy(scope, arguments);
@@ -162,7 +165,9 @@ internal static unsafe class StateFetches
         return true;
     }
 
-    /// <summary>Connections and queue places that servers with maxconn have left; -1 where one has no limit.</summary>
+    /// <summary>
+    /// connslots: the free connection and queue slots of the usable servers, or -1 if one of them has no limit.
+    /// </summary>
     private static bool Slots(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int proxy = Proxy(scope, arguments);
@@ -280,7 +285,9 @@ internal static unsafe class StateFetches
         scope.Config is { } config && scope.Bind >= 0 && NameOf(config, config.Binds[scope.Bind]) is { } name
         && sample.SetCopy(scope, name);
 
-    /// <summary>Listeners have names where they have statistics of their own (option socket-stats).</summary>
+    /// <summary>
+    /// Returns a listener's name. One without a configured name gets "sock-ID" only with option socket-stats.
+    /// </summary>
     private static string? NameOf(BalancerConfig config, BindConfig bind) =>
         bind.Name
             ?? (config.Proxies[bind.Proxy].SocketStats ? System.FormattableString.Invariant($"sock-{bind.Id}") : null);

@@ -6,13 +6,15 @@ using Buoy.Balancer.StickTables;
 namespace Buoy.Balancer.Rules.Fetches;
 
 /// <summary>
-/// Fetches on stick tables (manual 7.3.2 and 7.3.3): of the tracked entry (sc_…, sc0_… to sc2_…), of the client's
-/// address (src_…) and of whole tables. In all of them an entry that is not there counts as 0, and what a table does
-/// not store is no sample.
+/// Fetches on stick tables (manual 7.3.2 and 7.3.3): for the tracked entry (sc_…, sc0_… to sc2_…), for the client's
+/// address (src_…) and for whole tables. A missing entry counts as 0, and a data type that the table does not store
+/// gives no sample.
 /// </summary>
 internal static class StickFetches
 {
-    /// <summary>What can be asked of an entry, by the part of the keyword behind its prefix.</summary>
+    /// <summary>
+    /// The values that can be fetched from an entry, named by the part of the keyword after its prefix.
+    /// </summary>
     public static readonly StickKeyword[] Keywords =
     [
         new("bytes_in_rate", StickData.BytesInRate), new("bytes_out_rate", StickData.BytesOutRate),
@@ -58,7 +60,7 @@ internal static class StickFetches
                     OfTracked(c, a.Integer(k.Indexed ? 1 : 0, 0), k, a, k.Indexed ? 2 : 1, ref s));
             for (int n = 0; n < TrackedCounters.Size; n++)
             {
-                // Of the array's keywords the original has one with a number in its name, and only this one.
+                // Of the keywords for arrays, HAProxy has only sc1_clr_gpc with a counter number in its name.
                 int number = n;
                 if (!k.Indexed || (k.Query == StickQuery.Clear && n == 1))
                 {
@@ -110,7 +112,7 @@ internal static class StickFetches
             return operation.Found;
         }
 
-        // Another table: the tracked key is looked up there, and no entry is made.
+        // The argument names another table. The tracked key is looked up there, and no entry is created.
         var elsewhere = keyword.Operation(index, table);
         bool there = table.Config.Type == tracked.Config.Type && table.Peek(entry.Key, scope.Now, ref elsewhere);
         sample.SetInteger(elsewhere.Value);
@@ -172,8 +174,8 @@ internal static class StickFetches
     }
 }
 
-/// <summary>What can be asked of an entry, as keywords name it.</summary>
-/// <param name="Indexed">An element of an array: its number is the first argument.</param>
+/// <summary>A query on a stick table entry, with its name in fetch and converter keywords.</summary>
+/// <param name="Indexed">True for an element of an array, whose index is the first argument.</param>
 internal sealed record StickKeyword(
     string Name, StickData Type, StickQuery Query = StickQuery.Value, bool Indexed = false)
 {

@@ -5,7 +5,10 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Fetches;
 
-/// <summary>What the current stream was told, and what became of its answer (manual 7.3.2, 7.3.3, 7.3.6).</summary>
+/// <summary>
+/// Fetches for the settings that rules gave the current stream, and for how its response was handled (manual 7.3.2,
+/// 7.3.3, 7.3.6).
+/// </summary>
 internal static class StreamFetches
 {
     /// <summary>Below that, a length takes one byte (SPOE specification, variable-length integers).</summary>
@@ -55,7 +58,7 @@ internal static class StreamFetches
 
     private static bool Compressed(SampleScope scope) => scope.Stream is { Compressed: true };
 
-    /// <summary>A backend's time-outs count from the connection to its server on.</summary>
+    /// <summary>Returns the backend's timeouts, which apply once a server is connected, or null before that.</summary>
     private static Configuration.TimeoutsConfig? InUse(SampleScope scope)
     {
         if (scope.Stream is { IsConnected: true } && scope.Backend >= 0)
@@ -66,7 +69,7 @@ internal static class StreamFetches
         return null;
     }
 
-    /// <summary>No time-out is told as 0.</summary>
+    /// <summary>Sets the sample to a timeout, or to 0 if there is none.</summary>
     private static bool Timeout(SampleScope scope, int? milliseconds, ref Sample sample)
     {
         sample.SetInteger(milliseconds ?? 0);
@@ -91,7 +94,10 @@ internal static class StreamFetches
     private static bool Stopping(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         True(scope.State is { Stopping: true }, ref sample);
 
-    /// <summary>Each name and value behind its length, and two empty texts at the end.</summary>
+    /// <summary>
+    /// Encodes the headers for hdrs_bin. Each name and value is preceded by its length, and two empty strings end the
+    /// list.
+    /// </summary>
     private static unsafe bool Headers(SampleScope scope, HttpMessage m, ref Sample sample)
     {
         if (!HttpFetches.Ready(scope, m, ref sample))
