@@ -92,14 +92,18 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
 
         try
         {
-            // The parser of addresses is one for streams; a datagram's families have the same names but for the kind.
+            // The address parser knows only stream prefixes, so a datagram prefix is replaced by its stream equivalent.
             string kind = address.Contains('@') ? address[..address.IndexOf('@')] : "";
             bool stream = kind.StartsWith("tcp", StringComparison.Ordinal)
                 || kind.StartsWith("stream+", StringComparison.Ordinal);
-            string plain = kind is "udp" or "udp4" or "udp6" or "dgram+ip" or "dgram+ipv4" or "dgram+ipv6"
-                ? kind.Replace("udp", "tcp", StringComparison.Ordinal).Replace(
-                    "dgram", "stream", StringComparison.Ordinal)
-                    + address[kind.Length..] : address;
+            string plain = address;
+            if (kind is "udp" or "udp4" or "udp6" or "dgram+ip" or "dgram+ipv4" or "dgram+ipv6")
+            {
+                string streamKind = kind.Replace("udp", "tcp", StringComparison.Ordinal)
+                    .Replace("dgram", "stream", StringComparison.Ordinal);
+                plain = streamKind + address[kind.Length..];
+            }
+
             Add(id, address, plain, stream);
         }
         catch (ConfigurationException e)
@@ -132,8 +136,13 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
         try
         {
             var at = new IPEndPoint(ip, parsed.Port);
-            var link = !stream ? null : context.Lines.Link(
-                name, context.Lines.ServerOptions(LineKind.NameServer, name, id, context.Words.Skip(3)), at);
+            Links.ServerLink? link = null;
+            if (stream)
+            {
+                var options = context.Lines.ServerOptions(LineKind.NameServer, name, id, context.Words.Skip(3));
+                link = context.Lines.Link(name, options, at);
+            }
+
             _servers.Add((new NameServerConfig(id, at, stream) { Link = link }, context.Place));
             if (!stream && context[3].Length > 0)
             {

@@ -106,7 +106,8 @@ internal static class ServerParser
     {
         string text = context[2];
         if ((proxy.Settings.IsForLogs || proxy.Udp is not null)
-            && text.Split('@', 2) is [("udp" or "udp4" or "udp6" or "uxdg") and var kind, var to])
+            && text.Split('@', 2) is [var kind, var to]
+            && kind is "udp" or "udp4" or "udp6" or "uxdg")
         {
             text = kind == "uxdg" ? $"unix@{to}" : $"tcp{kind[3..]}@{to}";
             defaults = defaults with { TakesDatagrams = true };
@@ -114,7 +115,8 @@ internal static class ServerParser
 
         var a = AddressParser.Parse(
             context, text, range: false, names: true, portNeeded: false, descriptors: false, offsets: true);
-        if ((a.IsSocketPair ? text : a.UnixPath) is { } path)
+        string? path = a.IsSocketPair ? text : a.UnixPath;
+        if (path is not null)
         {
             return defaults with
             {
@@ -178,7 +180,11 @@ internal static class ServerParser
         if (status is KeywordStatus.Accepted or KeywordStatus.Warned)
         {
             IgnoredKeywords.Warn(context, IgnoredKeywords.Server, o);
-            i += Keywords.ServerWithValue.Contains(o) ? 1 : 0;
+            if (Keywords.ServerWithValue.Contains(o))
+            {
+                i++;
+            }
+
             return server;
         }
 
@@ -255,7 +261,8 @@ internal static class ServerParser
 
                 throw new ConfigurationException($"'hash-key' expects 'id', 'addr' or 'addr-port' but got '{a}'.");
             case "log-bufsize":
-                if (Units.Size(a) is > 0 and <= int.MaxValue and var size)
+                var size = Units.Size(a);
+                if (size is > 0 and <= int.MaxValue)
                 {
                     return server with { LogBuffer = (int)size };
                 }
@@ -276,9 +283,17 @@ internal static class ServerParser
                     ProxyOptions = ProxyOptions(a, server.ProxyOptions), SendProxy = Math.Max(1, server.SendProxy),
                 };
             case "rise" or "fall":
-                int count = a.Length == 0 ? throw new ConfigurationException($"'{o}' expects an integer argument..")
-                    : context.Number(a) is > 0 and var n ? n
-                    : throw new ConfigurationException($"'{o}' has to be > 0..");
+                if (a.Length == 0)
+                {
+                    throw new ConfigurationException($"'{o}' expects an integer argument..");
+                }
+
+                int count = context.Number(a);
+                if (count <= 0)
+                {
+                    throw new ConfigurationException($"'{o}' has to be > 0..");
+                }
+
                 if (o == "rise")
                 {
                     return server with { Rise = count };
@@ -303,8 +318,12 @@ internal static class ServerParser
             case "maxqueue":
                 return server with { MaxQueue = context.Number(a) };
             case "pool-max-conn" or "max-reuse":
-                int pool = a.Length == 0 ? throw new ConfigurationException($"'{o}' expects <value> as argument..")
-                    : context.Number(a);
+                if (a.Length == 0)
+                {
+                    throw new ConfigurationException($"'{o}' expects <value> as argument..");
+                }
+
+                int pool = context.Number(a);
                 if (o == "max-reuse")
                 {
                     return server with { MaxReuse = Math.Max(-1, pool) };
@@ -336,9 +355,12 @@ internal static class ServerParser
 
                 throw new ConfigurationException($"unexpected character '{wrong}' in argument to <pool-purge-delay>..");
             case "port":
-                int port = a.Length == 0
-                    ? throw new ConfigurationException("'port' expects a port number as argument..")
-                    : context.Number(a);
+                if (a.Length == 0)
+                {
+                    throw new ConfigurationException("'port' expects a port number as argument..");
+                }
+
+                int port = context.Number(a);
                 return server with { CheckPort = port is > 0 and < 65536 ? port : null };
             case "addr":
                 var to = CheckRuleParser.CheckAddress(context, a, "", ".");
@@ -444,8 +466,9 @@ internal static class ServerParser
     {
         string id = option.Split('(', ')') is [_, var inside, ""] ? inside : "";
         bool hex = id.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
-        if (!byte.TryParse(id.AsSpan(hex ? 2 : 0), hex
-            ? NumberStyles.HexNumber : NumberStyles.None, null, out byte type))
+        var digits = id.AsSpan(hex ? 2 : 0);
+        var style = hex ? NumberStyles.HexNumber : NumberStyles.None;
+        if (!byte.TryParse(digits, style, null, out byte type))
         {
             throw new ConfigurationException($"'{option}' expects a type from 0 to 255 in parentheses.");
         }
@@ -472,10 +495,13 @@ internal static class ServerParser
         {
             options |= o switch
             {
-                "crc32c" => Engine.ProxyHeaderOptions.Crc32C, "unique-id" => Engine.ProxyHeaderOptions.UniqueId,
+                "crc32c" => Engine.ProxyHeaderOptions.Crc32C,
+                "unique-id" => Engine.ProxyHeaderOptions.UniqueId,
                 "authority" => Engine.ProxyHeaderOptions.Authority,
-                "ssl" => Engine.ProxyHeaderOptions.Ssl, "cert-cn" => Engine.ProxyHeaderOptions.ClientName,
-                "ssl-cipher" => Engine.ProxyHeaderOptions.Cipher, "cert-sig" => Engine.ProxyHeaderOptions.Signature,
+                "ssl" => Engine.ProxyHeaderOptions.Ssl,
+                "cert-cn" => Engine.ProxyHeaderOptions.ClientName,
+                "ssl-cipher" => Engine.ProxyHeaderOptions.Cipher,
+                "cert-sig" => Engine.ProxyHeaderOptions.Signature,
                 "cert-key" => Engine.ProxyHeaderOptions.Key,
                 _ => throw new ConfigurationException($"'{o}' : proxy v2 option not implemented."),
             };

@@ -38,7 +38,8 @@ internal static class ServerStateFile
         if (global.ServerStateFile is { } file)
         {
             string path = Path.Combine(directory, file);
-            string? problem = Read(path, common = []);
+            common = [];
+            string? problem = Read(path, common);
             if (problem is not null)
             {
                 Warn(context, problem, $"config : config: Can't open global server state file '{path}': {problem}");

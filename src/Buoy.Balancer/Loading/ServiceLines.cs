@@ -27,12 +27,11 @@ internal sealed class ServiceLines(LoadingContext context)
         string[] words = ["bind", text, .. options];
         bool isUdp = kind == LineKind.Datagrams;
         var holder = NewOwner(section);
-        var binds = Named(() => text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
+        var addresses = Named(() => text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
             .SelectMany(one => BindParser.Addresses(context, Blank, isUdp ? AsTcp(one) : one)
-                .Select(b => b.IsSocketPair || (isUdp && b.UnixPath is not null)
-                    ? throw new ConfigurationException($"the address '{text}' is not supported yet here")
-                    : isUdp ? b with { Text = one } : b)).ToList())
-            .ConvertAll(address => BindOptions(kind, words[2..], head, address));
+                .Select(address => CheckAddress(address, one)))
+            .ToList());
+        var binds = addresses.ConvertAll(address => BindOptions(kind, words[2..], head, address));
         if (binds[0].Tls is not { IsOn: true })
         {
             return binds;
@@ -42,6 +41,16 @@ internal sealed class ServiceLines(LoadingContext context)
         holder.Binds.Add(Named(() => With(words, () => BindParser.WithCertificates(context, line))));
         _encrypted.Add((new LinkTls(), holder));
         return binds.ConvertAll(b => b with { LinkTls = _encrypted[^1].Link });
+
+        BindConfig CheckAddress(BindConfig address, string addressText)
+        {
+            if (address.IsSocketPair || (isUdp && address.UnixPath is not null))
+            {
+                throw new ConfigurationException($"the address '{text}' is not supported yet here");
+            }
+
+            return isUdp ? address with { Text = addressText } : address;
+        }
 
         T Named<T>(Func<T> read)
         {
@@ -134,7 +143,7 @@ internal sealed class ServiceLines(LoadingContext context)
 
     private static string AsTcp(string text) => text.Split('@') switch
     {
-        [("udp" or "udp4" or "udp6") and var kind, var rest] => $"tcp{kind[3..]}@{rest}",
+        [var kind, var rest] when kind is "udp" or "udp4" or "udp6" => $"tcp{kind[3..]}@{rest}",
         ["tcp" or "tcp4" or "tcp6", _] =>
             throw new ConfigurationException($"stream-type address not acceptable in '{text}'"),
         _ => text,
@@ -148,9 +157,8 @@ internal sealed class ServiceLines(LoadingContext context)
             string option = context[i];
             var changed = line;
             var status = known.GetValueOrDefault(option.Split('(')[0], KeywordStatus.Refused);
-            bool applies = kind.Applies(option), isStrict = status == KeywordStatus.Refused
-                || (applies && (LineKind.IsTls(option) ? context.Words.Contains("ssl")
-                    : !kind.SkipsBadValues && option is not ("id" or "name" or "backlog")));
+            bool applies = kind.Applies(option);
+            bool isStrict = status == KeywordStatus.Refused || (applies && IsBadValueAnError(kind, option));
             if (isStrict)
             {
                 line = parse(line, ref i);
@@ -170,8 +178,12 @@ internal sealed class ServiceLines(LoadingContext context)
 
             if (!applies && status == KeywordStatus.Supported)
             {
-                problem = !kind.Refuses ? $"it does not apply to {kind.Name}"
-                    : throw new ConfigurationException($"'{option}' is not supported yet for {kind.Name}");
+                if (kind.Refuses)
+                {
+                    throw new ConfigurationException($"'{option}' is not supported yet for {kind.Name}");
+                }
+
+                problem = $"it does not apply to {kind.Name}";
             }
 
             if (problem is not null)
@@ -183,13 +195,24 @@ internal sealed class ServiceLines(LoadingContext context)
         return line;
     });
 
+    private bool IsBadValueAnError(LineKind kind, string option)
+    {
+        if (LineKind.IsTls(option))
+        {
+            return context.Words.Contains("ssl");
+        }
+
+        return !kind.SkipsBadValues && option is not ("id" or "name" or "backlog");
+    }
+
     /// <summary>
     /// Runs <paramref name="read"/> with <paramref name="words"/>, defaults included, in place of the context's current
     /// line, which is what the parsers read.
     /// </summary>
     private T With<T>(string[] words, Func<T> read)
     {
-        (var own, context.Words) = (context.Words, [.. words]);
+        var own = context.Words;
+        context.Words = [.. words];
         try
         {
             return read();

@@ -40,8 +40,10 @@ internal static class StatsParser
         {
             string needs = k switch
             {
-                "uri" => "an URI prefix", "auth" => "a user:password account", "realm" => "an realm name", _ =>
-                    "a proxy name",
+                "uri" => "an URI prefix",
+                "auth" => "a user:password account",
+                "realm" => "an realm name",
+                _ => "a proxy name",
             };
             context.Alert($"'{k}' needs {needs}.");
             return;

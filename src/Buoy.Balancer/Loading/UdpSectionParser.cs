@@ -67,7 +67,8 @@ internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder prox
                 proxy.Udp = udp with { Responses = ReadCount() };
                 break;
             case ["option", "udp-check"]:
-                (proxy.Udp, context.Words[1]) = (udp with { HasUdpChecks = true }, "tcp-check");
+                proxy.Udp = udp with { HasUdpChecks = true };
+                context.Words[1] = "tcp-check";
                 shared.Parse();
                 break;
             case ["udp-check", ..]:
@@ -89,7 +90,8 @@ internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder prox
                 shared.Parse();
                 break;
             default:
-                string k = context.Keyword, what = k is "option" or "timeout" or "balance" ? $"{k} {context[1]}" : k;
+                string k = context.Keyword;
+                string what = k is "option" or "timeout" or "balance" ? $"{k} {context[1]}" : k;
                 context.Alert(
                     $"'{what}' does not apply in a 'udp-lb' section{(k == "bind" ? "; use 'dgram-bind'" : "")}.");
                 break;
@@ -115,8 +117,15 @@ internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder prox
         try
         {
             return context.Lines.Bind(LineKind.Datagrams, proxy.Name, context[1], context.Words.Skip(2), "'dgram-bind'")
-                .ConvertAll(b => b.EndPoint is not null ? b with { Proxy = proxy.Index }
-                    : throw new ConfigurationException($"'dgram-bind' : '{b.Text}' is no UDP address"));
+                .ConvertAll(bind =>
+                {
+                    if (bind.EndPoint is null)
+                    {
+                        throw new ConfigurationException($"'dgram-bind' : '{bind.Text}' is no UDP address");
+                    }
+
+                    return bind with { Proxy = proxy.Index };
+                });
         }
         catch (ConfigurationException e)
         {
@@ -135,10 +144,24 @@ internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder prox
         bool checksWithTcp = s.CheckRules.Tcp.Any(static r => r is CheckConnect { Tls: true }
                 or CheckConnect { SendProxy: true })
             || proxy.Servers.Exists(static v => v.Tls.Always || v.CheckSendProxy);
-        string? error = udp.Binds.Count == 0 ? "it has no 'dgram-bind'."
-            : s.Timeouts is not { Client: > 0, Server: > 0 } ? "a flow needs a time-out, so 0 is not allowed."
-            : udp.HasUdpChecks && checksWithTcp ? "'option udp-check' has neither TLS nor the PROXY protocol."
-            : Problem(s.Source);
+        string? error;
+        if (udp.Binds.Count == 0)
+        {
+            error = "it has no 'dgram-bind'.";
+        }
+        else if (s.Timeouts is not { Client: > 0, Server: > 0 })
+        {
+            error = "a flow needs a time-out, so 0 is not allowed.";
+        }
+        else if (udp.HasUdpChecks && checksWithTcp)
+        {
+            error = "'option udp-check' has neither TLS nor the PROXY protocol.";
+        }
+        else
+        {
+            error = Problem(s.Source);
+        }
+
         if (error is not null)
         {
             context.AlertAt(proxy.Place, $"udp-lb '{proxy.Name}' : {error}");

@@ -30,7 +30,8 @@ internal sealed class LineQueue
 
         int end = _bounds[_first + Count];
         line.CopyTo(_bytes.AsSpan(end));
-        _bounds[_first + ++Count] = end + line.Length;
+        Count++;
+        _bounds[_first + Count] = end + line.Length;
     }
 
     public void RemoveFirst(int count)

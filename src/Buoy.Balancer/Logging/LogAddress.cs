@@ -35,8 +35,10 @@ public readonly unsafe struct LogAddress
     {
         SocketAddressBytes raw = default;
         uint length = (uint)sizeof(SocketAddressBytes);
-        if ((remote ? Linux.DataSyscalls.getpeername(fd, &raw, &length)
-            : Linux.DataSyscalls.getsockname(fd, &raw, &length)) != 0)
+        var result = remote
+            ? Linux.DataSyscalls.getpeername(fd, &raw, &length)
+            : Linux.DataSyscalls.getsockname(fd, &raw, &length);
+        if (result != 0)
         {
             return null;
         }

@@ -104,14 +104,17 @@ internal sealed class LogBatches(LogTarget[] targets)
         bool isWhole = true;
         foreach (var batch in _pending)
         {
-            for (Send(batch, MonotonicMs()); batch.IsRefused && MonotonicMs() < until; Send(batch, MonotonicMs()))
+            Send(batch, MonotonicMs());
+            while (batch.IsRefused && MonotonicMs() < until)
             {
                 Thread.Sleep(1);
+                Send(batch, MonotonicMs());
             }
 
             isWhole &= !batch.IsRefused;
             batch.Target.Drop(batch.Lines, batch.Lines.Count);
-            batch.IsPending = batch.IsRefused = false;
+            batch.IsRefused = false;
+            batch.IsPending = false;
         }
 
         _pending.Clear();

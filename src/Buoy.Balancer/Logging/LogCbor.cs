@@ -10,8 +10,17 @@ internal static class LogCbor
 
     private const byte NegativeType = 0x20, BytesType = 0x40, TextType = 0x60, Indefinite = 31, Break = 0xFF;
 
-    public static void Number(ref LogText into, LogFlags flags, long n) =>
-        Head(ref into, flags, n < 0 ? NegativeType : 0, n < 0 ? ~n : n);
+    public static void Number(ref LogText into, LogFlags flags, long n)
+    {
+        if (n < 0)
+        {
+            Head(ref into, flags, NegativeType, ~n);
+        }
+        else
+        {
+            Head(ref into, flags, 0, n);
+        }
+    }
 
     /// <summary>Writes a text string. An empty text is written as null, as in HAProxy.</summary>
     public static void Text(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> text)

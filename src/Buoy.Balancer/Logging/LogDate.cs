@@ -36,7 +36,8 @@ internal sealed class LogDate
     /// <summary>Returns the formatted date. The result is valid until this thread's next call.</summary>
     public static ReadOnlySpan<byte> Of(DateTimeOffset at, DateStyle style)
     {
-        var date = (_last ??= new LogDate?[(int)DateStyle.Zone + 1])[(int)style] ??= new();
+        var cache = _last ??= new LogDate?[(int)DateStyle.Zone + 1];
+        var date = cache[(int)style] ??= new();
         long second = at.UtcTicks / TimeSpan.TicksPerSecond;
         if (date._second != second)
         {

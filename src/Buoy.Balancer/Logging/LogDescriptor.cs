@@ -23,7 +23,11 @@ internal sealed class LogDescriptor(int fd) : IDisposable
 
     public long Dropped => Volatile.Read(ref _dropped);
 
-    public void Start() => (_thread = new Thread(Work) { IsBackground = true, Name = "buoy-log" }).Start();
+    public void Start()
+    {
+        _thread = new Thread(Work) { IsBackground = true, Name = "buoy-log" };
+        _thread.Start();
+    }
 
     public void Write(LineQueue lines)
     {
@@ -58,7 +62,8 @@ internal sealed class LogDescriptor(int fd) : IDisposable
     private void Work()
     {
         int max = Datagrams.KeepsBoundaries(fd) ? 0 : AtomicWrite;
-        for (var lines = new LineQueue(); Take(ref lines);)
+        var lines = new LineQueue();
+        while (Take(ref lines))
         {
             while (lines.Count > 0)
             {
@@ -71,7 +76,8 @@ internal sealed class LogDescriptor(int fd) : IDisposable
 
                 if (!WriteAll(lines.Buffer[bounds[0]..bounds[count]]))
                 {
-                    Interlocked.Add(ref _dropped, count = lines.Count);
+                    count = lines.Count;
+                    Interlocked.Add(ref _dropped, count);
                 }
 
                 lines.RemoveFirst(count);

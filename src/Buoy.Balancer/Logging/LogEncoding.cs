@@ -17,9 +17,18 @@ internal static class LogEncoding
             return;
         }
 
-        found = found && SampleCasts.Apply(scope, ref sample,
-            type == SampleType.Bool ? SampleType.Sint
-            : (type ??= sample.Type is SampleType.Bool or SampleType.Sint ? sample.Type : SampleType.Str));
+        if (found)
+        {
+            var castTo = SampleType.Sint;
+            if (type != SampleType.Bool)
+            {
+                type ??= sample.Type is SampleType.Bool or SampleType.Sint ? sample.Type : SampleType.Str;
+                castTo = type.Value;
+            }
+
+            found = SampleCasts.Apply(scope, ref sample, castTo);
+        }
+
         if (found && type != SampleType.Str)
         {
             Number(ref into, flags, sample.Integer, type);
@@ -110,8 +119,11 @@ internal static class LogEncoding
             if (b is >= (byte)' ' and <= (byte)'~' and not ((byte)'"' or (byte)'\\'))
             {
                 into.Add(b);
+                continue;
             }
-            else if ("\"\\\b\f\n\r\t"u8.IndexOf(b) is >= 0 and var at)
+
+            int at = "\"\\\b\f\n\r\t"u8.IndexOf(b);
+            if (at >= 0)
             {
                 into.Add([(byte)'\\', "\"\\bfnrt"u8[at]]);
             }
@@ -129,7 +141,9 @@ internal static class LogEncoding
     {
         if (type == SampleType.Bool)
         {
-            Literal(ref into, flags, n != 0 ? "true"u8 : "false"u8, n != 0 ? LogCbor.True : LogCbor.False);
+            var json = n != 0 ? "true"u8 : "false"u8;
+            byte cbor = n != 0 ? LogCbor.True : LogCbor.False;
+            Literal(ref into, flags, json, cbor);
         }
         else if ((flags & LogFlags.Cbor) != 0)
         {

@@ -121,14 +121,21 @@ internal sealed unsafe partial class LogFormat
                 into.AddValue(flags, context.Names.SectionName(log.Backend >= 0 ? log.Backend : log.Frontend));
                 break;
             case LogVariable.Frontend or LogVariable.FrontendTransport:
-                into.AddValue(flags, log.Frontend == SessionLog.Checks ? "CHECKS-FE"
-                    : context.Names.SectionName(log.Frontend),
-                    log.Tls is not null && p.Variable == LogVariable.FrontendTransport ? "~"u8 : default);
+                string frontend = log.Frontend == SessionLog.Checks
+                    ? "CHECKS-FE"
+                    : context.Names.SectionName(log.Frontend);
+                var suffix = log.Tls is not null && p.Variable == LogVariable.FrontendTransport ? "~"u8 : default;
+                into.AddValue(flags, frontend, suffix);
                 break;
             case LogVariable.Server:
-                into.AddValue(flags, log.Server >= 0 ? context.Names.ServerName(log.Server)
-                    : log.Server == SessionLog.Cache ? "<CACHE>" : log.Server == SessionLog.Stats ? "<STATS>"
-                    : log.Server == SessionLog.Exporter ? "<PROMEX>" : "<NOSRV>");
+                into.AddValue(flags, log.Server switch
+                {
+                    >= 0 => context.Names.ServerName(log.Server),
+                    SessionLog.Cache => "<CACHE>",
+                    SessionLog.Stats => "<STATS>",
+                    SessionLog.Exporter => "<PROMEX>",
+                    _ => "<NOSRV>",
+                });
                 break;
             case LogVariable.Retries:
                 into.Add(log.Redispatched ? "+"u8 : default);
@@ -254,7 +261,15 @@ internal sealed unsafe partial class LogFormat
         for (int i = 0; slots is { } captures && i < captures.Count; i++)
         {
             into.Add(i > 0 ? " "u8 : default);
-            into.Add(quote ? "\""u8 : captures[i].IfSet is null ? "-"u8 : default);
+            if (quote)
+            {
+                into.Add("\""u8);
+            }
+            else if (captures[i].IfSet is null)
+            {
+                into.Add("-"u8);
+            }
+
             into.AddEncoded(captures[i].Bytes, HeaderSpecial, flags);
             into.Add(quote ? "\""u8 : default);
         }
@@ -328,15 +343,21 @@ internal sealed unsafe partial class LogFormat
         long total = log.TotalMs + (http ? log.HandshakeMs + log.IdleMs : 0);
         return variable switch
         {
-            LogVariable.ActiveTime => log.TotalMs, LogVariable.TotalTime => total,
+            LogVariable.ActiveTime => log.TotalMs,
+            LogVariable.TotalTime => total,
             LogVariable.UserTime => total - log.IdleMs,
-            LogVariable.DataTime => (http ? log.ResponseMs : log.ConnectMs) < 0 ? -1
-                : Math.Max(0, log.TotalMs - Reached(log.RequestMs) - Reached(log.QueueMs) - Reached(log.ConnectMs)
-                - Reached(log.ResponseMs) - (http ? 0 : log.HandshakeMs)),
-            LogVariable.HandshakeTime => log.HandshakeMs, LogVariable.IdleTime => log.IdleMs,
+            LogVariable.DataTime when (http ? log.ResponseMs : log.ConnectMs) < 0 => -1,
+            LogVariable.DataTime => Math.Max(
+                0,
+                log.TotalMs - Reached(log.RequestMs) - Reached(log.QueueMs) - Reached(log.ConnectMs)
+                    - Reached(log.ResponseMs) - (http ? 0 : log.HandshakeMs)),
+            LogVariable.HandshakeTime => log.HandshakeMs,
+            LogVariable.IdleTime => log.IdleMs,
             LogVariable.QueryTime => log.RequestMs < 0 ? -1 : log.HandshakeMs + log.IdleMs + log.RequestMs,
-            LogVariable.RequestTime => log.RequestMs, LogVariable.QueueTime => log.QueueMs,
-            LogVariable.ConnectTime => log.ConnectMs, _ => log.ResponseMs,
+            LogVariable.RequestTime => log.RequestMs,
+            LogVariable.QueueTime => log.QueueMs,
+            LogVariable.ConnectTime => log.ConnectMs,
+            _ => log.ResponseMs,
         };
     }
 

@@ -175,7 +175,10 @@ internal sealed unsafe partial class LogFormat
             _at = close + 1;
             _label = (words[0], words switch
             {
-                [_, "str"] => SampleType.Str, [_, "sint"] => SampleType.Sint, [_, "bool"] => SampleType.Bool, _ => null,
+                [_, "str"] => SampleType.Str,
+                [_, "sint"] => SampleType.Sint,
+                [_, "bool"] => SampleType.Bool,
+                _ => null,
             });
             if (words.Length > 1 && _label.Type is null)
             {
@@ -349,12 +352,29 @@ internal sealed unsafe partial class LogFormat
         {
             foreach (string word in words.Split(',', StringSplitOptions.TrimEntries))
             {
-                var flag = word.Length < 2 ? LogFlags.None : word[1..] switch
+                if (word.Length < 2)
                 {
-                    "Q" => LogFlags.Quote, "X" => LogFlags.Hex, "E" => LogFlags.Escape, "json" => LogFlags.Json,
-                    "cbor" => LogFlags.Cbor, "bin" => LogFlags.Binary, _ => LogFlags.None,
+                    continue;
+                }
+
+                var flag = word[1..] switch
+                {
+                    "Q" => LogFlags.Quote,
+                    "X" => LogFlags.Hex,
+                    "E" => LogFlags.Escape,
+                    "json" => LogFlags.Json,
+                    "cbor" => LogFlags.Cbor,
+                    "bin" => LogFlags.Binary,
+                    _ => LogFlags.None,
                 };
-                flags = word.StartsWith('-') ? flags & ~flag : word.StartsWith('+') ? flags | flag : flags;
+                if (word.StartsWith('-'))
+                {
+                    flags &= ~flag;
+                }
+                else if (word.StartsWith('+'))
+                {
+                    flags |= flag;
+                }
             }
 
             return flags;

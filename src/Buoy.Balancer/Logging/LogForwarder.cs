@@ -121,8 +121,9 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
 
     private void Pass(int section, ReadOnlySpan<byte> bytes, System.Net.EndPoint? sender)
     {
-        var message = !sections[section].KeepsText ? SyslogMessage.Parse(bytes)
-            : new(-1, false, null, null, null, null, null, null, ByteText.Of(bytes).TrimEnd('\n'));
+        var message = sections[section].KeepsText
+            ? new SyslogMessage(-1, false, null, null, null, null, null, null, ByteText.Of(bytes).TrimEnd('\n'))
+            : SyslogMessage.Parse(bytes);
         sink(section, (sections[section].Host, message.Host, (sender as IPEndPoint)?.Address) switch
         {
             ("keep", _, _) or (_, _, null) or ("fill", not null, _) => message,

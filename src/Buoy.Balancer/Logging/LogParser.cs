@@ -22,10 +22,13 @@ internal static class LogParser
     {
         try
         {
-            return context[1] == "global" && context.Words.Count == 2
-                ? globalTargets?.Invoke().Except(before).ToList()
-                ?? throw new ConfigurationException("'global' is not supported for a global syslog server")
-                : [Target(context, globalTargets is null)];
+            if (context[1] == "global" && context.Words.Count == 2)
+            {
+                return globalTargets?.Invoke().Except(before).ToList()
+                    ?? throw new ConfigurationException("'global' is not supported for a global syslog server");
+            }
+
+            return new List<LogTargetConfig> { Target(context, globalTargets is null) };
         }
         catch (ConfigurationException e)
         {
@@ -138,12 +141,35 @@ internal static class LogParser
             return $"fd@{open}"; // It may be a pipe or a file, not only a socket.
         }
 
-        string plain = text.StartsWith("udp@", StringComparison.Ordinal) ? text[4..]
-            : text.StartsWith("udp4@", StringComparison.Ordinal) || text.StartsWith("udp6@", StringComparison.Ordinal)
-                ? $"ipv{text[3]}@{text[5..]}" : text.StartsWith("uxdg@", StringComparison.Ordinal)
-                ? $"unix@{text[5..]}" : text;
-        var a = AddressParser.Parse(context, plain, range: false, names: false, portNeeded: false, descriptors: true);
-        return a.UnixPath ?? (a.Fd is { } fd ? $"fd@{fd}" : $"{Bracketed(a)}:{(a.Port == 0 ? 514 : a.Port)}");
+        var a = AddressParser.Parse(
+            context, WithoutDatagramPrefix(text), range: false, names: false, portNeeded: false, descriptors: true);
+        if (a.UnixPath is { } path)
+        {
+            return path;
+        }
+
+        if (a.Fd is { } fd)
+        {
+            return $"fd@{fd}";
+        }
+
+        return $"{Bracketed(a)}:{(a.Port == 0 ? 514 : a.Port)}";
+    }
+
+    /// <summary>Replaces a datagram prefix by its address family, which is all that the address parser needs.</summary>
+    private static string WithoutDatagramPrefix(string text)
+    {
+        if (text.StartsWith("udp@", StringComparison.Ordinal))
+        {
+            return text[4..];
+        }
+
+        if (text.StartsWith("udp4@", StringComparison.Ordinal) || text.StartsWith("udp6@", StringComparison.Ordinal))
+        {
+            return $"ipv{text[3]}@{text[5..]}";
+        }
+
+        return text.StartsWith("uxdg@", StringComparison.Ordinal) ? $"unix@{text[5..]}" : text;
     }
 
     /// <summary>Returns true if the text is a valid argument of the <c>format</c> option.</summary>
@@ -152,7 +178,8 @@ internal static class LogParser
 
     private static string Bracketed(ParsedAddress a)
     {
-        if (a.Address!.ToString() is var s && s.Contains(':'))
+        string s = a.Address!.ToString();
+        if (s.Contains(':'))
         {
             return $"[{s}]";
         }

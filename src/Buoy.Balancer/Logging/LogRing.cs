@@ -106,9 +106,10 @@ public sealed class LogRing(RingConfig config) : IDisposable
     {
         _messages.Add(message[..Math.Min(message.Length, config.MaxLength)]);
         _file?.Add(_messages[_messages.Count - 1]);
-        for (; _messages.Size > Math.Min(config.Size, MaxSize) && _messages.Count > 1; _first++)
+        while (_messages.Size > Math.Min(config.Size, MaxSize) && _messages.Count > 1)
         {
             _messages.RemoveFirst(1);
+            _first++;
         }
     }
 
@@ -206,11 +207,13 @@ public sealed class LogRing(RingConfig config) : IDisposable
             {
                 lock (_gate)
                 {
-                    // Each new message ends a wait.
-                    for (long left = Again, end = Environment.TickCount64 + left; !_closing && left > 0;
-                        left = end - Environment.TickCount64)
+                    // Each new message wakes this thread, so it waits again for the remaining time.
+                    long left = Again;
+                    long end = Environment.TickCount64 + left;
+                    while (!_closing && left > 0)
                     {
                         Monitor.Wait(_gate, (int)left);
+                        left = end - Environment.TickCount64;
                     }
                 }
 
@@ -219,11 +222,22 @@ public sealed class LogRing(RingConfig config) : IDisposable
 
             _sources[server] = ControlSocket.LocalEndPoint(stream.Fd);
             Interlocked.Increment(ref _connected);
-            while (Next(ref number, server, batch) is > 0 and var count
-                && (server.Locate?.Invoke() is not { } present || present.Equals(address))
-                && Send(stream, batch.Bytes, config.ServerTimeout))
+            while (true)
             {
-                number += count; // after a failure the next connection begins with this batch
+                int count = Next(ref number, server, batch);
+                if (count <= 0)
+                {
+                    break;
+                }
+
+                bool hasMoved = server.Locate?.Invoke() is { } present && !present.Equals(address);
+                if (hasMoved || !Send(stream, batch.Bytes, config.ServerTimeout))
+                {
+                    // The next connection starts with this batch again.
+                    break;
+                }
+
+                number += count;
             }
 
             Interlocked.Decrement(ref _connected);
@@ -244,10 +258,25 @@ public sealed class LogRing(RingConfig config) : IDisposable
             }
 
             int sent = stream.HasEnded ? -1 : stream.Send(data);
-            if (sent == LinkStream.Again ? !ControlSocket.Wait(stream.Fd, stream.Interest(hasData: true), timeout)
-                : sent < 0 || (data = data[sent..]).IsEmpty)
+            if (sent == LinkStream.Again)
             {
-                return sent >= 0;
+                if (!ControlSocket.Wait(stream.Fd, stream.Interest(hasData: true), timeout))
+                {
+                    return false;
+                }
+
+                continue;
+            }
+
+            if (sent < 0)
+            {
+                return false;
+            }
+
+            data = data[sent..];
+            if (data.IsEmpty)
+            {
+                return true;
             }
         }
     }
@@ -259,7 +288,13 @@ public sealed class LogRing(RingConfig config) : IDisposable
     {
         Span<byte> digits = stackalloc byte[10];
         message.Length.TryFormat(digits, out int n);
-        _ = server.OctetCount ? into.Append(digits[..n]).Append(" "u8).Append(message)
-            : into.Append(message).Append("\n"u8);
+        if (server.OctetCount)
+        {
+            into.Append(digits[..n]).Append(" "u8).Append(message);
+        }
+        else
+        {
+            into.Append(message).Append("\n"u8);
+        }
     }
 }

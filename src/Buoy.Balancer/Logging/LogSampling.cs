@@ -19,7 +19,8 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
 
         string ranges = text[..colon];
         string sizeText = text[(colon + 1)..];
-        if (Units.Atol(sizeText, out string rest) is not (> 0 and <= int.MaxValue and var size) || rest.Length > 0)
+        long size = Units.Atol(sizeText, out string rest);
+        if (size is <= 0 or > int.MaxValue || rest.Length > 0)
         {
             throw new ConfigurationException($"wrong sample size '{sizeText}' for sample range '{ranges}'");
         }
@@ -55,7 +56,8 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
         if (size < list[^1].High)
         {
             throw new ConfigurationException(
-                $"sample size {size} should be greater or equal to {list[^1].High} the maximum of the high ranges limits");
+                $"sample size {size} should be greater or equal to {list[^1].High} the maximum of the high ranges "
+                + "limits");
         }
 
         return new LogSampling(list, (int)size);
@@ -79,7 +81,8 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
 
     private static int Number(string text)
     {
-        if (Units.Atol(text, out string rest) is > 0 and <= int.MaxValue and var n && rest.Length == 0)
+        long n = Units.Atol(text, out string rest);
+        if (n is > 0 and <= int.MaxValue && rest.Length == 0)
         {
             return (int)n;
         }

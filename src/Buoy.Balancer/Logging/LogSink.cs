@@ -51,11 +51,12 @@ public sealed class LogSink : ILogSink, IDisposable
             {
                 if (!_hidden.TryGetValue(address, out var hidden))
                 {
-                    hidden = _hidden[address] = new LogRing(new RingConfig
+                    hidden = new LogRing(new RingConfig
                     {
                         Name = address, Size = HiddenRing, MaxLength = SessionLine.MaxLength,
                         Servers = [new RingServer(new(to), OctetCount: false)],
                     });
+                    _hidden[address] = hidden;
                 }
 
                 return hidden;
@@ -71,12 +72,18 @@ public sealed class LogSink : ILogSink, IDisposable
 
         LogDescriptor? Descriptor(string address)
         {
-            if (LogTarget.DescriptorOf(address) is not (>= 0 and var fd))
+            if (LogTarget.DescriptorOf(address) is not int fd || fd < 0)
             {
                 return null;
             }
 
-            return _descriptors.GetValueOrDefault(fd) ?? (_descriptors[fd] = new(fd));
+            if (!_descriptors.TryGetValue(fd, out var descriptor))
+            {
+                descriptor = new(fd);
+                _descriptors[fd] = descriptor;
+            }
+
+            return descriptor;
         }
 
         LogTarget[] Of(IEnumerable<LogTargetConfig> lines) => [.. lines.Select(l => One(l, null))];

@@ -32,7 +32,11 @@ internal static class LogSteps
         "tcp-req-cont", "tcp-res-cont", "http-req", "http-res", "http-after-res",
     ];
 
-    public static LogStep? Find(string name) => Array.IndexOf(Names, name) is >= 0 and var at ? (LogStep)at : null;
+    public static LogStep? Find(string name)
+    {
+        int at = Array.IndexOf(Names, name);
+        return at >= 0 ? (LogStep)at : null;
+    }
 
     /// <summary>Returns the value of %OG for a step.</summary>
     public static string Origin(LogStep step) => step switch

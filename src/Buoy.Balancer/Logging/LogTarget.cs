@@ -234,8 +234,16 @@ internal sealed class LogTarget(
         const int CloseOnExec = 0x80000;
         string a = config.Address;
         var to = Locate is null ? EndPointOf(a) : Locate();
-        int fd = IsUnix ? ControlSocket.ConnectUnixDatagram(ByteText.ToSystem(a.StartsWith('/') ? a : a[5..]))
-            : to is not null ? ControlSocket.ConnectUdp(to) : -1;
+        int fd = -1;
+        if (IsUnix)
+        {
+            fd = ControlSocket.ConnectUnixDatagram(ByteText.ToSystem(a.StartsWith('/') ? a : a[5..]));
+        }
+        else if (to is not null)
+        {
+            fd = ControlSocket.ConnectUdp(to);
+        }
+
         lock (_connecting)
         {
             if (fd >= 0)

@@ -134,9 +134,18 @@ internal ref struct LogText(Span<byte> into)
         }
     }
 
-    /// <summary>A string that is absent: <c>-</c>, in quotes nothing between them.</summary>
-    public void AddAbsent(LogFlags flags) =>
-        Add((flags & LogFlags.Quote) != 0 ? "\"\""u8 : (flags & LogFlags.Argument) != 0 ? default : "-"u8);
+    /// <summary>Writes an absent string: <c>""</c> if quoted, nothing in a rule's argument, else <c>-</c>.</summary>
+    public void AddAbsent(LogFlags flags)
+    {
+        if ((flags & LogFlags.Quote) != 0)
+        {
+            Add("\"\""u8);
+        }
+        else if ((flags & LogFlags.Argument) == 0)
+        {
+            Add("-"u8);
+        }
+    }
 
     /// <summary>Writes a string, quoted and escaped according to the flags.</summary>
     public void AddValue(LogFlags flags, scoped ReadOnlySpan<byte> text)
@@ -220,8 +229,7 @@ internal ref struct LogText(Span<byte> into)
 
     private void AddEscaped(byte b, LogFlags flags)
     {
-        if ((flags & LogFlags.Escape) != 0 && b is (byte)'"' or (byte)'\\' or (byte)']'
-            && (flags & LogFlags.Escape) != 0)
+        if ((flags & LogFlags.Escape) != 0 && b is (byte)'"' or (byte)'\\' or (byte)']')
         {
             Add((byte)'\\');
         }

@@ -56,9 +56,14 @@ internal sealed class LogWriter(
         var route = routes[log.Frontend + 1];
         if (SessionLine.IsWanted(route.Section!, log))
         {
-            Write(route, log, log.Level >= 0 ? log.Level
-                : route.Section!.LogSeparateErrors && !SessionLine.IsNormal(log)
-                    ? SessionLine.ErrorLevel : SessionLine.Level);
+            int level = log.Level;
+            if (level < 0)
+            {
+                bool isError = route.Section!.LogSeparateErrors && !SessionLine.IsNormal(log);
+                level = isError ? SessionLine.ErrorLevel : SessionLine.Level;
+            }
+
+            Write(route, log, level);
         }
     }
 
@@ -105,7 +110,8 @@ internal sealed class LogWriter(
     {
         using var held = _lock.EnterScope();
         var at = DateTimeOffset.UtcNow;
-        ReadOnlySpan<byte> text = log.Text is null ? default : ByteText.Bytes(log.Text), data = "-"u8;
+        ReadOnlySpan<byte> text = log.Text is null ? default : ByteText.Bytes(log.Text);
+        ReadOnlySpan<byte> data = "-"u8;
         bool isMade = log.Text is not null;
         long number = 0;
         foreach (var t in route.Targets)
@@ -130,9 +136,10 @@ internal sealed class LogWriter(
 
             var body = own?.Format is null ? text : Format(own.Format, log, number, OwnText);
             var line = new LogText(Line.AsSpan(..^1));
-            t.WriteHeader(
-                ref line, level, at, (profile is null ? null : config.TagOf(profile)) ?? route.Section?.LogTag,
-                own?.Structured is null ? data : Format(own.Structured, log, number, OwnData));
+            string? profileTag = profile is null ? null : config.TagOf(profile);
+            string? tag = profileTag ?? route.Section?.LogTag;
+            var structured = own?.Structured is null ? data : Format(own.Structured, log, number, OwnData);
+            t.WriteHeader(ref line, level, at, tag, structured);
             line.Add(body);
             Send(t.For(body), Line, line.Length);
         }

@@ -102,8 +102,13 @@ internal sealed record SyslogMessage(
     private static SyslogMessage? Bsd(int priority, string text)
     {
         const int TimeLength = 15;
-        if (text.Length <= TimeLength || text[3] != ' ' || text[6] != ' ' || text[9] != ':' || text[12] != ':'
-            || text[TimeLength] != ' ')
+        if (text.Length <= TimeLength)
+        {
+            return null;
+        }
+
+        bool hasTimestamp = text[3] == ' ' && text[6] == ' ' && text[9] == ':' && text[12] == ':';
+        if (!hasTimestamp || text[TimeLength] != ' ')
         {
             return null;
         }
@@ -144,18 +149,52 @@ internal sealed record SyslogMessage(
     public string Write(string format, int facility, int level, DateTimeOffset now)
     {
         int priority = Priority < 0 ? (facility * 8) + level : (Priority & ~7) | level;
-        bool nothing = Time is null && Host is null && Tag is null && Pid is null && Id is null && Data is null;
-        string form = format.Length > 0 ? format
-            : nothing ? Priority >= 0 ? "priority" : "raw" : Iso ? "rfc5424" : "rfc3164";
+        bool hasOrigin = Host is not null || Tag is not null || Pid is not null;
+        bool hasHeader = hasOrigin || Time is not null || Id is not null || Data is not null;
+        string form;
+        if (format.Length > 0)
+        {
+            form = format;
+        }
+        else if (hasHeader)
+        {
+            form = Iso ? "rfc5424" : "rfc3164";
+        }
+        else
+        {
+            form = Priority >= 0 ? "priority" : "raw";
+        }
+
         var local = Linux.LocalTime.At(now);
-        string iso = Iso ? Time ?? (form == "rfc5424" ? "-" : IsoText(local)) : Time is null
-            ? IsoText(local) : FromBsd(Time, local);
-        string bsd = Time is null ? BsdText(local) : Iso ? FromIso(Time) ?? BsdText(local) : Time;
-        string name = Tag is null ? "" : $"{Tag}{(Pid is null ? "" : $"[{Pid}]")}: ";
+        string iso;
+        string bsd;
+        if (Time is null)
+        {
+            iso = Iso && form == "rfc5424" ? "-" : IsoText(local);
+            bsd = BsdText(local);
+        }
+        else if (Iso)
+        {
+            iso = Time;
+            bsd = FromIso(Time) ?? BsdText(local);
+        }
+        else
+        {
+            iso = FromBsd(Time, local);
+            bsd = Time;
+        }
+
+        string name = "";
+        if (Tag is not null)
+        {
+            name = Pid is null ? $"{Tag}: " : $"{Tag}[{Pid}]: ";
+        }
+
+        string id = Id ?? "-";
+        string data = Data ?? "-";
         return form switch
         {
-            "rfc5424" =>
-                $"<{priority}>1 {iso} {Host ?? "-"} {Tag ?? "-"} {Pid ?? "-"} {Id ?? "-"} {Data ?? "-"} {Text}",
+            "rfc5424" => $"<{priority}>1 {iso} {Host ?? "-"} {Tag ?? "-"} {Pid ?? "-"} {id} {data} {Text}",
             "rfc3164" => $"<{priority}>{bsd} {Host ?? "localhost"} {name}{Text}",
             "local" => $"<{priority}>{bsd} {name}{Text}",
             "short" => $"<{level}>{Text}",

@@ -46,7 +46,8 @@ internal sealed class MailService(
         {
             if (!_mailers.TryGetValue(address, out var mailer))
             {
-                _mailers.Add(address, mailer = new Mailer(loop, address, section.Timeout));
+                mailer = new Mailer(loop, address, section.Timeout);
+                _mailers.Add(address, mailer);
             }
 
             if (mailer.Waiting < MaxWaiting)

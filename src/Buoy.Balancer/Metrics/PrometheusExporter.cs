@@ -116,7 +116,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         /// <param name="servers">How many servers of the row's proxy have each state and each check status.</param>
         public void Add(StatRow r, Dictionary<string, int> servers)
         {
-            string proxy = MetricText.LabelValue(r.Proxy.Name), name = MetricText.LabelValue(r["svname"] ?? "");
+            string proxy = MetricText.LabelValue(r.Proxy.Name);
+            string name = MetricText.LabelValue(r["svname"] ?? "");
             Table.AddRow(r.Type switch
             {
                 StatObject.Server => $"{{proxy=\"{proxy}\",server=\"{name}\"",
@@ -185,7 +186,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
         long now = EventLoop.Now;
         var scopes = query.Scopes;
-        MetricText before = new() { Includes = query.Wants }, after = new() { Includes = query.Wants };
+        MetricText before = new() { Includes = query.Wants };
+        MetricText after = new() { Includes = query.Wants };
         if ((scopes & ScrapeScopes.Global) != 0)
         {
             WriteProcess(before, plane.Info.Items(plane.Situation(), now));
@@ -207,7 +209,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             new BuoyMetrics(plane).Write(after);
         }
 
-        byte[] first = ByteText.Bytes(before.ToString()), last = ByteText.Bytes(after.ToString());
+        byte[] first = ByteText.Bytes(before.ToString());
+        byte[] last = ByteText.Bytes(after.ToString());
         return PageReply.Page(
             request, MetricText.MediaType, tables.SelectMany(static t => t.Parts()).Prepend(first).Append(last),
             first.Length + tables.Sum(static t => t.Length) + last.Length);
@@ -215,8 +218,10 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
     private ScrapeTable[] ReadProxies(ScrapeQuery query, long now)
     {
-        Section frontends = new(Frontends, ProxyStates, query), listeners = new(Listeners, ListenerStates, query);
-        Section backends = new(Backends, ProxyStates, query), servers = new(Servers, ServerStates, query);
+        Section frontends = new(Frontends, ProxyStates, query);
+        Section listeners = new(Listeners, ListenerStates, query);
+        Section backends = new(Backends, ProxyStates, query);
+        Section servers = new(Servers, ServerStates, query);
         var counts = new Dictionary<string, int>();
         foreach (var r in plane.Statistics.Rows(now, details: false, areKept: false))
         {
@@ -324,10 +329,11 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             StatObject.Frontend => status is "STOP" ? "DOWN" : "UP",
             StatObject.Listener => status,
             StatObject.Backend => status == "DOWN" ? "DOWN" : "UP",
-            _ => status.StartsWith("MAINT", StringComparison.Ordinal) ? "MAINT"
-                : status.StartsWith("DRAIN", StringComparison.Ordinal) ? "DRAIN"
-                : status.StartsWith("NOLB", StringComparison.Ordinal) ? "NOLB"
-                : status.StartsWith("DOWN", StringComparison.Ordinal) ? "DOWN" : "UP",
+            _ when status.StartsWith("MAINT", StringComparison.Ordinal) => "MAINT",
+            _ when status.StartsWith("DRAIN", StringComparison.Ordinal) => "DRAIN",
+            _ when status.StartsWith("NOLB", StringComparison.Ordinal) => "NOLB",
+            _ when status.StartsWith("DOWN", StringComparison.Ordinal) => "DOWN",
+            _ => "UP",
         };
     }
 }

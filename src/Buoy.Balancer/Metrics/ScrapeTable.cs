@@ -24,7 +24,8 @@ internal sealed class ScrapeTable
     internal sealed class Column(ScrapeTable table, Metric metric, string[] variants)
     {
         private readonly byte[] _name = ByteText.Bytes(metric.Name);
-        private readonly byte[][] _endings = variants.Length == 0 ? ["} "u8.ToArray()]
+        private readonly byte[][] _endings = variants.Length == 0
+            ? ["} "u8.ToArray()]
             : [.. variants.Select(v => ByteText.Bytes($",{metric.Labels[^1]}=\"{v}\"}} "))];
 
         /// <summary>A line for each value, and an empty one for a row without samples.</summary>

@@ -54,8 +54,9 @@ internal sealed class OcspUpdateSettings(IReadOnlyDictionary<string, string> kep
 
     private int Seconds(string name, int usual)
     {
-        if ((kept.GetValueOrDefault($"ocsp-update.{name}")
-            ?? kept.GetValueOrDefault($"tune.ssl.ocsp-update.{name}")) is { } text)
+        string? text = kept.GetValueOrDefault($"ocsp-update.{name}")
+            ?? kept.GetValueOrDefault($"tune.ssl.ocsp-update.{name}");
+        if (text is not null)
         {
             return Units.Atoi(text);
         }

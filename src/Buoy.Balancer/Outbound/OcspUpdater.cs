@@ -173,11 +173,8 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
     {
         var now = DateTimeOffset.UtcNow;
         _open.Remove(update);
-        var (code, text) = update.Result = !fetched.IsCompletedSuccessfully
-            ? (2, $"HTTP error ({update.Query!.Url}: {OutboundClient.Problem(fetched.Exception)})")
-            : fetched.Result is not { } body ? (3, "Missing \"ocsp-response\" header")
-            : update.Query!.Take(body, now) is { } wrong ? (4, $"OCSP response check failure ({wrong})")
-            : (1, "Update successful");
+        update.Result = ApplyResponse(update, fetched, now);
+        var (code, text) = update.Result;
         if (code == 1)
         {
             update.Last = now;
@@ -193,5 +190,26 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
 
         log($"<OCSP-UPDATE> {update.Path} {code} \"{text}\" {update.Failures} {update.Successes}");
         AskDue();
+    }
+
+    private static (int Code, string Text) ApplyResponse(
+        OcspUpdateState update, Task<byte[]?> fetched, DateTimeOffset now)
+    {
+        if (!fetched.IsCompletedSuccessfully)
+        {
+            return (2, $"HTTP error ({update.Query!.Url}: {OutboundClient.Problem(fetched.Exception)})");
+        }
+
+        if (fetched.Result is not { } body)
+        {
+            return (3, "Missing \"ocsp-response\" header");
+        }
+
+        if (update.Query!.Take(body, now) is { } wrong)
+        {
+            return (4, $"OCSP response check failure ({wrong})");
+        }
+
+        return (1, "Update successful");
     }
 }

@@ -52,24 +52,33 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
     {
         Prepare();
         string key = proxy?.Authority ?? "";
-        return _byProxy.TryGetValue(key, out var known) ? known : _byProxy[key] = new HttpClient(new SocketsHttpHandler
+        if (_byProxy.TryGetValue(key, out var known))
+        {
+            return known;
+        }
+
+        var handler = new SocketsHttpHandler
         {
             UseProxy = proxy is not null, Proxy = proxy is null ? null : new WebProxy(proxy),
             UseCookies = false, AllowAutoRedirect = false, ConnectCallback = Connect,
             ConnectTimeout = TimeSpan.FromSeconds(TimeoutSeconds),
 
-            // A POST fails if the server closes a kept connection at that moment, and requests are too few to save on.
+            // Connections are not reused: a POST fails if the server closes an idle connection at that moment, and
+            // there are too few requests for reuse to pay off.
             PooledConnectionLifetime = TimeSpan.Zero,
             SslOptions = new SslClientAuthenticationOptions
             {
                 CertificateChainPolicy = Trust(_authorities!),
                 RemoteCertificateValidationCallback = Verifies ? null : static (_, _, _, _) => true,
             },
-        })
+        };
+        var client = new HttpClient(handler)
         {
             Timeout = TimeSpan.FromSeconds(TimeoutSeconds), MaxResponseContentBufferSize = MaxResponse,
             DefaultRequestHeaders = { { "User-Agent", "buoy" } },
         };
+        _byProxy[key] = client;
+        return client;
     }
 
     /// <summary>Starts <paramref name="work"/>; <paramref name="done"/> gets its task on the control thread.</summary>

@@ -307,7 +307,8 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             return;
         }
 
-        var link = peer.Link = new Link(section, stream, peer, ours: true);
+        var link = new Link(section, stream, peer, ours: true);
+        peer.Link = link;
         link.Out.AddRange(ByteText.Bytes(string.Create(CultureInfo.InvariantCulture,
             $"HAProxyS 2.1\n{peer.Config.Name}\n{section.Config.Local} {Environment.ProcessId} 1\n")));
         loop.Add(stream.Fd, PollEvents.Readable | PollEvents.Writable, _ => OnReady(link));
@@ -355,7 +356,8 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
     private void Take(Link link, ReadOnlySpan<byte> clear)
     {
-        if (link.Session is { } session ? !session.Take(clear, link.LastIn) : !Greet(link, clear))
+        bool staysOpen = link.Session is { } session ? session.Take(clear, link.LastIn) : Greet(link, clear);
+        if (!staysOpen)
         {
             link.Last = true;
         }
@@ -450,10 +452,11 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         peer.Link = link;
         peer.Handshakes++;
         long now = EventLoop.Now;
-        var session = link.Session = new PeerSession(link.Section.Tables, () => link.Section.Synchronized)
+        var session = new PeerSession(link.Section.Tables, () => link.Section.Synchronized)
         {
             Shard = peer.Config.Shard, Acknowledged = peer.Acknowledged,
         };
+        link.Session = session;
         if (self && link.Ours)
         {
             // This connection goes to the new process of a reload.

@@ -91,8 +91,14 @@ internal sealed class PeerSession
     /// </summary>
     public void TeachAll(long now, bool finish, bool own = false)
     {
-        _lesson = (new StickWalk(_tables.Select(static t => t.Table)), own,
-            !finish ? null : _complete() ? PeerControlType.ResyncFinished : PeerControlType.ResyncPartial);
+        var walk = new StickWalk(_tables.Select(static t => t.Table));
+        PeerControlType? end = null;
+        if (finish)
+        {
+            end = _complete() ? PeerControlType.ResyncFinished : PeerControlType.ResyncPartial;
+        }
+
+        _lesson = (walk, own, end);
         TeachMore(now);
     }
 

@@ -64,8 +64,10 @@ internal sealed class PeerTable(StickTable table, string name, int id)
 
     private int KeySize => table.Config.Type switch
     {
-        StickKeyType.Ip or StickKeyType.Integer => 4, StickKeyType.Ipv6 => 16,
-        StickKeyType.String => table.Config.KeySize, _ => table.Config.Length,
+        StickKeyType.Ip or StickKeyType.Integer => 4,
+        StickKeyType.Ipv6 => 16,
+        StickKeyType.String => table.Config.KeySize,
+        _ => table.Config.Length,
     };
 
     private static int KeyType(StickKeyType type) => type switch
@@ -80,10 +82,16 @@ internal sealed class PeerTable(StickTable table, string name, int id)
     public bool ReadDefinition(ReadOnlySpan<byte> from)
     {
         _theirs.Clear();
-        if (!PeerNumbers.Read(ref from, out long type) || !PeerNumbers.Read(ref from, out long keySize)
-            || (table.Config.Type != StickKeyType.String && keySize != KeySize)
-            || !PeerNumbers.Read(ref from, out long types) || type != KeyType(table.Config.Type)
-            || types >> StickDataTypes.Count != 0)
+        if (!PeerNumbers.Read(ref from, out long type)
+            || !PeerNumbers.Read(ref from, out long keySize)
+            || !PeerNumbers.Read(ref from, out long types))
+        {
+            return false;
+        }
+
+        bool isSameKeySize = table.Config.Type == StickKeyType.String || keySize == KeySize;
+        bool hasUnknownTypes = types >> StickDataTypes.Count != 0;
+        if (!isSameKeySize || type != KeyType(table.Config.Type) || hasUnknownTypes)
         {
             return false;
         }
@@ -99,12 +107,15 @@ internal sealed class PeerTable(StickTable table, string name, int id)
             var data = (StickData)i;
             long count = 1;
             long period = 0;
-            if ((data.IsArray() || data.IsRate()) && !from.IsEmpty
-                && (!PeerNumbers.Read(ref from, out _) || (data.IsArray() && !PeerNumbers.Read(ref from, out count))
-                    || (data.IsRate() && !PeerNumbers.Read(ref from, out period))
-                    || (ulong)count > StickDataTypes.MaxArray))
+            if ((data.IsArray() || data.IsRate()) && !from.IsEmpty)
             {
-                return false;
+                bool isRead = PeerNumbers.Read(ref from, out _)
+                    && (!data.IsArray() || PeerNumbers.Read(ref from, out count))
+                    && (!data.IsRate() || PeerNumbers.Read(ref from, out period));
+                if (!isRead || (ulong)count > StickDataTypes.MaxArray)
+                {
+                    return false;
+                }
             }
 
             _theirs.Add(new StickStore(data, (int)count, (int)period));
@@ -244,7 +255,8 @@ internal sealed class PeerTable(StickTable table, string name, int id)
             e.Expires = Math.Max(Expires, e.Expires);
             if (id != 0)
             {
-                (e.ServerId, e.ServerKey) = (id, name);
+                e.ServerId = id;
+                e.ServerKey = name;
             }
 
             Span<long> theirs = stackalloc long[StickRate.Width];
@@ -256,7 +268,8 @@ internal sealed class PeerTable(StickTable table, string name, int id)
                     numbers.CopyTo(theirs);
                     own.Slice(layout.PlaceOf(type, i)!.Value, numbers.Length).CopyTo(numbers);
                     _ = layout.Read(e, type, i, now, out long value);
-                    if (type.IsTag() ? value == 0 : Merge == PeerMerge.Larger && other > value)
+                    bool takesTheirs = type.IsTag() ? value == 0 : Merge == PeerMerge.Larger && other > value;
+                    if (takesTheirs)
                     {
                         theirs[..numbers.Length].CopyTo(numbers);
                     }
@@ -287,7 +300,11 @@ internal sealed class PeerTable(StickTable table, string name, int id)
         public readonly void Visit(StickEntry e, StickLayout layout, long now)
         {
             int at = 0;
-            e.Expires = Expires > 0 ? Expires : e.Expires;
+            if (Expires > 0)
+            {
+                e.Expires = Expires;
+            }
+
             foreach (var s in Types)
             {
                 switch (s.Type)

@@ -57,7 +57,8 @@ internal sealed class DnsConnection(
 
     private bool Open()
     {
-        if ((_stream = server.Connect()) is not { } stream)
+        _stream = server.Connect();
+        if (_stream is not { } stream)
         {
             _out.Clear();
             return false;

@@ -23,7 +23,8 @@ internal sealed class DnsFrames
         if (_from > 0)
         {
             _data.AsSpan(_from, _to - _from).CopyTo(_data);
-            (_from, _to) = (0, _to - _from);
+            _to -= _from;
+            _from = 0;
         }
 
         if (_data.Length - _to < bytes.Length)
@@ -58,6 +59,10 @@ internal sealed class DnsFrames
         return true;
     }
 
-    /// <summary>A new connection: what is left of the old one means nothing.</summary>
-    public void Clear() => _from = _to = 0;
+    /// <summary>Discards the buffered bytes. Called for a new connection.</summary>
+    public void Clear()
+    {
+        _from = 0;
+        _to = 0;
+    }
 }

@@ -133,8 +133,8 @@ public static class DnsMessage
         }
 
         int rcode = m[3] & 0x0F;
-        int questions = BinaryPrimitives.ReadUInt16BigEndian(m[4..]), answers =
-            BinaryPrimitives.ReadUInt16BigEndian(m[6..]);
+        int questions = BinaryPrimitives.ReadUInt16BigEndian(m[4..]);
+        int answers = BinaryPrimitives.ReadUInt16BigEndian(m[6..]);
         if (questions != 1)
         {
             return Failed(rcode == 0 ? DnsOutcome.Invalid : OfCode(rcode));
@@ -182,8 +182,8 @@ public static class DnsMessage
                 return Failed(DnsOutcome.Invalid) with { Services = (m[2] & 2) != 0 ? services : [] };
             }
 
-            int kind = BinaryPrimitives.ReadUInt16BigEndian(m[at..]), cls =
-                BinaryPrimitives.ReadUInt16BigEndian(m[(at + 2)..]);
+            int kind = BinaryPrimitives.ReadUInt16BigEndian(m[at..]);
+            int cls = BinaryPrimitives.ReadUInt16BigEndian(m[(at + 2)..]);
             int length = BinaryPrimitives.ReadUInt16BigEndian(m[(at + 8)..]);
             at += 10;
             if (cls == 1 && Same(of, owner))
@@ -299,7 +299,8 @@ public static class DnsMessage
                     return false;
                 }
 
-                here = lowest = target;
+                lowest = target;
+                here = target;
                 continue;
             }
 

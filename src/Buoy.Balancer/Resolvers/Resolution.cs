@@ -29,11 +29,11 @@ public enum ResolutionEffect
 }
 
 /// <summary>
-/// The resolution of one name in one resolvers section (configuration manual 5.3.2), shared by all servers of that
-/// name. Pure.
-/// A round asks for the preferred family, and then for the other one. It takes the first answer with records, and waits
-/// for all nameservers otherwise. Only a valid answer, or failures for a whole <c>hold</c> time, take an address away.
-/// Rounds begin every <c>timeout resolve</c>; a time to live is not looked at, as HAProxy does not.
+/// The resolution of one name in one resolvers section (configuration manual 5.3.2), shared by all servers with that
+/// name. It does no I/O. A round queries the preferred address family, and then the other one. It takes the first
+/// response with records, and otherwise waits for all nameservers. An address is removed only by a valid response, or
+/// by failures that last a whole <c>hold</c> time. Rounds begin every <c>timeout resolve</c>. As in HAProxy, the TTL of
+/// records is ignored.
 /// </summary>
 public sealed class Resolution(ResolversConfig section, string name, bool preferIpv4, Func<ushort> newId)
 {
@@ -94,16 +94,24 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
 
     private DnsType Preferred => First(section, name, preferIpv4);
 
-    /// <summary>A server has started with this address.</summary>
-    public void NoteInitial(IPAddress address) => _hasPreferred |= Status == ResolutionStatus.None
-        && address.AddressFamily == AddressFamily.InterNetwork == (Preferred == DnsType.A);
+    /// <summary>Notes the address with which a server has started.</summary>
+    public void NoteInitial(IPAddress address)
+    {
+        if (Status == ResolutionStatus.None)
+        {
+            bool isIpv4 = address.AddressFamily == AddressFamily.InterNetwork;
+            bool prefersIpv4 = Preferred == DnsType.A;
+            _hasPreferred |= isIpv4 == prefersIpv4;
+        }
+    }
 
     /// <summary>
     /// Adds a service from a server state file, and returns its number. It is held like one from an earlier response.
     /// </summary>
     public int Restore(string host, int port, long now)
     {
-        if (IndexOf(host, port) is >= 0 and var known)
+        int known = IndexOf(host, port);
+        if (known >= 0)
         {
             return _services[known].Number;
         }
@@ -127,8 +135,10 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             return Ask(Preferred, now);
         }
 
-        // The third try is for nameservers that drop all queries of one type.
-        if ((--_triesLeft == Math.Max(1, section.ResolveRetries - 2) || _failed.Count > 0) && MayAskOther(now))
+        // From the third try on, the other family may be queried, because some nameservers drop all queries of one
+        // type.
+        _triesLeft--;
+        if ((_triesLeft == Math.Max(1, section.ResolveRetries - 2) || _failed.Count > 0) && MayAskOther(now))
         {
             return AskOther(now);
         }
@@ -152,7 +162,8 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             return End(ResolutionStatus.Valid, now);
         }
 
-        _failure = Of(_failed[nameServer] = answer.Outcome);
+        _failed[nameServer] = answer.Outcome;
+        _failure = Of(answer.Outcome);
         if (_failed.Count < section.NameServers.Count)
         {
             return ResolutionEffect.None;
@@ -194,8 +205,12 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         foreach (var offered in answer.Services)
         {
             // A SRV response may carry addresses of both families.
-            var service = section.Family is not { } only ? offered
-                : offered with { Addresses = [.. offered.Addresses.Where(a => a.AddressFamily == only)] };
+            var service = offered;
+            if (section.Family is { } only)
+            {
+                service = offered with { Addresses = [.. offered.Addresses.Where(a => a.AddressFamily == only)] };
+            }
+
             int known = IndexOf(service.Host, service.Port);
             if (known >= 0)
             {
@@ -252,12 +267,8 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             return DnsType.Srv;
         }
 
-        if (section.Family is { } only ? only == AddressFamily.InterNetwork : preferIpv4)
-        {
-            return DnsType.A;
-        }
-
-        return DnsType.Aaaa;
+        bool startsWithIpv4 = section.Family is { } only ? only == AddressFamily.InterNetwork : preferIpv4;
+        return startsWithIpv4 ? DnsType.A : DnsType.Aaaa;
     }
 
     private static ResolutionStatus Of(DnsOutcome outcome) => outcome switch

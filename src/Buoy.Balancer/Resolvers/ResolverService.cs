@@ -305,7 +305,11 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         n.Counters.Sent++;
         if (n.Stream)
         {
-            n.Counters.SendErrors += Connection(n).Send(query) ? 0 : 1;
+            if (!Connection(n).Send(query))
+            {
+                n.Counters.SendErrors++;
+            }
+
             return;
         }
 

@@ -83,10 +83,12 @@ internal sealed unsafe class RuleRun : IDisposable
         Stream = stream;
         Reply = null;
         ReplyStatus = 0;
-        Tos = Mark = -1;
+        Mark = -1;
+        Tos = -1;
         AddressChanged = false;
         Hints.Clear();
-        GoOn = ClosesServer = false;
+        ClosesServer = false;
+        GoOn = false;
         ReplyWritten = false;
         ReplyHeader = null;
     }
@@ -123,12 +125,14 @@ internal sealed unsafe class RuleRun : IDisposable
         Scope.Final = NothingMore || Scope.Now >= at.InspectUntil;
         if (st.Pending is { } pending)
         {
-            if ((result = pending.Resume(this)) == RuleResult.Wait)
+            result = pending.Resume(this);
+            if (result == RuleResult.Wait)
             {
                 return Checked(result);
             }
 
-            (st.Pending, result) = (null, Checked(result));
+            result = Checked(result);
+            st.Pending = null;
             Record(rules[at.Index++], result);
         }
 
@@ -155,8 +159,14 @@ internal sealed unsafe class RuleRun : IDisposable
         // Each list starts in strict mode (manual 4.2, "http-request strict-mode").
         Stream.Strict |= index == 0;
         var walk = new ConditionIndex.Walk(rules.Index, stackalloc ulong[rules.Index?.ScratchWords ?? 0]);
-        for (; index < rules.Length && (index = walk.Next(Scope, index)) < rules.Length; index++)
+        for (; index < rules.Length; index++)
         {
+            index = walk.Next(Scope, index);
+            if (index >= rules.Length)
+            {
+                break;
+            }
+
             var rule = rules[index];
             var verdict = rule.Condition?.Evaluate(Scope) ?? AclResult.True;
             if (Scope.Failure is not null)

@@ -18,7 +18,8 @@ internal sealed class GuardLog
     public void Report(Guard guard, string proxy, System.Net.IPEndPoint? peer = null)
     {
         ref long silentUntil = ref _mutedUntil[(int)guard];
-        long now = Environment.TickCount64, until = Volatile.Read(ref silentUntil);
+        long now = Environment.TickCount64;
+        long until = Volatile.Read(ref silentUntil);
         if (now >= until && Interlocked.CompareExchange(ref silentUntil, now + ReportEveryMs, until) == until)
         {
             Write?.Invoke($"Guard {Describe(guard)} (proxy '{proxy}'{(peer is null ? "" : $", client {peer}")}).");

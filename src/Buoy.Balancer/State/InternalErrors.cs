@@ -15,7 +15,8 @@ internal sealed class InternalErrors
     public bool Add()
     {
         Interlocked.Increment(ref _count);
-        long now = Environment.TickCount64, until = Volatile.Read(ref _mutedUntil);
+        long now = Environment.TickCount64;
+        long until = Volatile.Read(ref _mutedUntil);
         return now >= until && Interlocked.CompareExchange(ref _mutedUntil, now + ReportEveryMs, until) == until;
     }
 }

@@ -62,8 +62,12 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
                 return true;
             case "min-recv":
                 long min = context.LongNumber(Argument(word, "integer"));
-                _options = min is >= -1 and <= int.MaxValue ? _options with { MinRecv = (int)min }
-                    : throw new ConfigurationException("'min-recv' expects -1 or an integer from 0 to INT_MAX.");
+                if (min is < -1 or > int.MaxValue)
+                {
+                    throw new ConfigurationException("'min-recv' expects -1 or an integer from 0 to INT_MAX.");
+                }
+
+                _options = _options with { MinRecv = (int)min };
                 return true;
             case "ok-status":
                 _options = _options with
@@ -188,8 +192,8 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
                         ?? throw new ConfigurationException($"invalid binary string ({wrong})."),
                 };
             default: // string-lf, binary-lf
-                return new CheckExpect(word == "string-lf" ? CheckMatch.String
-                    : CheckMatch.Binary) { PatternText = Format(a) };
+                var match = word == "string-lf" ? CheckMatch.String : CheckMatch.Binary;
+                return new CheckExpect(match) { PatternText = Format(a) };
         }
     }
 
@@ -219,7 +223,8 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
         foreach (string part in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
         {
             string[] ends = part.Split('-');
-            int from = context.Number(ends[0]), to = ends.Length > 1 ? context.Number(ends[1]) : from;
+            int from = context.Number(ends[0]);
+            int to = ends.Length > 1 ? context.Number(ends[1]) : from;
             if (ends.Length > 2 || ends.Any(e => e.Length == 0) || to < from)
             {
                 throw new ConfigurationException($"invalid range of status codes '{part}'.");
@@ -247,8 +252,8 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
             value = Part(word, context[++_at], "value", name.Text.Text);
         }
 
-        return new CheckExpect(word == "hdr" ? CheckMatch.Header : CheckMatch.FullHeader) { Name = name,
-            Value = value };
+        var match = word == "hdr" ? CheckMatch.Header : CheckMatch.FullHeader;
+        return new CheckExpect(match) { Name = name, Value = value };
     }
 
     /// <param name="shown">
@@ -284,11 +289,13 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
 
         if (kind.EndsWith("-lf", StringComparison.Ordinal))
         {
-            var format = method == "reg"
-                ? throw new ConfigurationException(
-                    $"'{word}': log-format string is not supported with a regex matching method.")
-                : formats.Text(a, shown ?? a);
-            return new HeaderPattern(method, format, null);
+            if (method == "reg")
+            {
+                throw new ConfigurationException(
+                    $"'{word}': log-format string is not supported with a regex matching method.");
+            }
+
+            return new HeaderPattern(method, formats.Text(a, shown ?? a), null);
         }
 
         return new HeaderPattern(method, new CheckText(a),

@@ -144,7 +144,8 @@ internal static class CheckFinisher
             }
 
             int at = proxy.Servers.IndexOf(next);
-            server = proxy.Servers[at] = next with { Pinned = true };
+            server = next with { Pinned = true };
+            proxy.Servers[at] = server;
         }
 
         if (server.Check || server.Agent is not null || server.Track is not null)
@@ -152,7 +153,8 @@ internal static class CheckFinisher
             return null;
         }
 
-        return $"unable to use {proxy.Name}/{server.Name} for tracking as it does not have any check nor agent enabled.";
+        return $"unable to use {proxy.Name}/{server.Name} for tracking as it does not have any check nor agent "
+            + "enabled.";
     }
 
     private static void External(LoadingContext context, ProxyBuilder proxy, GlobalConfig global)

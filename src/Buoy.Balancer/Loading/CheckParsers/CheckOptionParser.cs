@@ -46,9 +46,12 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
             default:
                 Choose(name switch
                 {
-                    "tcp-check" => CheckKind.Tcp, "ssl-hello-chk" => CheckKind.SslHello, "redis-check" =>
-                        CheckKind.Redis,
-                    "ldap-check" => CheckKind.Ldap, "spop-check" => CheckKind.Spop, _ => CheckKind.External,
+                    "tcp-check" => CheckKind.Tcp,
+                    "ssl-hello-chk" => CheckKind.SslHello,
+                    "redis-check" => CheckKind.Redis,
+                    "ldap-check" => CheckKind.Ldap,
+                    "spop-check" => CheckKind.Spop,
+                    _ => CheckKind.External,
                 });
                 settings.TcpCheckOption = name == "tcp-check";
                 break;
@@ -73,7 +76,8 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         }
         else if (context.AtMost(2))
         {
-            settings.CheckRules = which == "command" ? settings.CheckRules with { Command = context[2] }
+            settings.CheckRules = which == "command"
+                ? settings.CheckRules with { Command = context[2] }
                 : settings.CheckRules with { Path = context[2] };
         }
     }
@@ -144,12 +148,19 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         }
 
         Choose(CheckKind.Http);
-        CheckRuleParser.SetOption(settings, a.Length == 0 ? null
-            : new HttpCheckConfig(b.Length == 0 ? "OPTIONS" : a, b.Length == 0 ? a : b, version)
+        HttpCheckConfig? request = null;
+        if (a.Length > 0)
+        {
+            string method = b.Length == 0 ? "OPTIONS" : a;
+            string uri = b.Length == 0 ? a : b;
+            request = new HttpCheckConfig(method, uri, version)
             {
                 Headers = [.. headers.Select(h => (h.Item1, HeaderValue(h.Item2)))],
                 Body = body is null ? null : new CheckText(body),
-            });
+            };
+        }
+
+        CheckRuleParser.SetOption(settings, request);
     }
 
     /// <summary>

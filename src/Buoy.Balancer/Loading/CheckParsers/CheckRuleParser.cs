@@ -21,7 +21,8 @@ internal static class CheckRuleParser
         {
             if (context.AtMost(1))
             {
-                settings.CheckRules = verb == "send-state" ? settings.CheckRules with { SendState = true }
+                settings.CheckRules = verb == "send-state"
+                    ? settings.CheckRules with { SendState = true }
                     : settings.CheckRules with { DisableOn404 = true };
             }
 
@@ -119,7 +120,8 @@ internal static class CheckRuleParser
     private static void Add(ProxySettings settings, bool http, CheckStep step)
     {
         BeginOwn(settings, http);
-        settings.CheckRules = http ? settings.CheckRules with { Http = [.. settings.CheckRules.Http, step] }
+        settings.CheckRules = http
+            ? settings.CheckRules with { Http = [.. settings.CheckRules.Http, step] }
             : settings.CheckRules with { Tcp = [.. settings.CheckRules.Tcp, step] };
     }
 
@@ -149,7 +151,8 @@ internal static class CheckRuleParser
                     connect = connect with { Linger = true };
                     break;
                 case "port":
-                    connect = Port(a) is { } fixedPort ? connect with { Port = fixedPort, PortExpression = null }
+                    connect = Port(a) is { } fixedPort
+                        ? connect with { Port = fixedPort, PortExpression = null }
                         : connect with { Port = null, PortExpression = formats.Expression(a, "port") };
                     i++;
                     break;
@@ -169,11 +172,12 @@ internal static class CheckRuleParser
                     i++;
                     break;
                 case "alpn":
-                    connect = connect with
+                    if (a.Length == 0)
                     {
-                        Protocols = a.Length > 0 ? CheckTls.ProtocolList(a)
-                            : throw new ConfigurationException($"'alpn' : {CheckTlsParser.NoProtocols}"),
-                    };
+                        throw new ConfigurationException($"'alpn' : {CheckTlsParser.NoProtocols}");
+                    }
+
+                    connect = connect with { Protocols = CheckTls.ProtocolList(a) };
                     i++;
                     break;
                 case "ssl":
@@ -258,17 +262,38 @@ internal static class CheckRuleParser
 
     private static CheckSend Send(LoadingContext context, CheckFormats formats, string verb)
     {
-        string data = context[2].Length > 0 ? context[2] : throw new ConfigurationException(
-            $"'{(verb == "send-binary" ? "binary string" : "string")}' expects a {verb} as argument.");
+        string data = context[2];
+        if (data.Length == 0)
+        {
+            throw new ConfigurationException(
+                $"'{(verb == "send-binary" ? "binary string" : "string")}' expects a {verb} as argument.");
+        }
+
         bool format = verb.EndsWith("-lf", StringComparison.Ordinal);
-        byte[] bytes = format ? [] : verb == "send" ? ByteText.Bytes(data)
-            : ByteText.Hex(data, out string wrong)
-            ?? throw new ConfigurationException($"'{data}' invalid binary string ({wrong}).\n.");
+        byte[] bytes;
+        if (format)
+        {
+            bytes = [];
+        }
+        else if (verb == "send")
+        {
+            bytes = ByteText.Bytes(data);
+        }
+        else
+        {
+            bytes = ByteText.Hex(data, out string wrong)
+                ?? throw new ConfigurationException($"'{data}' invalid binary string ({wrong}).\n.");
+        }
+
         string? comment = null;
         if (context[3].Length > 0)
         {
-            comment = context[3] == "comment" ? Text("comment", context[4])
-                : throw new ConfigurationException($"expects 'comment' but got '{context[3]}' as argument..");
+            if (context[3] != "comment")
+            {
+                throw new ConfigurationException($"expects 'comment' but got '{context[3]}' as argument..");
+            }
+
+            comment = Text("comment", context[4]);
         }
 
         return new CheckSend(bytes)
@@ -288,8 +313,12 @@ internal static class CheckRuleParser
             switch (o)
             {
                 case "hdr":
-                    string value = a.Length > 0 && context[i + 2].Length > 0 ? context[i + 2]
-                        : throw new ConfigurationException("'hdr' expects <name> and <value> as arguments.");
+                    string value = context[i + 2];
+                    if (a.Length == 0 || value.Length == 0)
+                    {
+                        throw new ConfigurationException("'hdr' expects <name> and <value> as arguments.");
+                    }
+
                     var text = Header(formats, value);
                     if (!a.Equals("content-length", StringComparison.OrdinalIgnoreCase)
                         && !a.Equals("transfer-encoding", StringComparison.OrdinalIgnoreCase))
@@ -303,9 +332,11 @@ internal static class CheckRuleParser
                     a = Text(o, a);
                     send = o switch
                     {
-                        "meth" => send with { Method = a }, "uri" => send with { Uri = new CheckText(a) }, "ver" =>
-                            send with { Version = a },
-                        "body" => send with { Body = new CheckText(a) }, _ => send with { Comment = a },
+                        "meth" => send with { Method = a },
+                        "uri" => send with { Uri = new CheckText(a) },
+                        "ver" => send with { Version = a },
+                        "body" => send with { Body = new CheckText(a) },
+                        _ => send with { Comment = a },
                     };
                     i++;
                     break;

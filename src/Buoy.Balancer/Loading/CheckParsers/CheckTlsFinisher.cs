@@ -75,7 +75,8 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
             TrafficName = null, AutomaticName = null, ChecksAskForHost = false, TrafficWire = [] };
         if (!_made.TryGetValue(key, out var made))
         {
-            _made.Add(key, made = Make(tls, server, proxy));
+            made = Make(tls, server, proxy);
+            _made.Add(key, made);
         }
 
         // In TCP mode any ALPN protocol may be offered. In HTTP mode, "proto h1" on the server line rules out h2.

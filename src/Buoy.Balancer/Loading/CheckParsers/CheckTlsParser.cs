@@ -127,8 +127,15 @@ internal static class CheckTlsParser
     {
         if (o is "ssl-min-ver" or "ssl-max-ver")
         {
-            int bound = value switch { "SSLv3" => 0x300, "TLSv1.0" => Tls10, "TLSv1.1" => 0x302, "TLSv1.2" => 0x303,
-                "TLSv1.3" => Tls13, _ => 0 };
+            int bound = value switch
+            {
+                "SSLv3" => 0x300,
+                "TLSv1.0" => Tls10,
+                "TLSv1.1" => 0x302,
+                "TLSv1.2" => 0x303,
+                "TLSv1.3" => Tls13,
+                _ => 0,
+            };
             if (bound == 0)
             {
                 return null;
@@ -143,9 +150,20 @@ internal static class CheckTlsParser
         }
 
         int dash = o.IndexOf('-');
-        int one = dash < 0
-            ? -1 : o[(dash + 1)..] switch { "sslv3" => 0, "tlsv10" => 1, "tlsv11" => 2, "tlsv12" => 3,
-                "tlsv13" => 4, _ => -1 };
+        if (dash < 0)
+        {
+            return null;
+        }
+
+        int one = o[(dash + 1)..] switch
+        {
+            "sslv3" => 0,
+            "tlsv10" => 1,
+            "tlsv11" => 2,
+            "tlsv12" => 3,
+            "tlsv13" => 4,
+            _ => -1,
+        };
         if (one < 0)
         {
             return null;

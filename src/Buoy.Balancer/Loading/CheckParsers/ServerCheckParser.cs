@@ -38,7 +38,8 @@ internal static class ServerCheckParser
                     return server with { CheckProtocol = context[i] };
                 }
 
-                throw new ConfigurationException(context[i].Length == 0 ? "'check-proto' : missing value."
+                throw new ConfigurationException(context[i].Length == 0
+                    ? "'check-proto' : missing value."
                     : $"'check-proto' :  unknown MUX protocol '{context[i]}'.");
             case "agent-check":
                 return server with { Agent = server.AgentSettings };
@@ -50,13 +51,18 @@ internal static class ServerCheckParser
             case "observe":
                 return server with { Observe = Observe(context, server, context[++i], mode, proxy) };
             case "error-limit":
-                string limit = context[++i].Length > 0 ? context[i]
-                    : throw new ConfigurationException("'error-limit' expects an integer argument..");
-                return server with
+                if (context[++i].Length == 0)
                 {
-                    ErrorLimit = context.Number(limit) is > 0 and var n ? n
-                        : throw new ConfigurationException("error-limit has to be > 0.."),
-                };
+                    throw new ConfigurationException("'error-limit' expects an integer argument..");
+                }
+
+                int limit = context.Number(context[i]);
+                if (limit <= 0)
+                {
+                    throw new ConfigurationException("error-limit has to be > 0..");
+                }
+
+                return server with { ErrorLimit = limit };
             case "on-error":
                 return server with
                 {
@@ -146,7 +152,8 @@ internal static class ServerCheckParser
             case "layer7":
                 return ObserveMode.Layer7;
             default:
-                throw new ConfigurationException(a.Length == 0 ? "'observe' expects <mode> as argument.."
+                throw new ConfigurationException(a.Length == 0
+                    ? "'observe' expects <mode> as argument.."
                     : $"'observe' expects one of 'none', 'layer4', 'layer7' but got '{a}'.");
         }
     }
@@ -220,7 +227,8 @@ internal static class ServerCheckParser
                     throw new ConfigurationException("'agent-port' expects a port number as argument..");
                 }
 
-                return agent with { Port = context.Number(a) is > 0 and < 65536 and var port ? port : 0 };
+                int port = context.Number(a);
+                return agent with { Port = port is > 0 and < 65536 ? port : 0 };
             case "agent-inter":
                 return agent with { Inter = delay(a) };
             case "agent-send":

@@ -183,13 +183,21 @@ internal static class AclParser
         }
 
         string where = SampleSources.PlaceText(places);
-        string inside = what.StartsWith("tcp-request", StringComparison.Ordinal)
-            || what.StartsWith("tcp-response", StringComparison.Ordinal) ? $" in '{what}'" : "";
-        section.Warn(acl.Name.Length > 0
-            ? $"acl '{acl.Name}' will never match{inside} because it only involves keywords that are incompatible with "
-                + $"'{where}'"
-            : $"anonymous acl will never match{inside} because it uses keyword '{acl.Lines[0].Expression.Fetch.Name}' "
-                + "which is "
-                + $"incompatible with '{where}'", parsing: true);
+        bool isTcpRule = what.StartsWith("tcp-request", StringComparison.Ordinal)
+            || what.StartsWith("tcp-response", StringComparison.Ordinal);
+        string inside = isTcpRule ? $" in '{what}'" : "";
+        string warning;
+        if (acl.Name.Length > 0)
+        {
+            warning = $"acl '{acl.Name}' will never match{inside} because it only involves keywords that are "
+                + $"incompatible with '{where}'";
+        }
+        else
+        {
+            warning = $"anonymous acl will never match{inside} because it uses keyword "
+                + $"'{acl.Lines[0].Expression.Fetch.Name}' which is incompatible with '{where}'";
+        }
+
+        section.Warn(warning, parsing: true);
     }
 }

@@ -59,12 +59,14 @@ internal static class ActionNames
             return false;
         }
 
-        return list.Contains($"'{key}'", StringComparison.Ordinal)
+        bool isListed = list.Contains($"'{key}'", StringComparison.Ordinal)
             || list.Contains($"'{key}(*)'", StringComparison.Ordinal)
             || (key.StartsWith("track-sc", StringComparison.Ordinal)
-                && list.Contains("'track-sc", StringComparison.Ordinal))
+                && list.Contains("'track-sc", StringComparison.Ordinal));
+        return isListed
             || key is "set-bandwidth-limit" or "set-bc-mark" or "set-bc-tos" or "attach-srv"
             || key is "add-headers-bin" or "del-headers-bin" or "set-headers-bin"
-            || key is "cache-use" or "cache-store" || key.StartsWith("sc-", StringComparison.Ordinal);
+            || key is "cache-use" or "cache-store"
+            || key.StartsWith("sc-", StringComparison.Ordinal);
     }
 }

@@ -86,9 +86,13 @@ internal static class ActionTable
             ["sc-add-gpc"] = (All, StickActionParser.Add),
             ["do-log"] = (All, r => new LogAction(r.Ruleset switch
             {
-                Connection => LogStep.ConnectionRule, Session => LogStep.SessionRule, Content => LogStep.ContentRule,
-                TcpResponse => LogStep.ResponseContentRule, Request => LogStep.RequestRule,
-                Response => LogStep.ResponseRule, _ => LogStep.AfterResponseRule,
+                Connection => LogStep.ConnectionRule,
+                Session => LogStep.SessionRule,
+                Content => LogStep.ContentRule,
+                TcpResponse => LogStep.ResponseContentRule,
+                Request => LogStep.RequestRule,
+                Response => LogStep.ResponseRule,
+                _ => LogStep.AfterResponseRule,
             })),
             ["strict-mode"] = (Http, StrictMode),
             ["wait-for-handshake"] = ([Request], _ => new NoAction()),
@@ -116,21 +120,34 @@ internal static class ActionTable
     /// <summary>Returns the parser of an action, or null if Buoy has no such action in that ruleset.</summary>
     public static Func<ActionReader, RuleAction?>? Find(string ruleset, string name)
     {
-        int open = name.IndexOf('(');
-        string key = name.StartsWith(TrackPrefix, StringComparison.Ordinal) ? TrackPrefix
-            : open < 0 ? name : name.StartsWith("sc-", StringComparison.Ordinal) ? name[..open] : name[..(open + 1)];
-        if (open < 0 && name is "set-var" or "set-var-fmt" or "unset-var" && open < 0)
+        if (name is "set-var" or "set-var-fmt" or "unset-var")
         {
             return r => r.Fail($"invalid or incomplete action '{name}'. Expects 'set-var(<var-name>)', "
                 + "'set-var-fmt(<var-name>)' or 'unset-var(<var-name>)'");
         }
 
-        if (Table.TryGetValue(key, out var entry) && entry.Rulesets.Contains(ruleset))
+        if (Table.TryGetValue(TableKey(name), out var entry) && entry.Rulesets.Contains(ruleset))
         {
             return entry.Parse;
         }
 
         return null;
+    }
+
+    private static string TableKey(string name)
+    {
+        if (name.StartsWith(TrackPrefix, StringComparison.Ordinal))
+        {
+            return TrackPrefix;
+        }
+
+        int open = name.IndexOf('(');
+        if (open < 0)
+        {
+            return name;
+        }
+
+        return name.StartsWith("sc-", StringComparison.Ordinal) ? name[..open] : name[..(open + 1)];
     }
 
     /// <summary>Returns true if the ruleset runs on a stream, which can be suspended while an action waits.</summary>
@@ -219,9 +236,13 @@ internal static class ActionTable
             method = found;
         }
 
-        if (method == MatchMethod.Reg && (regex = r.Regex(name, capture: false)) is null)
+        if (method == MatchMethod.Reg)
         {
-            return null;
+            regex = r.Regex(name, capture: false);
+            if (regex is null)
+            {
+                return null;
+            }
         }
 
         return new DeleteHeaderAction(name, method, regex);
@@ -291,7 +312,8 @@ internal static class ActionTable
         if (r[0] == "reason" && r[1].Length > 0 && r[1] is not ("if" or "unless"))
         {
             r.At++;
-            if ((reason = r.Format(r.Take())) is null)
+            reason = r.Format(r.Take());
+            if (reason is null)
             {
                 return null;
             }
@@ -449,11 +471,17 @@ internal static class ActionTable
         string what = r.Ruleset;
         if (section.Proxy is { HasFrontend: true } proxy)
         {
-            section.State.Later.Add(
-                _ => (response ? proxy.Settings.Rules.ResponseCaptures : proxy.Settings.Rules.RequestCaptures)
-                .Count > value ? null
-                    : $"config : Proxy '{proxy.Name}': unable to find capture id '{value}' referenced by {what} "
-                        + "capture rule.");
+            section.State.Later.Add(_ =>
+            {
+                var slots = response ? proxy.Settings.Rules.ResponseCaptures : proxy.Settings.Rules.RequestCaptures;
+                if (slots.Count > value)
+                {
+                    return null;
+                }
+
+                return $"config : Proxy '{proxy.Name}': unable to find capture id '{value}' referenced by {what} "
+                    + "capture rule.";
+            });
         }
 
         return new CaptureAction(expression, value, null, response);

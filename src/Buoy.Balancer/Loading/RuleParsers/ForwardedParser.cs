@@ -19,7 +19,8 @@ internal static class ForwardedParser
         string[] words = section.Context.Words.Count > 2 ? [.. section.Context.Words.Skip(2)] : ["proto", "for"];
         var parts = new Dictionary<string, SampleExpression>();
         var samples = section.Samples(SamplePlaces.BackendHttpRequest, "option forwarded");
-        for (var rest = new Queue<string>(words.Where(static w => w != "proto")); rest.TryDequeue(out string? word);)
+        var rest = new Queue<string>(words.Where(static w => w != "proto"));
+        while (rest.TryDequeue(out string? word))
         {
             string key = word.EndsWith("-expr", StringComparison.Ordinal) ? word[..^"-expr".Length] : word;
             string error = $"expects proto, or {string.Join(", ", Usual.Keys)}, each alone or with '-expr <expr>'";

@@ -17,7 +17,13 @@ internal static class NumberActionParser
             return r.Fail($"proxy '{r.Section.Name}' has no frontend capability");
         }
 
-        return Set(Time(r), static (run, ms) => run.Stream.ClientTimeout = ms > 0 ? (int)ms : run.Stream.ClientTimeout);
+        return Set(Time(r), static (run, ms) =>
+        {
+            if (ms > 0)
+            {
+                run.Stream.ClientTimeout = (int)ms;
+            }
+        });
     }
 
     public static RuleAction? Retries(ActionReader r)
@@ -58,8 +64,9 @@ internal static class NumberActionParser
     public static RuleNumber? Number(ActionReader r, long max)
     {
         bool hex = r[0].StartsWith("0x", StringComparison.OrdinalIgnoreCase);
-        bool good = ulong.TryParse(r[0].AsSpan(hex ? 2 : 0), hex ? NumberStyles.HexNumber : NumberStyles.None,
-            CultureInfo.InvariantCulture, out ulong value) && value <= (ulong)max;
+        var digits = r[0].AsSpan(hex ? 2 : 0);
+        var style = hex ? NumberStyles.HexNumber : NumberStyles.None;
+        bool good = ulong.TryParse(digits, style, CultureInfo.InvariantCulture, out ulong value) && value <= (ulong)max;
         return Take(r, good ? (long)value : null, max, $"a number from 0 to {max}");
     }
 

@@ -27,8 +27,12 @@ internal static class RedirectParser
                     or "set-cookie-fmt" or "code" when r[0].Length == 0:
                     return r.Fail($"missing argument for '{word}'");
                 case "location" or "prefix" or "scheme":
-                    kind = word == "location" ? RedirectKind.Location : word == "prefix"
-                        ? RedirectKind.Prefix : RedirectKind.Scheme;
+                    kind = word switch
+                    {
+                        "location" => RedirectKind.Location,
+                        "prefix" => RedirectKind.Prefix,
+                        _ => RedirectKind.Scheme,
+                    };
                     target = r.Take();
                     break;
                 case "set-cookie":
@@ -36,7 +40,8 @@ internal static class RedirectParser
                     cookie = new TextFormat($"{set}; path=/;");
                     break;
                 case "set-cookie-fmt":
-                    if ((cookie = r.Format($"{r.Take()}; path=/;")) is null)
+                    cookie = r.Format($"{r.Take()}; path=/;");
+                    if (cookie is null)
                     {
                         return null;
                     }

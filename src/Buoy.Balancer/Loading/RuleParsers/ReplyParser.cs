@@ -23,7 +23,8 @@ internal static class ReplyParser
     public static RuleAction? Deny(ActionReader r)
     {
         bool tarpit = r.Name == "tarpit";
-        var p = new Parts { Status = tarpit ? 500 : r.Response ? 502 : 403, MinStatus = 200, MaxStatus = 599 };
+        int denyStatus = r.Response ? 502 : 403;
+        var p = new Parts { Status = tarpit ? 500 : denyStatus, MinStatus = 200, MaxStatus = 599 };
         if (r[0] == "deny_status")
         {
             r.At++;
@@ -130,7 +131,8 @@ internal static class ReplyParser
                     p.Any = true;
                     break;
                 case "default-errorfiles":
-                    p.DefaultPage = p.Any = true;
+                    p.DefaultPage = true;
+                    p.Any = true;
                     break;
                 case "errorfiles" when r[0].Length == 0:
                     return Wrong(r, "'errorfiles' expects <name> as argument");
@@ -139,7 +141,12 @@ internal static class ReplyParser
                     p.Any = true;
                     break;
                 case "errorfile" or "file" or "lf-file" or "string" or "lf-string" when r[0].Length == 0:
-                    string expected = word == "string" ? "<str>" : word == "lf-string" ? "<fmt>" : "<file>";
+                    string expected = word switch
+                    {
+                        "string" => "<str>",
+                        "lf-string" => "<fmt>",
+                        _ => "<file>",
+                    };
                     return Wrong(r, $"'{word}' expects {expected} as argument");
                 case "errorfile" or "file" or "lf-file":
                     p.Any = true;
@@ -155,7 +162,8 @@ internal static class ReplyParser
                     break;
                 case "lf-string":
                     p.Any = true;
-                    if ((p.Format = r.Format(r.Take(), raw: true)) is null)
+                    p.Format = r.Format(r.Take(), raw: true);
+                    if (p.Format is null)
                     {
                         return false;
                     }
@@ -186,7 +194,12 @@ internal static class ReplyParser
         if (kind == "errorfile")
         {
             p.File = Reply.OfFile(content);
-            return Buoy.Http.ErrorFile.Problem(content, longest) is not { } problem || Wrong(r, $"'{path}': {problem}");
+            if (Buoy.Http.ErrorFile.Problem(content, longest) is { } problem)
+            {
+                return Wrong(r, $"'{path}': {problem}");
+            }
+
+            return true;
         }
 
         if (content.Length > longest)
@@ -237,7 +250,7 @@ internal static class ReplyParser
             return Wrong(r, "a content type must be defined when non-empty payload is configured");
         }
 
-        if (body && p.Status is 204 or 304 && body)
+        if (body && p.Status is 204 or 304)
         {
             return Wrong(r, $"No body expected for {p.Status} responses");
         }
@@ -268,12 +281,15 @@ internal static class ReplyParser
             var state = r.Section.State;
             state.Later.Add(_ =>
             {
-                action.Reply = state.ErrorGroups.TryGetValue(name, out var pages)
-                    && pages.TryGetValue(p.Status, out var page)
-                    ? page : new Reply { Status = p.Status };
-                return pages is null
-                    ? $"config : Proxy '{proxy}': unknown http-errors section '{name}' referenced by an http reply ."
-                    : null;
+                if (!state.ErrorGroups.TryGetValue(name, out var pages))
+                {
+                    action.Reply = new Reply { Status = p.Status };
+                    return $"config : Proxy '{proxy}': unknown http-errors section '{name}' referenced by an http "
+                        + "reply .";
+                }
+
+                action.Reply = pages.TryGetValue(p.Status, out var page) ? page : new Reply { Status = p.Status };
+                return null;
             });
         }
 

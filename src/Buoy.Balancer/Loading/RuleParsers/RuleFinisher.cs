@@ -320,7 +320,8 @@ internal sealed class RuleFinisher(
 
         foreach (var (status, content) in proxy.Settings.ErrorFiles)
         {
-            if ((content.Length == 0 ? Reply.Nothing : Reply.FromFile(content)) is { } page)
+            var page = content.Length == 0 ? Reply.Nothing : Reply.FromFile(content);
+            if (page is not null)
             {
                 proxy.Settings.Rules.Errors[status] = page;
             }

@@ -17,7 +17,7 @@ internal enum RuleKind : byte
     UseServer,
 }
 
-/// <content>Monitoring, captures, and the warning about order.</content>
+/// <content>The monitor and capture keywords, and the warning about misplaced rules.</content>
 internal sealed partial class RuleParser
 {
     private static readonly string[] KindNames =
@@ -147,7 +147,8 @@ internal sealed partial class RuleParser
         }
         else
         {
-            _context.Alert(direction == "cookie" ? "'capture' expects 'cookie' <cookie_name> 'len' <len>."
+            _context.Alert(direction == "cookie"
+                ? "'capture' expects 'cookie' <cookie_name> 'len' <len>."
                 : "'capture' expects 'cookie' or 'request header' or 'response header'.");
         }
     }
@@ -216,9 +217,10 @@ internal sealed partial class RuleParser
         {
             if (counts[later] > 0)
             {
+                string name = kind <= RuleKind.Content ? "tcp-request" : KindNames[(int)kind];
+                string article = KindNames[later][0] == 'h' ? "an" : "a";
                 section.Warn(
-                    $"a '{(kind <= RuleKind.Content ? "tcp-request" : KindNames[(int)kind])}' rule placed after "
-                    + $"{(KindNames[later][0] == 'h' ? "an" : "a")} '{KindNames[later]}' rule "
+                    $"a '{name}' rule placed after {article} '{KindNames[later]}' rule "
                     + "will still be processed before.", parsing: true);
                 return;
             }

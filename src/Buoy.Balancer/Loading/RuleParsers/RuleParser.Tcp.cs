@@ -18,8 +18,7 @@ internal sealed partial class RuleParser
             return;
         }
 
-        bool known = request ? kind is "inspect-delay" or "connection" or "session" or "content"
-            : kind is "inspect-delay" or "content";
+        bool known = kind is "inspect-delay" or "content" || (request && kind is "connection" or "session");
         if (!known)
         {
             _context.Alert(request
@@ -41,7 +40,7 @@ internal sealed partial class RuleParser
             return;
         }
 
-        if (request && kind is "connection" or "session" && request && !section.HasFrontend)
+        if (request && kind is "connection" or "session" && !section.HasFrontend)
         {
             _context.Alert(
                 $"tcp-request {kind} is not allowed because {section.Title.Replace("'", "")} is not a frontend");
@@ -81,7 +80,7 @@ internal sealed partial class RuleParser
     private void TcpRule(string ruleset, bool request)
     {
         string name = _context[2];
-        if (name is "capture" && ruleset is "tcp-request connection" or "tcp-request session" && name is "capture")
+        if (name is "capture" && ruleset is "tcp-request connection" or "tcp-request session")
         {
             _context.Alert($"'{name} {_context[3]}' is not allowed in '{ruleset}' rules in {section.Title}");
             return;

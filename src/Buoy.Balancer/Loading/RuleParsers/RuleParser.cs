@@ -88,9 +88,11 @@ internal sealed partial class RuleParser(RuleSection section)
     /// <summary>Parses a <c>stats http-request</c> rule, which applies to requests for the statistics page.</summary>
     public void ParseStats()
     {
-        _stats = section.OfStatistics = true;
+        section.OfStatistics = true;
+        _stats = true;
         Http("http-request");
-        _stats = section.OfStatistics = false;
+        section.OfStatistics = false;
+        _stats = false;
     }
 
     private bool _stats;
@@ -171,7 +173,8 @@ internal sealed partial class RuleParser(RuleSection section)
         var acls = section.Rules.Acls;
         if (!acls.TryGetValue(name, out var acl))
         {
-            acls.Add(name, acl = new Acl(name));
+            acl = new Acl(name);
+            acls.Add(name, acl);
         }
 
         acl.Add(line);
@@ -202,8 +205,10 @@ internal sealed partial class RuleParser(RuleSection section)
 
         var list = ruleset switch
         {
-            "http-request" when _stats => section.Rules.StatsRequest, "http-request" =>
-                section.Rules.Request, "http-response" => section.Rules.Response, _ => section.Rules.AfterResponse,
+            "http-request" when _stats => section.Rules.StatsRequest,
+            "http-request" => section.Rules.Request,
+            "http-response" => section.Rules.Response,
+            _ => section.Rules.AfterResponse,
         };
         if (list.Count > 0 && list[^1] is { Final: true, Condition: null })
         {
@@ -427,7 +432,7 @@ internal sealed partial class RuleParser(RuleSection section)
         else if (word.Length > 0)
         {
             _context.Alert(
-                $"unexpected keyword '{word}' after {(what == "switching" ? "switching" : what)} rule, only 'if' and "
+                $"unexpected keyword '{word}' after {what} rule, only 'if' and "
                 + "'unless' are allowed.");
             return false;
         }

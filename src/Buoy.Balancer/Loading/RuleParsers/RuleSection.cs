@@ -52,8 +52,12 @@ internal sealed class RuleSection(
     /// <summary>
     /// Returns the frontend places, the backend places or both, according to the section's capabilities.
     /// </summary>
-    public SamplePlaces Sides(SamplePlaces frontend, SamplePlaces backend) =>
-        (HasFrontend ? frontend : SamplePlaces.None) | (HasBackend ? backend : SamplePlaces.None);
+    public SamplePlaces Sides(SamplePlaces frontend, SamplePlaces backend)
+    {
+        var frontendPlaces = HasFrontend ? frontend : SamplePlaces.None;
+        var backendPlaces = HasBackend ? backend : SamplePlaces.None;
+        return frontendPlaces | backendPlaces;
+    }
 
     public SampleContext Samples(SamplePlaces places, string what) => new()
     {

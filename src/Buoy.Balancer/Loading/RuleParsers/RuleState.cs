@@ -164,15 +164,26 @@ internal sealed class RuleSettings
     public bool HasRules => Connection.Count + Session.Count + Content.Count + ResponseContent.Count + Request.Count
         + Response.Count + AfterResponse.Count > 0;
 
-    /// <summary>Is there anything that must be looked at when traffic comes?</summary>
-    public bool Any => Connection.Count + Session.Count + Content.Count + ResponseContent.Count + Request.Count
-        + Redirect.Count + StatsRequest.Count
-        + Response.Count + AfterResponse.Count + Backends.Count + Servers.Count + Persists.Count + MonitorFail.Count
-        + StatsAdmin.Count + RequestCaptures.Count
-        + ResponseCaptures.Count + Errors.Count > 0 || MonitorUri is not null || InspectDelay > 0
-        || ResponseInspectDelay > 0
-        || Sticks.Exists(s => !s.Plain)
-        || Cookie is not null || HashKey is not null || BeforeServer.Count + Events.Count > 0;
+    /// <summary>True if there is any rule or setting that must be evaluated for the section's traffic.</summary>
+    public bool Any
+    {
+        get
+        {
+            int entries = Connection.Count + Session.Count + Content.Count + ResponseContent.Count + Request.Count
+                + Redirect.Count + StatsRequest.Count + Response.Count + AfterResponse.Count + Backends.Count
+                + Servers.Count + Persists.Count + MonitorFail.Count + StatsAdmin.Count + RequestCaptures.Count
+                + ResponseCaptures.Count + Errors.Count;
+            if (entries > 0 || MonitorUri is not null || InspectDelay > 0 || ResponseInspectDelay > 0)
+            {
+                return true;
+            }
+
+            return Sticks.Exists(s => !s.Plain)
+                || Cookie is not null
+                || HashKey is not null
+                || BeforeServer.Count + Events.Count > 0;
+        }
+    }
 
     /// <summary>Copies what a section inherits from its defaults: the rules, but not the ACLs.</summary>
     public RuleSettings Copy() => new()

@@ -48,9 +48,13 @@ internal static class StickActionParser
             r.At += 2;
         }
 
-        // A defaults section means a table of its own name, as the original has it: there is none but by another
-        // section.
-        name ??= r.Section.Proxy is null ? r.Section.Context.Section : null;
+        // As in HAProxy, a rule in a defaults section refers to the table with that section's name. Only another
+        // section can define such a table.
+        if (name is null && r.Section.Proxy is null)
+        {
+            name = r.Section.Context.Section;
+        }
+
         bool session = r.Ruleset is "tcp-request connection" or "tcp-request session";
         return new TrackAction(r.Name, (int)number, key, name, session, r.Response);
     }
@@ -127,7 +131,8 @@ internal static class StickActionParser
     private static bool Element(ActionReader r, string kind, string name, out int index, out int number)
     {
         string expects = $"{name}(<{kind.ToUpperInvariant()} ID>,<Track ID>)";
-        number = index = 0;
+        index = 0;
+        number = 0;
         if (!r.Name.Contains('('))
         {
             r.Fail($"invalid {kind} ID '{r.Name}'. Expects {expects}");

@@ -69,10 +69,19 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
     private static TlsServerSettings ForQuic(TlsServerSettings s) => s with
     {
         Protocols = "h3", Lowest = Tls13, Highest = Tls13,
-        CipherSuites = s.CipherSuites is null ? null
-            : s.CipherSuites.Split(':').Where(static c => !c.Contains("_CCM")).ToList() is [_, ..] usable
-            ? string.Join(':', usable) : throw new ConfigurationException("QUIC needs AES-GCM or ChaCha20"),
+        CipherSuites = s.CipherSuites is null ? null : QuicCipherSuites(s.CipherSuites),
     };
+
+    private static string QuicCipherSuites(string suites)
+    {
+        var usable = suites.Split(':').Where(static c => !c.Contains("_CCM")).ToList();
+        if (usable.Count == 0)
+        {
+            throw new ConfigurationException("QUIC needs AES-GCM or ChaCha20");
+        }
+
+        return string.Join(':', usable);
+    }
 
     /// <summary>Without <c>alpn</c>, HTTP/2 is offered wherever it can be served (configuration manual 5.1).</summary>
     private bool OffersHttp2(ProxyBuilder proxy, BindConfig bind) =>
@@ -168,7 +177,8 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
     {
         foreach (string path in entries.SelectMany(static e => e.Paths).Distinct())
         {
-            if (context.Certificates.Certificates[path].Facts.NotAfter is var end && end < DateTimeOffset.UtcNow)
+            var end = context.Certificates.Certificates[path].Facts.NotAfter;
+            if (end < DateTimeOffset.UtcNow)
             {
                 context.Add(Severity.Notice, $"config : Proxy '{proxy}': the certificate '{path}' {where} expired on "
                     + string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{end:yyyy-MM-dd}."));
@@ -212,7 +222,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             Lowest = lowest, Highest = highest,
             SecurityLevel = Setting("ssl-security-level") is { } level ? Units.Atoi(level) : null,
             DhParameters = global.DhParameters,
-            DhBits = Setting(DhSize) is { } bits ? Units.Atoi(bits) : NamesDhe(ciphers) ? DefaultDhBits : 0,
+            DhBits = ChooseDhBits(ciphers),
             SessionLifetime = global.TlsSessionLifetime, SkipsRoots = Setting("ssl-skip-self-issued-ca") is not null,
             CachedSessions = Setting("tune.ssl.cachesize") is { } size ? Math.Max(0, Units.Atoi(size)) : null,
             KeepsSecrets = Setting("tune.ssl.keylog") == "on",
@@ -220,6 +230,16 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             ClientChooses = s.ClientChooses || options.Contains("prefer-client-ciphers"),
         };
         return s.IsQuic ? ForQuic(s) : s;
+    }
+
+    private int ChooseDhBits(string? ciphers)
+    {
+        if (Setting(DhSize) is { } bits)
+        {
+            return Units.Atoi(bits);
+        }
+
+        return NamesDhe(ciphers) ? DefaultDhBits : 0;
     }
 
     /// <summary>
@@ -263,7 +283,15 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             without = 0;
         }
 
-        low = low > 0 ? Math.Max(low, Tls10) : high is > 0 and < Tls12 ? high : Tls12;
+        if (low > 0)
+        {
+            low = Math.Max(low, Tls10);
+        }
+        else
+        {
+            low = high is > 0 and < Tls12 ? high : Tls12;
+        }
+
         if (high <= 0)
         {
             high = Tls13;

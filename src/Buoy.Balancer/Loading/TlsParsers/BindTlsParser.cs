@@ -180,7 +180,11 @@ internal static class BindTlsParser
     {
         string[] numbers = Array.ConvertAll(
             list.Split(',', StringSplitOptions.RemoveEmptyEntries),
-            static one => Expressions.Samples.VerifyErrorConverters.NumberOf(one) is > 0 and var n ? $"{n}" : one);
+            static one =>
+            {
+                var number = Expressions.Samples.VerifyErrorConverters.NumberOf(one);
+                return number is > 0 ? $"{number}" : one;
+            });
         foreach (string one in numbers)
         {
             if (one != "all" && context.Number(one) is < 1 or > LastError)

@@ -47,7 +47,12 @@ internal static class CertificateFiles
                     return $"'{k}' 'none' and 'all' can be only used alone";
                 }
 
-                store.Beside = words is ["none"] ? [] : words is ["all"] ? [.. Kinds] : [.. words];
+                store.Beside = words switch
+                {
+                    ["none"] => [],
+                    ["all"] => [.. Kinds],
+                    _ => [.. words],
+                };
                 return null;
         }
     }

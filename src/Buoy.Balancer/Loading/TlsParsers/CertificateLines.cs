@@ -34,10 +34,15 @@ internal static class CertificateLines
             }
         }
 
-        // Those that are the default by name come first, with each kind of key that they have.
-        return defaults.Count == 0 ? found
-            : [new NamedCertificates([.. defaults.SelectMany(static d => d.Paths)], defaults.Sum(static d => d.First)),
-                .. found];
+        if (defaults.Count == 0)
+        {
+            return found;
+        }
+
+        // The certificates of default-crt come first, with all their key types.
+        var merged = new NamedCertificates(
+            [.. defaults.SelectMany(static d => d.Paths)], defaults.Sum(static d => d.First));
+        return [merged, .. found];
     }
 
     private static NamedCertificates Find(LoadingContext context, string path)
@@ -131,7 +136,8 @@ internal static class CertificateLines
         }
 
         var options = new List<(string, string)>();
-        int open = Array.IndexOf(words, "["), close = Array.IndexOf(words, "]");
+        int open = Array.IndexOf(words, "[");
+        int close = Array.IndexOf(words, "]");
         if (words.Count(w => w == "[") > 1)
         {
             throw new ConfigurationException($"{head}too many '['");
@@ -155,7 +161,9 @@ internal static class CertificateLines
             string o = words[i];
             if (o is "ocsp-update" or "key" or "issuer" or "ocsp" or "sctl" or "acme" or "domains")
             {
-                namesFiles |= load.Take(o, ++i < close ? words[i] : "") && o != "ocsp-update";
+                i++;
+                bool isTaken = load.Take(o, i < close ? words[i] : "");
+                namesFiles |= isTaken && o != "ocsp-update";
                 continue;
             }
 
@@ -174,11 +182,18 @@ internal static class CertificateLines
             options.Add((o, value));
         }
 
-        var found = Find(context, namesFiles && load.Take("crt", words[0])
-            ? load.Load(context, "", context.CertificateBase, null) : path);
-        foreach (string name in load.StatusUpdate is null ? [] : found.Paths)
+        if (namesFiles && load.Take("crt", words[0]))
         {
-            OcspUpdateParser.Note(context, name, load.StatusUpdate);
+            path = load.Load(context, "", context.CertificateBase, null);
+        }
+
+        var found = Find(context, path);
+        if (load.StatusUpdate is not null)
+        {
+            foreach (string name in found.Paths)
+            {
+                OcspUpdateParser.Note(context, name, load.StatusUpdate);
+            }
         }
 
         return found with { Options = options, Filters = words[(Math.Max(0, close) + 1)..], Place = place };

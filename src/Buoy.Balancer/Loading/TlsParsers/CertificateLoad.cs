@@ -89,10 +89,12 @@ internal sealed class CertificateLoad
         {
             Order(context, name, path);
 
-            // An issued certificate is written with its new key.
-            _ = ReferencedFiles.Exists(path)
-                && ReferencedFiles.ReadAllBytes(path).AsSpan().IndexOf("PRIVATE KEY-----"u8) >= 0
-                && beside.Remove(".key");
+            // An issued certificate is written to one file together with its new key, which replaces the key file.
+            if (ReferencedFiles.Exists(path)
+                && ReferencedFiles.ReadAllBytes(path).AsSpan().IndexOf("PRIVATE KEY-----"u8) >= 0)
+            {
+                beside.Remove(".key");
+            }
         }
 
         if (certificates.Load(name, path, beside, out string? problem) is null)

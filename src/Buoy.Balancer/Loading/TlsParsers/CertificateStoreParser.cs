@@ -20,7 +20,14 @@ internal sealed class CertificateStoreParser(LoadingContext context, string name
             }
             else if (context.AtMost(1))
             {
-                (_directory, _keyDirectory) = k == "crt-base" ? (context[1], _keyDirectory) : (_directory, context[1]);
+                if (k == "crt-base")
+                {
+                    _directory = context[1];
+                }
+                else
+                {
+                    _keyDirectory = context[1];
+                }
             }
 
             return;

@@ -13,7 +13,8 @@ internal static class OcspUpdateParser
     /// <summary>Validates a global <c>ocsp-update</c> line. Returns an error message, or null if it is valid.</summary>
     public static string? Check(LoadingContext context)
     {
-        string k = context.Keyword, value = string.Join(' ', context.Words.Skip(1));
+        string k = context.Keyword;
+        string value = string.Join(' ', context.Words.Skip(1));
         string? expected = k[(k.LastIndexOf('.') + 1)..] switch
         {
             "mode" or "disable" => value is "on" or "off" ? null : "'on' or 'off'",

@@ -39,7 +39,8 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
             || m.MethodBytes.SequenceEqual("TRACE"u8);
         var request = (st.CacheRequest ??= new()).For(cache);
         request.Begin(cache, m);
-        (request.IsSafe, request.MayStore) = (safe, get && !IsPrivate(m));
+        request.IsSafe = safe;
+        request.MayStore = get && !IsPrivate(m);
         if (m.Find("authorization"u8) >= 0
             || (cache.Config.ProcessVary && (IsRepeated(m, "origin"u8) || IsRepeated(m, "referer"u8))))
         {
@@ -64,8 +65,11 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         return RuleResult.Continue;
     }
 
-    private static bool IsRepeated(HttpMessage m, ReadOnlySpan<byte> name) =>
-        m.Find(name) is >= 0 and var first && m.Find(name, first + 1) >= 0;
+    private static bool IsRepeated(HttpMessage m, ReadOnlySpan<byte> name)
+    {
+        int first = m.Find(name);
+        return first >= 0 && m.Find(name, first + 1) >= 0;
+    }
 
     private static unsafe void Count(SampleScope scope, Counter counter)
     {

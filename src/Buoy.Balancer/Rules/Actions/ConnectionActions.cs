@@ -27,17 +27,21 @@ internal sealed unsafe class AddressAction(SampleExpression expression, bool sou
         var b = (byte*)&address;
         if (port)
         {
-            _ = *(ushort*)b is AF_INET or AF_INET6 ? 0 : Sockets.Write(System.Net.IPAddress.Any, 0, &address);
-            (b[2], b[3]) = ((byte)(sample.Integer >> 8), (byte)sample.Integer);
+            if (*(ushort*)b is not (AF_INET or AF_INET6))
+            {
+                _ = Sockets.Write(System.Net.IPAddress.Any, 0, &address);
+            }
+
+            b[2] = (byte)(sample.Integer >> 8);
+            b[3] = (byte)sample.Integer;
         }
         else
         {
-            int old = (b[2] << 8) | b[3];
-            bool had = *(ushort*)b is AF_INET or AF_INET6;
+            bool hasPort = *(ushort*)b is AF_INET or AF_INET6;
+            int oldPort = hasPort ? (b[2] << 8) | b[3] : 0;
             fixed (byte* bytes = sample.AddressSpan)
             {
-                _ = Sockets.Write(
-                    sample.Type == SampleType.Ipv4 ? AF_INET : AF_INET6, bytes, had ? old : 0, &address);
+                _ = Sockets.Write(sample.Type == SampleType.Ipv4 ? AF_INET : AF_INET6, bytes, oldPort, &address);
             }
         }
 
@@ -102,8 +106,9 @@ internal sealed class TimeoutAction(Action<StreamRules, int> set, int? fixedTime
         int? time = fixedTime;
         if (expression is not null)
         {
-            time = expression.Evaluate(run.Scope, SampleType.Sint, out var sample)
-                && sample.Integer is > 0 and <= int.MaxValue ? (int)sample.Integer : null;
+            bool isValid = expression.Evaluate(run.Scope, SampleType.Sint, out var sample)
+                && sample.Integer is > 0 and <= int.MaxValue;
+            time = isValid ? (int)sample.Integer : null;
         }
 
         if (time is { } ms)
@@ -141,7 +146,8 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
 
     public override RuleResult Run(RuleRun run)
     {
-        if (Resume(run) is var result && result == RuleResult.Wait && time is { } total)
+        var result = Resume(run);
+        if (result == RuleResult.Wait && time is { } total)
         {
             return run.Wait(this, total);
         }
@@ -190,8 +196,13 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
     /// </summary>
     private static void ReplyToExpect(RuleRun run, HttpMessage m)
     {
-        if (m.Minor > 0 && m.HasBody && m.Find("expect"u8) is >= 0 and var expect
-            && System.Text.Ascii.EqualsIgnoreCase(m.Lines[expect].ValueBytes, "100-continue"u8))
+        if (m.Minor <= 0 || !m.HasBody)
+        {
+            return;
+        }
+
+        int expect = m.Find("expect"u8);
+        if (expect >= 0 && System.Text.Ascii.EqualsIgnoreCase(m.Lines[expect].ValueBytes, "100-continue"u8))
         {
             m.RemoveAt(expect);
             run.GoOn = true;

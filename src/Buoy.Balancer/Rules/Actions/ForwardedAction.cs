@@ -32,7 +32,7 @@ internal sealed unsafe class ForwardedAction(bool protocol, SampleExpression? ho
 
         pairs.AddRange(nodes.Select(node => Pair(scope, node)));
         int last = -1;
-        while (m.Find("forwarded"u8, last + 1) is >= 0 and var next)
+        for (int next = m.Find("forwarded"u8, 0); next >= 0; next = m.Find("forwarded"u8, next + 1))
         {
             last = next;
         }
@@ -44,7 +44,8 @@ internal sealed unsafe class ForwardedAction(bool protocol, SampleExpression? ho
         }
 
         byte[] all = ByteText.Bytes(before + string.Join(';', pairs));
-        byte* name = run.Keep("forwarded"u8), value = run.Keep(all);
+        byte* name = run.Keep("forwarded"u8);
+        byte* value = run.Keep(all);
         if (name != null && value != null && m.Add(name, "forwarded".Length, value, all.Length))
         {
             return RuleResult.Continue;

@@ -207,8 +207,13 @@ internal static unsafe class Replacement
         var draft = new ScratchText(run.Scope);
         var template = run.FormatOnce(format);
         bool isValid = Substitution.IsValid(template);
-        byte* text = draft.Keep(length = isValid ? Substitution.Write(template, subject, groups, draft.Space) : 0);
-        length = isValid && text != null ? length : -1;
+        length = isValid ? Substitution.Write(template, subject, groups, draft.Space) : 0;
+        byte* text = draft.Keep(length);
+        if (!isValid || text == null)
+        {
+            length = -1;
+        }
+
         return length < 0 ? null : text;
     }
 }

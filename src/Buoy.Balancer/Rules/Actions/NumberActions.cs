@@ -79,7 +79,7 @@ internal sealed class PauseAction(RuleNumber time) : RuleAction, IPendingAction
 {
     public override RuleResult Run(RuleRun run)
     {
-        if (time.Of(run) is > 0 and var ms)
+        if (time.Of(run) is long ms && ms > 0)
         {
             return run.Wait(this, ms);
         }

@@ -65,9 +65,9 @@ internal sealed unsafe class AuthAction(string realm) : RuleAction
         run.Reply = null;
         run.ReplyStatus = proxy ? 407 : 401;
         run.ReplyCause = 'L';
-        run.ReplyHeader = (proxy ? ProxyName : Name, _values.GetOrAdd(
-            realm.Length > 0 ? realm : run.Scope.Config!.Proxies[run.Scope.CurrentProxy].Name,
-            static name => new(ArgumentType.Text, $"Basic realm=\"{name}\"")));
+        string realmName = realm.Length > 0 ? realm : run.Scope.Config!.Proxies[run.Scope.CurrentProxy].Name;
+        var challenge = _values.GetOrAdd(realmName, static name => new(ArgumentType.Text, $"Basic realm=\"{name}\""));
+        run.ReplyHeader = (proxy ? ProxyName : Name, challenge);
         return RuleResult.Reply;
     }
 }
@@ -119,7 +119,12 @@ internal sealed unsafe class RedirectAction(
 
         var request = run.Scope.Request;
         var path = request.PathAndQuery;
-        path = path.Length == 0 ? "/"u8 : path; // "*", and a full address that ends with the host
+        if (path.Length == 0)
+        {
+            // The request URI is "*", or an absolute URI that ends with the host.
+            path = "/"u8;
+        }
+
         var host = ReadOnlySpan<byte>.Empty;
         if (dropQuery)
         {
@@ -134,13 +139,26 @@ internal sealed unsafe class RedirectAction(
         {
             path = KeepsQuery && request.Present ? request.Query : default;
         }
-        else if (kind == RedirectKind.Scheme && request.Find("host"u8) is var line and >= 0)
+        else if (kind == RedirectKind.Scheme)
         {
-            host = request.Lines[line].ValueBytes;
+            int line = request.Find("host"u8);
+            if (line >= 0)
+            {
+                host = request.Lines[line].ValueBytes;
+            }
         }
 
-        var separator = kind == RedirectKind.Scheme ? "://"u8 : kind == RedirectKind.Prefix || path.IsEmpty ? default
-            : new ReadOnlySpan<byte>(format, formatLength).Contains((byte)'?') ? "&"u8 : "?"u8;
+        var separator = ReadOnlySpan<byte>.Empty;
+        if (kind == RedirectKind.Scheme)
+        {
+            separator = "://"u8;
+        }
+        else if (kind == RedirectKind.Location && !path.IsEmpty)
+        {
+            bool hasQuery = new ReadOnlySpan<byte>(format, formatLength).Contains((byte)'?');
+            separator = hasQuery ? "&"u8 : "?"u8;
+        }
+
         int total = formatLength + separator.Length + host.Length + path.Length + 1;
         byte* location = run.Scope.Temporary.Take(total);
         if (location == null)

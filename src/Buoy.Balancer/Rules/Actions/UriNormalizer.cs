@@ -127,7 +127,8 @@ internal static class UriNormalizer
             else if (!full)
             {
                 segment.CopyTo(into[n..]);
-                kept = n += segment.Length;
+                n += segment.Length;
+                kept = n;
             }
 
             if (end == path.Length)

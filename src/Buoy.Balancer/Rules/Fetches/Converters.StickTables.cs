@@ -19,8 +19,9 @@ internal static class StickConverters
             }
 
             string name = k.Name.StartsWith("get_", StringComparison.Ordinal) ? k.Name[4..] : k.Name;
+            string signature = k.Indexed ? "integer,table" : "table";
             yield return new ConverterEntry(
-                $"table_{name}", k.Indexed ? "integer,table" : "table", SampleType.Any, SampleType.Sint,
+                $"table_{name}", signature, SampleType.Any, SampleType.Sint,
                 (SampleScope c, SampleArguments a, ref Sample s) =>
                     LookUp(c, a, k, tableAt: k.Indexed ? 1 : 0, otherwise: 0, ref s));
         }
@@ -53,7 +54,8 @@ internal static class StickConverters
         int index = keyword.Indexed ? (int)Math.Clamp(arguments.Integer(0, 0), 0, int.MaxValue) : 0;
         var operation = keyword.Operation(index, table);
         bool there = keyword.Query is StickQuery.Increment or StickQuery.Clear
-            ? table.Change(key, scope.Now, ref operation) : table.Peek(key, scope.Now, ref operation);
+            ? table.Change(key, scope.Now, ref operation)
+            : table.Peek(key, scope.Now, ref operation);
         sample.SetInteger(there ? operation.Value : otherwise ?? 0);
         return there ? operation.Found : otherwise is not null;
     }

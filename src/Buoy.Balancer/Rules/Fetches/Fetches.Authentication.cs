@@ -119,8 +119,12 @@ internal static unsafe class AuthenticationFetches
 
         var value = scope.Request.Lines[line].ValueBytes[..scheme];
         bool basic = System.Text.Ascii.EqualsIgnoreCase(value, "basic"u8);
-        return (basic ? Basic(scope, ref sample, out _) : System.Text.Ascii.EqualsIgnoreCase(value, "bearer"u8))
-            && sample.SetCopy(scope, basic ? "Basic"u8 : "Bearer"u8);
+        if (basic)
+        {
+            return Basic(scope, ref sample, out _) && sample.SetCopy(scope, "Basic"u8);
+        }
+
+        return System.Text.Ascii.EqualsIgnoreCase(value, "bearer"u8) && sample.SetCopy(scope, "Bearer"u8);
     }
 
     private static bool Bearer(SampleScope scope, SampleArguments arguments, ref Sample sample)

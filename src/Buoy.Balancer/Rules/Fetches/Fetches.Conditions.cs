@@ -35,7 +35,8 @@ internal static class ConditionFetches
     {
         for (int i = 0; arguments[i] is { } one; i++)
         {
-            if ((one.Resolved = context.FindAcl?.Invoke(Bare(one))) is null)
+            one.Resolved = context.FindAcl?.Invoke(Bare(one));
+            if (one.Resolved is null)
             {
                 return $"ACL '{Bare(one)}' not found";
             }
@@ -65,7 +66,8 @@ internal static class ConditionFetches
 
     private static AclResult Evaluate(Acl acl, SampleScope scope)
     {
-        if (!(_open ??= []).Add(acl))
+        _open ??= [];
+        if (!_open.Add(acl))
         {
             return AclResult.False;
         }

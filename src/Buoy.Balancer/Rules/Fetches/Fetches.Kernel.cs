@@ -25,8 +25,11 @@ internal static unsafe class KernelFetches
         new("dst_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => c.LoadDestination() && IsLocal(c.Destination, ref s)),
         new("fc_dst_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => c.LoadConnectionDestination() is var destination
-                && SampleScope.Family(destination) != 0 && IsLocal(destination, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) =>
+            {
+                var destination = c.LoadConnectionDestination();
+                return SampleScope.Family(destination) != 0 && IsLocal(destination, ref s);
+            }),
         new("fc_rcvd_proxy", "", SampleType.Bool, SampleSource.ClientAddress, ReceivedProxy),
         new("fc_pp_authority", "", SampleType.Str, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.ProxyAuthority is { } a && s.SetCopy(c, a)),
@@ -94,16 +97,22 @@ internal static unsafe class KernelFetches
         if (family is AF_INET or AF_INET6)
         {
             var own = address;
-            ((byte*)&own)[2] = ((byte*)&own)[3] = 0;
+            ((byte*)&own)[2] = 0;
+            ((byte*)&own)[3] = 0;
             int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
             var chosen = own;
             uint size = (uint)sizeof(SocketAddressBytes);
 
             // IPv4 has no route from a foreign source. IPv6 has, so there the kernel must choose the source.
             bool isV4 = family == AF_INET || Sockets.Bytes(&own) is [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, ..];
-            local = fd >= 0 && (!isV4 || bind(fd, &own, size) == 0) && connect(fd, &own, size) == 0
-                && getsockname(fd, &chosen, &size) == 0 && Sockets.Bytes(&chosen).SequenceEqual(Sockets.Bytes(&own));
-            _ = fd >= 0 ? close(fd) : 0;
+            bool isConnected = fd >= 0 && (!isV4 || bind(fd, &own, size) == 0) && connect(fd, &own, size) == 0;
+            local = isConnected
+                && getsockname(fd, &chosen, &size) == 0
+                && Sockets.Bytes(&chosen).SequenceEqual(Sockets.Bytes(&own));
+            if (fd >= 0)
+            {
+                _ = close(fd);
+            }
         }
 
         sample.SetBool(local);

@@ -41,10 +41,16 @@ internal static class ProgressFetches
         Number("bc_be_queue", ServerAddress, static c => Of(c)?.BackendQueue),
         Number("bc_srv_queue", ServerAddress, static c => Of(c)?.ServerQueue),
         Number("txn.conn_retries", ServerAddress, static c => Of(c)?.Retries),
-        Number("txn.status", Response, static c => Of(c)?.Status is > 0 and var status ? status : null),
+        Number("txn.status", Response, static c => Of(c)?.Status is int status && status > 0 ? status : null),
         Number("server_status", Response, static c =>
-            Of(c) is { Server: SessionLog.Stats or SessionLog.Cache or SessionLog.Exporter } own
-                ? own.Status : c.Request.Present && !c.IsResponse ? null : c.Stream?.ServerStatus),
+        {
+            if (Of(c) is { Server: SessionLog.Stats or SessionLog.Cache or SessionLog.Exporter } own)
+            {
+                return own.Status;
+            }
+
+            return c.Request.Present && !c.IsResponse ? null : c.Stream?.ServerStatus;
+        }),
         Truth("txn.redispatched", static c => Of(c)?.Redispatched),
         Truth("bc_reused", static c => c.Stream is { } stream ? stream.IsConnected && stream.IsReused : null),
         Number("cur_client_timeout", Frontend, static c => c.Frontend < 0 ? null

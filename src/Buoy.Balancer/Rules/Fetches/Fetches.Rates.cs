@@ -69,9 +69,10 @@ internal static class RateFetches
         long free = 0;
         foreach (var s in servers.Where(s => !normal || state.Servers[s.Index].Backup == 0))
         {
-            if (Free(state, s.Index) is not >= 0 and var none)
+            long slots = Free(state, s.Index);
+            if (slots < 0)
             {
-                sample.SetInteger(none);
+                sample.SetInteger(slots);
                 return true;
             }
 

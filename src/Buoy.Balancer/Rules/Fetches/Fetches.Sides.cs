@@ -41,7 +41,7 @@ internal static unsafe class SideFetches
             (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.Line is { Present: true } line
                 ? Version(c, line.Minor, ref s) : Version(c, c.Request, ref s)) { NeedsStream = true },
         new("capture.res.ver", "", SampleType.Str, SampleSource.Request,
-            (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.ResponseMinor is >= 0 and var minor
+            (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.ResponseMinor is int minor && minor >= 0
                 ? Version(c, minor, ref s) : Version(c, c.Response, ref s)) { NeedsStream = true },
     ];
 
@@ -104,9 +104,15 @@ internal static unsafe class SideFetches
         return scope.Request.Present && sample.SetCopy(scope, scope.Request.MethodBytes);
     }
 
-    private static bool KeptUri(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        (scope.Stream?.Line is { Present: true } line ? sample.SetCopy(scope, HttpMessage.PathOf(line.Uri))
-            : scope.Request.Present && sample.SetCopy(scope, scope.Request.PathAndQuery)) && sample.Length > 0;
+    private static bool KeptUri(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (scope.Stream?.Line is { Present: true } line)
+        {
+            return sample.SetCopy(scope, HttpMessage.PathOf(line.Uri)) && sample.Length > 0;
+        }
+
+        return scope.Request.Present && sample.SetCopy(scope, scope.Request.PathAndQuery) && sample.Length > 0;
+    }
 
     private static bool Version(SampleScope scope, HttpMessage m, ref Sample sample) =>
         m.Present && sample.SetCopy(scope, m.Minor == 0 ? "HTTP/1.0"u8 : "HTTP/1.1"u8);

@@ -76,7 +76,8 @@ internal static unsafe class StateFetches
         }
 
         var c = state.Counters;
-        sample.SetInteger(backend ? c.Sum(c.Backend(proxy), Counter.SessionsCurrent) + Entering(scope, proxy)
+        sample.SetInteger(backend
+            ? c.Sum(c.Backend(proxy), Counter.SessionsCurrent) + Entering(scope, proxy)
             : c.Sum(c.Frontend(proxy), Counter.SessionsCurrent));
         return true;
     }

@@ -53,19 +53,22 @@ internal static class StickFetches
                 continue;
             }
 
-            // kbytes may not stand where the runtime API asks; the original has them so.
+            // As in HAProxy, the kbytes fetches are not allowed in the runtime API.
             var source = k.Query == StickQuery.Kilobytes ? SampleSource.ClientAddress : SampleSource.InternalState;
-            yield return new FetchEntry($"sc_{k.Name}", k.Indexed ? "integer,integer[,table]" : "integer[,table]",
+            int counterAt = k.Indexed ? 1 : 0;
+            string signature = k.Indexed ? "integer,integer[,table]" : "integer[,table]";
+            yield return new FetchEntry($"sc_{k.Name}", signature,
                 SampleType.Sint, source, (SampleScope c, SampleArguments a, ref Sample s) =>
-                    OfTracked(c, a.Integer(k.Indexed ? 1 : 0, 0), k, a, k.Indexed ? 2 : 1, ref s));
+                    OfTracked(c, a.Integer(counterAt, 0), k, a, counterAt + 1, ref s));
             for (int n = 0; n < TrackedCounters.Size; n++)
             {
                 // Of the keywords for arrays, HAProxy has only sc1_clr_gpc with a counter number in its name.
                 int number = n;
                 if (!k.Indexed || (k.Query == StickQuery.Clear && n == 1))
                 {
+                    string numberedSignature = k.Indexed ? "integer[,table]" : "[table]";
                     yield return new FetchEntry(
-                        $"sc{n}_{k.Name}", k.Indexed ? "integer[,table]" : "[table]", SampleType.Sint, source,
+                        $"sc{n}_{k.Name}", numberedSignature, SampleType.Sint, source,
                         (SampleScope c, SampleArguments a, ref Sample s) =>
                             OfTracked(c, number, k, a, k.Indexed ? 1 : 0, ref s));
                 }
@@ -131,7 +134,8 @@ internal static class StickFetches
         int index = keyword.Indexed ? (int)Math.Clamp(arguments.Integer(0, 0), 0, int.MaxValue) : 0;
         var operation = keyword.Operation(index, table);
         bool there = keyword.Query is StickQuery.Increment or StickQuery.Clear or StickQuery.CountConnection
-            ? table.Change(key, scope.Now, ref operation) : table.Peek(key, scope.Now, ref operation);
+            ? table.Change(key, scope.Now, ref operation)
+            : table.Peek(key, scope.Now, ref operation);
         sample.SetInteger(operation.Value);
         return !there || operation.Found;
     }
