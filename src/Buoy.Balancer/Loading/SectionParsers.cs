@@ -16,7 +16,10 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
 
     public ResolversConfig Build() => _resolvers with { NameServers = [.. _servers.Select(s => s.Server)] };
 
-    /// <summary>The section "default" that is there where none has that name; null without a resolv.conf.</summary>
+    /// <summary>
+    /// Builds the implicit section "default" from /etc/resolv.conf, for a configuration that has no section of that
+    /// name. Returns null if the file cannot be read or has no nameserver.
+    /// </summary>
     public static ResolversConfig? Default(LoadingContext context)
     {
         var parser = new ResolversParser(context, "default", new SourcePlace(ResolvConfPath, 0));
@@ -89,14 +92,18 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
 
         try
         {
-            // The parser of addresses is one for streams; a datagram's families have the same names but for the kind.
+            // The address parser knows only stream prefixes, so a datagram prefix is replaced by its stream equivalent.
             string kind = address.Contains('@') ? address[..address.IndexOf('@')] : "";
             bool stream = kind.StartsWith("tcp", StringComparison.Ordinal)
                 || kind.StartsWith("stream+", StringComparison.Ordinal);
-            string plain = kind is "udp" or "udp4" or "udp6" or "dgram+ip" or "dgram+ipv4" or "dgram+ipv6"
-                ? kind.Replace("udp", "tcp", StringComparison.Ordinal).Replace(
-                    "dgram", "stream", StringComparison.Ordinal)
-                    + address[kind.Length..] : address;
+            string plain = address;
+            if (kind is "udp" or "udp4" or "udp6" or "dgram+ip" or "dgram+ipv4" or "dgram+ipv6")
+            {
+                string streamKind = kind.Replace("udp", "tcp", StringComparison.Ordinal)
+                    .Replace("dgram", "stream", StringComparison.Ordinal);
+                plain = streamKind + address[kind.Length..];
+            }
+
             Add(id, address, plain, stream);
         }
         catch (ConfigurationException e)
@@ -129,8 +136,13 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
         try
         {
             var at = new IPEndPoint(ip, parsed.Port);
-            var link = !stream ? null : context.Lines.Link(
-                name, context.Lines.ServerOptions(LineKind.NameServer, name, id, context.Words.Skip(3)), at);
+            Links.ServerLink? link = null;
+            if (stream)
+            {
+                var options = context.Lines.ServerOptions(LineKind.NameServer, name, id, context.Words.Skip(3));
+                link = context.Lines.Link(name, options, at);
+            }
+
             _servers.Add((new NameServerConfig(id, at, stream) { Link = link }, context.Place));
             if (!stream && context[3].Length > 0)
             {
@@ -264,7 +276,7 @@ internal sealed class UserListParser(LoadingContext context, string name)
     private readonly List<(string User, string Group)> _memberships = [];
     private readonly HashSet<string> _groups = new(StringComparer.Ordinal);
 
-    /// <summary>At the end of all sections: are those there whom users and groups name?</summary>
+    /// <summary>Checks that all groups and users that are referred to exist. Called after the last section.</summary>
     public void Check()
     {
         if (_memberships.Find(m => !_groups.Contains(m.Group)) is { Group: not null } lost)

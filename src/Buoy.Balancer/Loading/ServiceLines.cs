@@ -10,8 +10,8 @@ using Buoy.Tls;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// Reads the <c>bind</c> and <c>server</c> lines of each <see cref="LineKind"/> with the parsers of proxies. Mistakes
-/// are thrown as <see cref="ConfigurationException"/>.
+/// Parses the <c>bind</c> and <c>server</c> lines of each <see cref="LineKind"/> with the parsers that proxies use.
+/// Errors are thrown as <see cref="ConfigurationException"/>.
 /// </summary>
 internal sealed class ServiceLines(LoadingContext context)
 {
@@ -21,18 +21,17 @@ internal sealed class ServiceLines(LoadingContext context)
 
     private delegate T OptionParser<T>(T line, ref int i);
 
-    /// <param name="head">What messages begin with.</param>
+    /// <param name="head">The prefix of error messages.</param>
     public List<BindConfig> Bind(LineKind kind, string section, string text, IEnumerable<string> options, string head)
     {
         string[] words = ["bind", text, .. options];
         bool isUdp = kind == LineKind.Datagrams;
         var holder = NewOwner(section);
-        var binds = Named(() => text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
+        var addresses = Named(() => text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
             .SelectMany(one => BindParser.Addresses(context, Blank, isUdp ? AsTcp(one) : one)
-                .Select(b => b.IsSocketPair || (isUdp && b.UnixPath is not null)
-                    ? throw new ConfigurationException($"the address '{text}' is not supported yet here")
-                    : isUdp ? b with { Text = one } : b)).ToList())
-            .ConvertAll(address => BindOptions(kind, words[2..], head, address));
+                .Select(address => CheckAddress(address, one)))
+            .ToList());
+        var binds = addresses.ConvertAll(address => BindOptions(kind, words[2..], head, address));
         if (binds[0].Tls is not { IsOn: true })
         {
             return binds;
@@ -42,6 +41,16 @@ internal sealed class ServiceLines(LoadingContext context)
         holder.Binds.Add(Named(() => With(words, () => BindParser.WithCertificates(context, line))));
         _encrypted.Add((new LinkTls(), holder));
         return binds.ConvertAll(b => b with { LinkTls = _encrypted[^1].Link });
+
+        BindConfig CheckAddress(BindConfig address, string addressText)
+        {
+            if (address.IsSocketPair || (isUdp && address.UnixPath is not null))
+            {
+                throw new ConfigurationException($"the address '{text}' is not supported yet here");
+            }
+
+            return isUdp ? address with { Text = addressText } : address;
+        }
 
         T Named<T>(Func<T> read)
         {
@@ -77,7 +86,7 @@ internal sealed class ServiceLines(LoadingContext context)
             (server, ref i) => ServerParser.Option(context, holder, server, isDefault: false, ref i));
     }
 
-    /// <summary>How to connect to a server that <see cref="ServerOptions"/> has read.</summary>
+    /// <summary>Returns the connection settings of a server that <see cref="ServerOptions"/> has parsed.</summary>
     public ServerLink Link(string section, ServerConfig server, IPEndPoint? address)
     {
         Check(server, server.Source);
@@ -90,7 +99,7 @@ internal sealed class ServiceLines(LoadingContext context)
         return LinkOf(server) with { Address = address, Tls = server.Tls.IsOn ? _encrypted[^1].Link : null };
     }
 
-    /// <summary>Reports the options that need a client's request.</summary>
+    /// <summary>Reports the server options that cannot work here because they depend on a client's request.</summary>
     public void Check(ServerConfig server, SourceConfig? source)
     {
         if (source is { Use: not UseSource.None })
@@ -111,7 +120,9 @@ internal sealed class ServiceLines(LoadingContext context)
         Tls = server.Tls.IsOn ? new LinkTls { Opener = shard => Connect(server.Tls, shard) } : null,
     };
 
-    /// <summary>Makes the TLS contexts, now that the global defaults are known. Mistakes cause alerts.</summary>
+    /// <summary>
+    /// Creates the TLS contexts. Called once the global defaults are known. Errors are reported as alerts.
+    /// </summary>
     public void Finish(GlobalConfig global)
     {
         foreach (var (link, line) in _encrypted)
@@ -132,7 +143,7 @@ internal sealed class ServiceLines(LoadingContext context)
 
     private static string AsTcp(string text) => text.Split('@') switch
     {
-        [("udp" or "udp4" or "udp6") and var kind, var rest] => $"tcp{kind[3..]}@{rest}",
+        [var kind, var rest] when kind is "udp" or "udp4" or "udp6" => $"tcp{kind[3..]}@{rest}",
         ["tcp" or "tcp4" or "tcp6", _] =>
             throw new ConfigurationException($"stream-type address not acceptable in '{text}'"),
         _ => text,
@@ -146,9 +157,8 @@ internal sealed class ServiceLines(LoadingContext context)
             string option = context[i];
             var changed = line;
             var status = known.GetValueOrDefault(option.Split('(')[0], KeywordStatus.Refused);
-            bool applies = kind.Applies(option), isStrict = status == KeywordStatus.Refused
-                || (applies && (LineKind.IsTls(option) ? context.Words.Contains("ssl")
-                    : !kind.SkipsBadValues && option is not ("id" or "name" or "backlog")));
+            bool applies = kind.Applies(option);
+            bool isStrict = status == KeywordStatus.Refused || (applies && IsBadValueAnError(kind, option));
             if (isStrict)
             {
                 line = parse(line, ref i);
@@ -168,8 +178,12 @@ internal sealed class ServiceLines(LoadingContext context)
 
             if (!applies && status == KeywordStatus.Supported)
             {
-                problem = !kind.Refuses ? $"it does not apply to {kind.Name}"
-                    : throw new ConfigurationException($"'{option}' is not supported yet for {kind.Name}");
+                if (kind.Refuses)
+                {
+                    throw new ConfigurationException($"'{option}' is not supported yet for {kind.Name}");
+                }
+
+                problem = $"it does not apply to {kind.Name}";
             }
 
             if (problem is not null)
@@ -181,10 +195,24 @@ internal sealed class ServiceLines(LoadingContext context)
         return line;
     });
 
-    /// <summary>The parsers read the context's line, so other words take its place, defaults included.</summary>
+    private bool IsBadValueAnError(LineKind kind, string option)
+    {
+        if (LineKind.IsTls(option))
+        {
+            return context.Words.Contains("ssl");
+        }
+
+        return !kind.SkipsBadValues && option is not ("id" or "name" or "backlog");
+    }
+
+    /// <summary>
+    /// Runs <paramref name="read"/> with <paramref name="words"/>, defaults included, in place of the context's current
+    /// line, which is what the parsers read.
+    /// </summary>
     private T With<T>(string[] words, Func<T> read)
     {
-        (var own, context.Words) = (context.Words, [.. words]);
+        var own = context.Words;
+        context.Words = [.. words];
         try
         {
             return read();

@@ -27,16 +27,18 @@ public readonly unsafe struct LogAddress
         }
     }
 
-    /// <summary>Null for a Unix socket, and for no address.</summary>
+    /// <summary>Returns null for a Unix socket address or an empty address.</summary>
     internal static LogAddress? Of(SocketAddressBytes raw) => Sockets.Bytes(&raw).IsEmpty ? null : new LogAddress(raw);
 
-    /// <summary>The local or the remote end of a socket.</summary>
+    /// <summary>Returns the local or the remote address of a socket.</summary>
     internal static LogAddress? Of(int fd, bool remote)
     {
         SocketAddressBytes raw = default;
         uint length = (uint)sizeof(SocketAddressBytes);
-        if ((remote ? Linux.DataSyscalls.getpeername(fd, &raw, &length)
-            : Linux.DataSyscalls.getsockname(fd, &raw, &length)) != 0)
+        var result = remote
+            ? Linux.DataSyscalls.getpeername(fd, &raw, &length)
+            : Linux.DataSyscalls.getsockname(fd, &raw, &length);
+        if (result != 0)
         {
             return null;
         }
@@ -59,7 +61,7 @@ public readonly unsafe struct LogAddress
         return null;
     }
 
-    /// <summary>Writes the address alone.</summary>
+    /// <summary>Writes the address without the port.</summary>
     internal void Write(ref LogText into, LogFlags flags)
     {
         var raw = Raw;

@@ -3,12 +3,12 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// <c>sample RANGES:SIZE</c> of a log line (configuration manual 4.2 "log"): of SIZE messages in a row those whose
-/// number is in one of the ranges are sent.
+/// <c>sample RANGES:SIZE</c> of a log line (configuration manual 4.2 "log"). Out of every SIZE consecutive messages,
+/// only those whose position is in one of the ranges are sent.
 /// </summary>
 public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int Size)
 {
-    /// <summary>Reads the argument; errors as the original's.</summary>
+    /// <summary>Parses the argument. The error messages are HAProxy's.</summary>
     internal static LogSampling Parse(string text)
     {
         int colon = text.IndexOf(':');
@@ -19,7 +19,8 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
 
         string ranges = text[..colon];
         string sizeText = text[(colon + 1)..];
-        if (Units.Atol(sizeText, out string rest) is not (> 0 and <= int.MaxValue and var size) || rest.Length > 0)
+        long size = Units.Atol(sizeText, out string rest);
+        if (size is <= 0 or > int.MaxValue || rest.Length > 0)
         {
             throw new ConfigurationException($"wrong sample size '{sizeText}' for sample range '{ranges}'");
         }
@@ -55,13 +56,14 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
         if (size < list[^1].High)
         {
             throw new ConfigurationException(
-                $"sample size {size} should be greater or equal to {list[^1].High} the maximum of the high ranges limits");
+                $"sample size {size} should be greater or equal to {list[^1].High} the maximum of the high ranges "
+                + "limits");
         }
 
         return new LogSampling(list, (int)size);
     }
 
-    /// <summary>Is message number <paramref name="n"/>, counted from 0, one of the sample?</summary>
+    /// <summary>Returns true if message number <paramref name="n"/>, counted from 0, is to be sent.</summary>
     public bool Takes(long n)
     {
         int at = (int)(n % Size) + 1;
@@ -79,7 +81,8 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
 
     private static int Number(string text)
     {
-        if (Units.Atol(text, out string rest) is > 0 and <= int.MaxValue and var n && rest.Length == 0)
+        long n = Units.Atol(text, out string rest);
+        if (n is > 0 and <= int.MaxValue && rest.Length == 0)
         {
             return (int)n;
         }

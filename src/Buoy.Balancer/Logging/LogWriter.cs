@@ -3,10 +3,12 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Logging;
 
-/// <summary>What all writers know of a section's log, or of the global one.</summary>
+/// <summary>
+/// The log targets and the line counter of a section, or of the global section. All writers share it.
+/// </summary>
 internal sealed class LogRoute(ILoggedSection? section, LogTarget[] targets)
 {
-    /// <summary>Lines so far (%lc). Counted only where a format may print it.</summary>
+    /// <summary>The number of lines so far (%lc). It is counted only if a format may print it.</summary>
     public long Lines;
 
     public ILoggedSection? Section => section;
@@ -22,11 +24,13 @@ internal sealed class LogRoute(ILoggedSection? section, LogTarget[] targets)
 }
 
 /// <summary>
-/// Makes log lines as bytes, for each of their targets. Each shard has one, whose lock another thread takes only to
-/// close it. All other threads share one.
+/// Formats log lines for each of their targets. Each shard has its own writer, whose lock another thread takes only to
+/// close it. All other threads share one writer.
 /// </summary>
-/// <param name="routes">The global one, then one for each section.</param>
-/// <param name="isFlushed">Its thread calls <see cref="Flush"/>, so lines may wait.</param>
+/// <param name="routes">The global route, followed by one for each section.</param>
+/// <param name="isFlushed">
+/// True if the writer's thread calls <see cref="Flush"/>, so that lines may be held back.
+/// </param>
 internal sealed class LogWriter(
     ILoggingConfig config, LogContext context, LogRoute[] routes, LogBatches batches, bool isFlushed) : ILogSink
 {
@@ -34,7 +38,7 @@ internal sealed class LogWriter(
     private bool _closed;
     private long _waitsAgainAt;
 
-    // Made on first use, and not cleared: most of their pages are never touched.
+    // The buffers are allocated on first use and not cleared, because most of their pages are never touched.
     private byte[] Text => field ??= NewBuffer();
 
     private byte[] Data => field ??= NewBuffer();
@@ -52,16 +56,21 @@ internal sealed class LogWriter(
         var route = routes[log.Frontend + 1];
         if (SessionLine.IsWanted(route.Section!, log))
         {
-            Write(route, log, log.Level >= 0 ? log.Level
-                : route.Section!.LogSeparateErrors && !SessionLine.IsNormal(log)
-                    ? SessionLine.ErrorLevel : SessionLine.Level);
+            int level = log.Level;
+            if (level < 0)
+            {
+                bool isError = route.Section!.LogSeparateErrors && !SessionLine.IsNormal(log);
+                level = isError ? SessionLine.ErrorLevel : SessionLine.Level;
+            }
+
+            Write(route, log, level);
         }
     }
 
     public void Message(int proxy, int level, string text) =>
         Write(routes[Math.Max(0, proxy + 1)], default(SessionLog) with { Text = text }, level);
 
-    /// <summary>A message of a log-forward section.</summary>
+    /// <summary>Sends a message that a log-forward section has received to the section's targets.</summary>
     public void Forward(LogTarget[] targets, SyslogMessage message)
     {
         using var held = _lock.EnterScope();
@@ -87,7 +96,9 @@ internal sealed class LogWriter(
         return batches.Flush(now);
     }
 
-    /// <summary>Sends what waits, until that time at most. The targets may be closed afterwards.</summary>
+    /// <summary>
+    /// Sends the pending lines, waiting no longer than <paramref name="until"/>. The targets may be closed afterwards.
+    /// </summary>
     public void Close(long until)
     {
         using var held = _lock.EnterScope();
@@ -99,7 +110,8 @@ internal sealed class LogWriter(
     {
         using var held = _lock.EnterScope();
         var at = DateTimeOffset.UtcNow;
-        ReadOnlySpan<byte> text = log.Text is null ? default : ByteText.Bytes(log.Text), data = "-"u8;
+        ReadOnlySpan<byte> text = log.Text is null ? default : ByteText.Bytes(log.Text);
+        ReadOnlySpan<byte> data = "-"u8;
         bool isMade = log.Text is not null;
         long number = 0;
         foreach (var t in route.Targets)
@@ -124,9 +136,10 @@ internal sealed class LogWriter(
 
             var body = own?.Format is null ? text : Format(own.Format, log, number, OwnText);
             var line = new LogText(Line.AsSpan(..^1));
-            t.WriteHeader(
-                ref line, level, at, (profile is null ? null : config.TagOf(profile)) ?? route.Section?.LogTag,
-                own?.Structured is null ? data : Format(own.Structured, log, number, OwnData));
+            string? profileTag = profile is null ? null : config.TagOf(profile);
+            string? tag = profileTag ?? route.Section?.LogTag;
+            var structured = own?.Structured is null ? data : Format(own.Structured, log, number, OwnData);
+            t.WriteHeader(ref line, level, at, tag, structured);
             line.Add(body);
             Send(t.For(body), Line, line.Length);
         }
@@ -141,7 +154,8 @@ internal sealed class LogWriter(
             batches.Add(target, target.Finish(line, length), now);
         }
 
-        // A shard's batch may have filled the socket for a moment, and "server is DOWN" must not be lost to that.
+        // The shared writer waits briefly: a shard's batch may have filled the socket for a moment, and a message such
+        // as "server is DOWN" must not be lost because of that.
         if (!isFlushed && !batches.IsEmpty)
         {
             bool waits = now >= _waitsAgainAt;

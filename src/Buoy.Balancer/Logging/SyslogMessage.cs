@@ -4,18 +4,18 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Logging;
 
 /// <summary>
-/// A syslog message as it came in (RFC 5424, RFC 3164, or less), taken apart so that it can go out in another format.
-/// What is absent is null.
+/// A received syslog message (RFC 5424, RFC 3164, or one with an incomplete header), split into fields so that it can
+/// be sent in another format. Absent fields are null.
 /// </summary>
-/// <param name="Priority">Facility × 8 + level; -1 = none.</param>
+/// <param name="Priority">Facility × 8 + level, or -1 if the message has none.</param>
 /// <param name="Time">The time stamp as written.</param>
 internal sealed record SyslogMessage(
     int Priority, bool Iso, string? Time, string? Host, string? Tag, string? Pid, string? Id, string? Data, string Text)
 {
-    /// <summary>0 … 7; what has none is as grave as can be, as in the original.</summary>
+    /// <summary>The severity, 0 … 7. As in HAProxy, a message without a priority has the highest severity, 0.</summary>
     public int Level => Priority < 0 ? 0 : Priority & 7;
 
-    /// <summary>Takes a message apart; never throws, what fits no form is all text.</summary>
+    /// <summary>Splits a message into its fields. Never throws: a message that fits no format is all text.</summary>
     public static SyslogMessage Parse(ReadOnlySpan<byte> bytes)
     {
         string text = ByteText.Of(bytes).TrimEnd('\n', '\0');
@@ -61,7 +61,7 @@ internal sealed record SyslogMessage(
             data is "-" or "" ? null : data, message);
     }
 
-    /// <summary>The space behind the structured data, or the end.</summary>
+    /// <summary>Returns the index of the space after the structured data, or the length of the text.</summary>
     private static int DataEnd(string text)
     {
         bool quoted = false;
@@ -95,12 +95,20 @@ internal sealed record SyslogMessage(
         return text.Length;
     }
 
-    /// <summary><c>Mmm dd hh:mm:ss host tag[pid]: text</c>; null where it is not that.</summary>
+    /// <summary>
+    /// Parses <c>Mmm dd hh:mm:ss host tag[pid]: text</c>. Returns null if the text does not start with such a
+    /// timestamp.
+    /// </summary>
     private static SyslogMessage? Bsd(int priority, string text)
     {
         const int TimeLength = 15;
-        if (text.Length <= TimeLength || text[3] != ' ' || text[6] != ' ' || text[9] != ':' || text[12] != ':'
-            || text[TimeLength] != ' ')
+        if (text.Length <= TimeLength)
+        {
+            return null;
+        }
+
+        bool hasTimestamp = text[3] == ' ' && text[6] == ' ' && text[9] == ':' && text[12] == ':';
+        if (!hasTimestamp || text[TimeLength] != ' ')
         {
             return null;
         }
@@ -113,7 +121,7 @@ internal sealed record SyslogMessage(
             return new SyslogMessage(priority, false, time, null, null, null, null, null, rest);
         }
 
-        // The first word is the host, also where it looks like a tag, as in the original.
+        // As in HAProxy, the first word is the host even if it looks like a tag.
         string host = rest[..space];
         rest = rest[(space + 1)..];
         int end = rest.IndexOf(": ", StringComparison.Ordinal);
@@ -134,23 +142,59 @@ internal sealed record SyslogMessage(
         return new SyslogMessage(priority, false, time, host, tag, pid, null, null, rest[(end + 2)..]);
     }
 
-    /// <summary>The message in the format of a target; empty = as it came.</summary>
+    /// <summary>
+    /// Returns the message in a target's format. An empty format keeps the one in which it was received.
+    /// </summary>
     /// <param name="facility">Used where the message has none.</param>
     public string Write(string format, int facility, int level, DateTimeOffset now)
     {
         int priority = Priority < 0 ? (facility * 8) + level : (Priority & ~7) | level;
-        bool nothing = Time is null && Host is null && Tag is null && Pid is null && Id is null && Data is null;
-        string form = format.Length > 0 ? format
-            : nothing ? Priority >= 0 ? "priority" : "raw" : Iso ? "rfc5424" : "rfc3164";
+        bool hasOrigin = Host is not null || Tag is not null || Pid is not null;
+        bool hasHeader = hasOrigin || Time is not null || Id is not null || Data is not null;
+        string form;
+        if (format.Length > 0)
+        {
+            form = format;
+        }
+        else if (hasHeader)
+        {
+            form = Iso ? "rfc5424" : "rfc3164";
+        }
+        else
+        {
+            form = Priority >= 0 ? "priority" : "raw";
+        }
+
         var local = Linux.LocalTime.At(now);
-        string iso = Iso ? Time ?? (form == "rfc5424" ? "-" : IsoText(local)) : Time is null
-            ? IsoText(local) : FromBsd(Time, local);
-        string bsd = Time is null ? BsdText(local) : Iso ? FromIso(Time) ?? BsdText(local) : Time;
-        string name = Tag is null ? "" : $"{Tag}{(Pid is null ? "" : $"[{Pid}]")}: ";
+        string iso;
+        string bsd;
+        if (Time is null)
+        {
+            iso = Iso && form == "rfc5424" ? "-" : IsoText(local);
+            bsd = BsdText(local);
+        }
+        else if (Iso)
+        {
+            iso = Time;
+            bsd = FromIso(Time) ?? BsdText(local);
+        }
+        else
+        {
+            iso = FromBsd(Time, local);
+            bsd = Time;
+        }
+
+        string name = "";
+        if (Tag is not null)
+        {
+            name = Pid is null ? $"{Tag}: " : $"{Tag}[{Pid}]: ";
+        }
+
+        string id = Id ?? "-";
+        string data = Data ?? "-";
         return form switch
         {
-            "rfc5424" =>
-                $"<{priority}>1 {iso} {Host ?? "-"} {Tag ?? "-"} {Pid ?? "-"} {Id ?? "-"} {Data ?? "-"} {Text}",
+            "rfc5424" => $"<{priority}>1 {iso} {Host ?? "-"} {Tag ?? "-"} {Pid ?? "-"} {id} {data} {Text}",
             "rfc3164" => $"<{priority}>{bsd} {Host ?? "localhost"} {name}{Text}",
             "local" => $"<{priority}>{bsd} {name}{Text}",
             "short" => $"<{level}>{Text}",
@@ -167,7 +211,7 @@ internal sealed record SyslogMessage(
     private static string BsdText(DateTimeOffset at) =>
         string.Create(CultureInfo.InvariantCulture, $"{at:MMM} {at.Day,2} {at:HH:mm:ss}");
 
-    /// <summary>The year is now's, the zone unknown.</summary>
+    /// <summary>Converts a BSD timestamp to ISO, with the current year and an unknown time zone.</summary>
     private static string FromBsd(string time, DateTimeOffset now)
     {
         if (DateTime.TryParseExact(
@@ -180,7 +224,7 @@ internal sealed record SyslogMessage(
         return IsoText(now);
     }
 
-    /// <summary>The time as written, whatever its zone.</summary>
+    /// <summary>Converts an ISO timestamp to BSD, ignoring its time zone. Returns null if it is invalid.</summary>
     private static string? FromIso(string time)
     {
         const int Seconds = 19;

@@ -45,7 +45,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             t => t.Used),
     ];
 
-    /// <summary>A metric of the table, and how its value is found.</summary>
+    /// <summary>One metric of <see cref="MetricTable"/>, with the source of its value.</summary>
     private sealed class Exported
     {
         public Exported(string scope, string[] row, string? module = null)
@@ -69,7 +69,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
         public Metric Metric { get; }
 
-        /// <summary>Of one of the <c>extra-counters</c>; null for any other metric.</summary>
+        /// <summary>The module of a metric of <c>extra-counters</c>, or null for any other metric.</summary>
         public string? Module { get; }
 
         public string Source { get; }
@@ -79,13 +79,13 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         public bool Seconds { get; }
     }
 
-    /// <summary>The rows of one kind of object, as they become samples.</summary>
+    /// <summary>Turns the statistics rows of one scope, such as all servers, into samples.</summary>
     private sealed class Section
     {
         private static readonly int AgentStatus = StatFields.Position["agent_status"];
         private readonly List<(Exported Metric, int Field, string[] States, ScrapeTable.Column Column)> _columns = [];
 
-        /// <param name="statuses">The states of its metric "status".</param>
+        /// <param name="statuses">The values of the "state" label of the scope's "status" metric.</param>
         public Section(Exported[] metrics, string[] statuses, ScrapeQuery query)
         {
             foreach (var m in metrics.Where(m => query.Wants(m.Metric.Name)))
@@ -116,7 +116,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         /// <param name="servers">How many servers of the row's proxy have each state and each check status.</param>
         public void Add(StatRow r, Dictionary<string, int> servers)
         {
-            string proxy = MetricText.LabelValue(r.Proxy.Name), name = MetricText.LabelValue(r["svname"] ?? "");
+            string proxy = MetricText.LabelValue(r.Proxy.Name);
+            string name = MetricText.LabelValue(r["svname"] ?? "");
             Table.AddRow(r.Type switch
             {
                 StatObject.Server => $"{{proxy=\"{proxy}\",server=\"{name}\"",
@@ -154,7 +155,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         private void AddColumn(Exported m, string field, string[] variants) => _columns.Add(
             (m, StatFields.Position.GetValueOrDefault(field, -1), variants, Table.AddColumn(m.Metric, variants)));
 
-        /// <summary>Is there a line of the metric for this row?</summary>
+        /// <summary>Returns true if the metric has a sample for this row.</summary>
         private static bool Concerns(Exported m, StatRow r) => m switch
         {
             { Sign: '^' } or { Source: "code" } => r.Proxy.Mode == ProxyMode.Http,
@@ -173,8 +174,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
     }
 
     /// <summary>
-    /// The response, with the values of this moment. Any thread may read its parts, each of which is valid until the
-    /// next one is asked for.
+    /// Builds the response from the current values. Any thread may enumerate its parts. Each part is valid until the
+    /// next one is requested.
     /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> Respond(LocalRequest request)
     {
@@ -185,7 +186,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
         long now = EventLoop.Now;
         var scopes = query.Scopes;
-        MetricText before = new() { Includes = query.Wants }, after = new() { Includes = query.Wants };
+        MetricText before = new() { Includes = query.Wants };
+        MetricText after = new() { Includes = query.Wants };
         if ((scopes & ScrapeScopes.Global) != 0)
         {
             WriteProcess(before, plane.Info.Items(plane.Situation(), now));
@@ -207,7 +209,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             new BuoyMetrics(plane).Write(after);
         }
 
-        byte[] first = ByteText.Bytes(before.ToString()), last = ByteText.Bytes(after.ToString());
+        byte[] first = ByteText.Bytes(before.ToString());
+        byte[] last = ByteText.Bytes(after.ToString());
         return PageReply.Page(
             request, MetricText.MediaType, tables.SelectMany(static t => t.Parts()).Prepend(first).Append(last),
             first.Length + tables.Sum(static t => t.Length) + last.Length);
@@ -215,8 +218,10 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
     private ScrapeTable[] ReadProxies(ScrapeQuery query, long now)
     {
-        Section frontends = new(Frontends, ProxyStates, query), listeners = new(Listeners, ListenerStates, query);
-        Section backends = new(Backends, ProxyStates, query), servers = new(Servers, ServerStates, query);
+        Section frontends = new(Frontends, ProxyStates, query);
+        Section listeners = new(Listeners, ListenerStates, query);
+        Section backends = new(Backends, ProxyStates, query);
+        Section servers = new(Servers, ServerStates, query);
         var counts = new Dictionary<string, int>();
         foreach (var r in plane.Statistics.Rows(now, details: false, areKept: false))
         {
@@ -280,11 +285,11 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         }
     }
 
-    /// <summary>A table's rows: name, kind, source, help.</summary>
+    /// <summary>Splits a table of <see cref="MetricTable"/> into rows of name, kind, source and help text.</summary>
     private static IEnumerable<string[]> Rows(string table) =>
         table.Split('\n').Select(line => line.Split('|', 4));
 
-    /// <param name="modules">Their columns of the statistics are the scope's <c>extra-counters</c>.</param>
+    /// <param name="modules">The modules whose statistics columns are the scope's <c>extra-counters</c>.</param>
     private static Exported[] Named(string scope, string names, params string[] modules) =>
     [
         .. names.Split((char[])[' ', '\n'], StringSplitOptions.RemoveEmptyEntries)
@@ -311,7 +316,9 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         }
     }
 
-    /// <summary>The last check's status; a check under way shows the one before with "* " ahead.</summary>
+    /// <summary>
+    /// Returns the status of the last finished check. While a check is running, the column has it with the prefix "* ".
+    /// </summary>
     private static string? LastResult(string? status) => status?.TrimStart('*', ' ');
 
     private static string StateOf(StatRow r)
@@ -322,10 +329,11 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             StatObject.Frontend => status is "STOP" ? "DOWN" : "UP",
             StatObject.Listener => status,
             StatObject.Backend => status == "DOWN" ? "DOWN" : "UP",
-            _ => status.StartsWith("MAINT", StringComparison.Ordinal) ? "MAINT"
-                : status.StartsWith("DRAIN", StringComparison.Ordinal) ? "DRAIN"
-                : status.StartsWith("NOLB", StringComparison.Ordinal) ? "NOLB"
-                : status.StartsWith("DOWN", StringComparison.Ordinal) ? "DOWN" : "UP",
+            _ when status.StartsWith("MAINT", StringComparison.Ordinal) => "MAINT",
+            _ when status.StartsWith("DRAIN", StringComparison.Ordinal) => "DRAIN",
+            _ when status.StartsWith("NOLB", StringComparison.Ordinal) => "NOLB",
+            _ when status.StartsWith("DOWN", StringComparison.Ordinal) => "DOWN",
+            _ => "UP",
         };
     }
 }

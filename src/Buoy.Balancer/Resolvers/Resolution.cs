@@ -15,7 +15,7 @@ public enum ResolutionStatus
     Other,
 }
 
-/// <summary>What the host is to do after a step.</summary>
+/// <summary>What the caller must do after a step of a resolution.</summary>
 public enum ResolutionEffect
 {
     None,
@@ -24,20 +24,20 @@ public enum ResolutionEffect
     /// nameserver.</summary>
     Ask,
 
-    /// <summary>A round ended: look at <see cref="Resolution.Status"/> and the addresses.</summary>
+    /// <summary>A round has ended, with its result in <see cref="Resolution.Status"/> and the addresses.</summary>
     Ended,
 }
 
 /// <summary>
-/// The resolution of one name in one resolvers section (configuration manual 5.3.2), shared by all servers of that
-/// name. Pure.
-/// A round asks for the preferred family, and then for the other one. It takes the first answer with records, and waits
-/// for all nameservers otherwise. Only a valid answer, or failures for a whole <c>hold</c> time, take an address away.
-/// Rounds begin every <c>timeout resolve</c>; a time to live is not looked at, as HAProxy does not.
+/// The resolution of one name in one resolvers section (configuration manual 5.3.2), shared by all servers with that
+/// name. It does no I/O. A round queries the preferred address family, and then the other one. It takes the first
+/// response with records, and otherwise waits for all nameservers. An address is removed only by a valid response, or
+/// by failures that last a whole <c>hold</c> time. Rounds begin every <c>timeout resolve</c>. As in HAProxy, the TTL of
+/// records is ignored.
 /// </summary>
 public sealed class Resolution(ResolversConfig section, string name, bool preferIpv4, Func<ushort> newId)
 {
-    /// <summary>Most services kept of one name; what is more could have no server anyway.</summary>
+    /// <summary>The maximum number of services kept for one name. Any more could not get a server anyway.</summary>
     private const int MaxServices = 4096;
 
     private readonly List<(IPAddress Address, long Seen)> _records = [];
@@ -60,31 +60,33 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     /// <summary>The section that it belongs to.</summary>
     public ResolversConfig Section => section;
 
-    /// <summary>The name asked for.</summary>
+    /// <summary>The name that is resolved.</summary>
     public string Name => name;
 
-    /// <summary>A SRV name (it begins with an underscore): services are asked for instead of addresses.</summary>
+    /// <summary>
+    /// True for a SRV name, which begins with an underscore. SRV records are then queried instead of addresses.
+    /// </summary>
     public bool IsService { get; } = name.StartsWith('_');
 
-    /// <summary>The services known now, the newest first, each with a number that grows.</summary>
+    /// <summary>The known services, the newest first, each with an increasing sequence number.</summary>
     public IEnumerable<(DnsService Service, int Number)> Services => _services.Select(s => (s.Service, s.Number));
 
-    /// <summary>Which family is asked for first.</summary>
+    /// <summary>True if IPv4 addresses are queried first.</summary>
     public bool PreferIpv4 => preferIpv4;
 
-    /// <summary>A question is on its way.</summary>
+    /// <summary>True while a query is pending.</summary>
     public bool Asking { get; private set; }
 
-    /// <summary>Id of the question on its way.</summary>
+    /// <summary>The id of the pending query.</summary>
     public ushort QueryId { get; private set; }
 
-    /// <summary>Type of the question on its way.</summary>
+    /// <summary>The record type of the pending query.</summary>
     public DnsType QueryType { get; private set; } = First(section, name, preferIpv4);
 
     /// <summary>When <see cref="OnDeadline"/> is due, in ms.</summary>
     public long Deadline { get; private set; }
 
-    /// <summary>The last round's end.</summary>
+    /// <summary>The result of the last round.</summary>
     public ResolutionStatus Status { get; private set; }
 
     /// <summary>Addresses known now, those of the last answer first.</summary>
@@ -92,14 +94,24 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
 
     private DnsType Preferred => First(section, name, preferIpv4);
 
-    /// <summary>A server has started with this address.</summary>
-    public void NoteInitial(IPAddress address) => _hasPreferred |= Status == ResolutionStatus.None
-        && address.AddressFamily == AddressFamily.InterNetwork == (Preferred == DnsType.A);
+    /// <summary>Notes the address with which a server has started.</summary>
+    public void NoteInitial(IPAddress address)
+    {
+        if (Status == ResolutionStatus.None)
+        {
+            bool isIpv4 = address.AddressFamily == AddressFamily.InterNetwork;
+            bool prefersIpv4 = Preferred == DnsType.A;
+            _hasPreferred |= isIpv4 == prefersIpv4;
+        }
+    }
 
-    /// <summary>A state file names this service. It is held like one of an earlier answer. Gives its number.</summary>
+    /// <summary>
+    /// Adds a service from a server state file, and returns its number. It is held like one from an earlier response.
+    /// </summary>
     public int Restore(string host, int port, long now)
     {
-        if (IndexOf(host, port) is >= 0 and var known)
+        int known = IndexOf(host, port);
+        if (known >= 0)
         {
             return _services[known].Number;
         }
@@ -108,7 +120,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         return _numbers;
     }
 
-    /// <summary>A round is due, or an answer is late.</summary>
+    /// <summary>Called when a round is due or a response is late.</summary>
     public ResolutionEffect OnDeadline(long now)
     {
         if (!Asking)
@@ -123,8 +135,10 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             return Ask(Preferred, now);
         }
 
-        // The third try is for nameservers that drop all queries of one type.
-        if ((--_triesLeft == Math.Max(1, section.ResolveRetries - 2) || _failed.Count > 0) && MayAskOther(now))
+        // From the third try on, the other family may be queried, because some nameservers drop all queries of one
+        // type.
+        _triesLeft--;
+        if ((_triesLeft == Math.Max(1, section.ResolveRetries - 2) || _failed.Count > 0) && MayAskOther(now))
         {
             return AskOther(now);
         }
@@ -134,7 +148,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         return _triesLeft > 0 ? ResolutionEffect.Ask : End(_failure, now);
     }
 
-    /// <summary>A nameserver could not be asked, or answered.</summary>
+    /// <summary>Called when a nameserver has responded or could not be queried.</summary>
     public ResolutionEffect OnAnswer(int nameServer, DnsAnswer answer, long now)
     {
         if (!Asking)
@@ -148,7 +162,8 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             return End(ResolutionStatus.Valid, now);
         }
 
-        _failure = Of(_failed[nameServer] = answer.Outcome);
+        _failed[nameServer] = answer.Outcome;
+        _failure = Of(answer.Outcome);
         if (_failed.Count < section.NameServers.Count)
         {
             return ResolutionEffect.None;
@@ -162,7 +177,10 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         return End(_failure, now);
     }
 
-    /// <summary>A family that is in use is left when all nameservers deny it, or after the hold time.</summary>
+    /// <summary>
+    /// Returns true if the other address family may be queried. If the preferred family is in use, all nameservers must
+    /// report that it has no address, or the hold time must have passed.
+    /// </summary>
     private bool MayAskOther(long now) => !_bothAsked && (!_hasPreferred || now - _failingSince >= Hold(_failure)
         || _failed.Values.Count(static o => o is DnsOutcome.NoAddress or DnsOutcome.Nx) == section.NameServers.Count);
 
@@ -174,7 +192,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         _ => section.HoldOther,
     };
 
-    /// <summary>The failure has lasted for its hold time: servers lose their address.</summary>
+    /// <summary>Returns true if the failure has lasted for its hold time, so that servers lose their address.</summary>
     public bool HoldExpired(long now) =>
         Status is not (ResolutionStatus.None or ResolutionStatus.Valid) && now - _failingSince >= Hold(Status);
 
@@ -187,8 +205,12 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         foreach (var offered in answer.Services)
         {
             // A SRV response may carry addresses of both families.
-            var service = section.Family is not { } only ? offered
-                : offered with { Addresses = [.. offered.Addresses.Where(a => a.AddressFamily == only)] };
+            var service = offered;
+            if (section.Family is { } only)
+            {
+                service = offered with { Addresses = [.. offered.Addresses.Where(a => a.AddressFamily == only)] };
+            }
+
             int known = IndexOf(service.Host, service.Port);
             if (known >= 0)
             {
@@ -245,12 +267,8 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             return DnsType.Srv;
         }
 
-        if (section.Family is { } only ? only == AddressFamily.InterNetwork : preferIpv4)
-        {
-            return DnsType.A;
-        }
-
-        return DnsType.Aaaa;
+        bool startsWithIpv4 = section.Family is { } only ? only == AddressFamily.InterNetwork : preferIpv4;
+        return startsWithIpv4 ? DnsType.A : DnsType.Aaaa;
     }
 
     private static ResolutionStatus Of(DnsOutcome outcome) => outcome switch

@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Loading.CheckParsers;
 /// <summary><c>option httpchk</c> and the other options that choose a check, and <c>external-check</c>.</summary>
 internal sealed class CheckOptionParser(LoadingContext context, ProxySettings settings, string proxy = "")
 {
-    /// <summary>The options read here.</summary>
+    /// <summary>Returns true for the options that this class parses.</summary>
     public static bool Knows(string option) => option is "httpchk" or "tcp-check" or "ssl-hello-chk" or "mysql-check"
         or "pgsql-check" or "redis-check" or "smtpchk" or "ldap-check" or "spop-check"
         or "external-check";
@@ -46,9 +46,12 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
             default:
                 Choose(name switch
                 {
-                    "tcp-check" => CheckKind.Tcp, "ssl-hello-chk" => CheckKind.SslHello, "redis-check" =>
-                        CheckKind.Redis,
-                    "ldap-check" => CheckKind.Ldap, "spop-check" => CheckKind.Spop, _ => CheckKind.External,
+                    "tcp-check" => CheckKind.Tcp,
+                    "ssl-hello-chk" => CheckKind.SslHello,
+                    "redis-check" => CheckKind.Redis,
+                    "ldap-check" => CheckKind.Ldap,
+                    "spop-check" => CheckKind.Spop,
+                    _ => CheckKind.External,
                 });
                 settings.TcpCheckOption = name == "tcp-check";
                 break;
@@ -73,7 +76,8 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         }
         else if (context.AtMost(2))
         {
-            settings.CheckRules = which == "command" ? settings.CheckRules with { Command = context[2] }
+            settings.CheckRules = which == "command"
+                ? settings.CheckRules with { Command = context[2] }
                 : settings.CheckRules with { Path = context[2] };
         }
     }
@@ -144,15 +148,25 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         }
 
         Choose(CheckKind.Http);
-        CheckRuleParser.SetOption(settings, a.Length == 0 ? null
-            : new HttpCheckConfig(b.Length == 0 ? "OPTIONS" : a, b.Length == 0 ? a : b, version)
+        HttpCheckConfig? request = null;
+        if (a.Length > 0)
+        {
+            string method = b.Length == 0 ? "OPTIONS" : a;
+            string uri = b.Length == 0 ? a : b;
+            request = new HttpCheckConfig(method, uri, version)
             {
                 Headers = [.. headers.Select(h => (h.Item1, HeaderValue(h.Item2)))],
                 Body = body is null ? null : new CheckText(body),
-            });
+            };
+        }
+
+        CheckRuleParser.SetOption(settings, request);
     }
 
-    /// <summary>The host is a log format. An invalid one stays a text, because releases started with it.</summary>
+    /// <summary>
+    /// Parses the host argument as a log format; other header values are plain text. An invalid format is kept as plain
+    /// text too, because earlier releases accepted it.
+    /// </summary>
     private CheckText HeaderValue(string text)
     {
         try

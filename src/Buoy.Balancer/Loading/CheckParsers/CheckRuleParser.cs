@@ -21,7 +21,8 @@ internal static class CheckRuleParser
         {
             if (context.AtMost(1))
             {
-                settings.CheckRules = verb == "send-state" ? settings.CheckRules with { SendState = true }
+                settings.CheckRules = verb == "send-state"
+                    ? settings.CheckRules with { SendState = true }
                     : settings.CheckRules with { DisableOn404 = true };
             }
 
@@ -67,7 +68,9 @@ internal static class CheckRuleParser
         }
     }
 
-    /// <summary>A proxy's own rules take the place of those of its defaults section, all of them.</summary>
+    /// <summary>
+    /// Drops all rules inherited from the defaults section, because a proxy's own rules replace them.
+    /// </summary>
     public static void BeginOwn(ProxySettings settings, bool http)
     {
         if (http && settings.InheritedHttpRules)
@@ -117,7 +120,8 @@ internal static class CheckRuleParser
     private static void Add(ProxySettings settings, bool http, CheckStep step)
     {
         BeginOwn(settings, http);
-        settings.CheckRules = http ? settings.CheckRules with { Http = [.. settings.CheckRules.Http, step] }
+        settings.CheckRules = http
+            ? settings.CheckRules with { Http = [.. settings.CheckRules.Http, step] }
             : settings.CheckRules with { Tcp = [.. settings.CheckRules.Tcp, step] };
     }
 
@@ -147,7 +151,8 @@ internal static class CheckRuleParser
                     connect = connect with { Linger = true };
                     break;
                 case "port":
-                    connect = Port(a) is { } fixedPort ? connect with { Port = fixedPort, PortExpression = null }
+                    connect = Port(a) is { } fixedPort
+                        ? connect with { Port = fixedPort, PortExpression = null }
                         : connect with { Port = null, PortExpression = formats.Expression(a, "port") };
                     i++;
                     break;
@@ -167,11 +172,12 @@ internal static class CheckRuleParser
                     i++;
                     break;
                 case "alpn":
-                    connect = connect with
+                    if (a.Length == 0)
                     {
-                        Protocols = a.Length > 0 ? CheckTls.ProtocolList(a)
-                            : throw new ConfigurationException($"'alpn' : {CheckTlsParser.NoProtocols}"),
-                    };
+                        throw new ConfigurationException($"'alpn' : {CheckTlsParser.NoProtocols}");
+                    }
+
+                    connect = connect with { Protocols = CheckTls.ProtocolList(a) };
                     i++;
                     break;
                 case "ssl":
@@ -196,7 +202,7 @@ internal static class CheckRuleParser
         return connect;
     }
 
-    /// <summary>null = it is an expression.</summary>
+    /// <summary>Parses a port number. Returns null if the argument is an expression instead.</summary>
     private static int? Port(string a)
     {
         if (a.Length == 0)
@@ -219,7 +225,9 @@ internal static class CheckRuleParser
             $"expects a valid TCP port (from range 1 to 65535) or a sample expression, got {a}..");
     }
 
-    /// <summary>Where checks go: <c>addr</c> of a server line and of a connect rule. Port 0 = none was given.</summary>
+    /// <summary>
+    /// Parses the <c>addr</c> argument of a server line or a connect rule. The port is 0 if none was given.
+    /// </summary>
     public static (IPAddress Address, int Port) CheckAddress(
         LoadingContext context, string a, string afterAddress, string end)
     {
@@ -254,17 +262,38 @@ internal static class CheckRuleParser
 
     private static CheckSend Send(LoadingContext context, CheckFormats formats, string verb)
     {
-        string data = context[2].Length > 0 ? context[2] : throw new ConfigurationException(
-            $"'{(verb == "send-binary" ? "binary string" : "string")}' expects a {verb} as argument.");
+        string data = context[2];
+        if (data.Length == 0)
+        {
+            throw new ConfigurationException(
+                $"'{(verb == "send-binary" ? "binary string" : "string")}' expects a {verb} as argument.");
+        }
+
         bool format = verb.EndsWith("-lf", StringComparison.Ordinal);
-        byte[] bytes = format ? [] : verb == "send" ? ByteText.Bytes(data)
-            : ByteText.Hex(data, out string wrong)
-            ?? throw new ConfigurationException($"'{data}' invalid binary string ({wrong}).\n.");
+        byte[] bytes;
+        if (format)
+        {
+            bytes = [];
+        }
+        else if (verb == "send")
+        {
+            bytes = ByteText.Bytes(data);
+        }
+        else
+        {
+            bytes = ByteText.Hex(data, out string wrong)
+                ?? throw new ConfigurationException($"'{data}' invalid binary string ({wrong}).\n.");
+        }
+
         string? comment = null;
         if (context[3].Length > 0)
         {
-            comment = context[3] == "comment" ? Text("comment", context[4])
-                : throw new ConfigurationException($"expects 'comment' but got '{context[3]}' as argument..");
+            if (context[3] != "comment")
+            {
+                throw new ConfigurationException($"expects 'comment' but got '{context[3]}' as argument..");
+            }
+
+            comment = Text("comment", context[4]);
         }
 
         return new CheckSend(bytes)
@@ -284,8 +313,12 @@ internal static class CheckRuleParser
             switch (o)
             {
                 case "hdr":
-                    string value = a.Length > 0 && context[i + 2].Length > 0 ? context[i + 2]
-                        : throw new ConfigurationException("'hdr' expects <name> and <value> as arguments.");
+                    string value = context[i + 2];
+                    if (a.Length == 0 || value.Length == 0)
+                    {
+                        throw new ConfigurationException("'hdr' expects <name> and <value> as arguments.");
+                    }
+
                     var text = Header(formats, value);
                     if (!a.Equals("content-length", StringComparison.OrdinalIgnoreCase)
                         && !a.Equals("transfer-encoding", StringComparison.OrdinalIgnoreCase))
@@ -299,9 +332,11 @@ internal static class CheckRuleParser
                     a = Text(o, a);
                     send = o switch
                     {
-                        "meth" => send with { Method = a }, "uri" => send with { Uri = new CheckText(a) }, "ver" =>
-                            send with { Version = a },
-                        "body" => send with { Body = new CheckText(a) }, _ => send with { Comment = a },
+                        "meth" => send with { Method = a },
+                        "uri" => send with { Uri = new CheckText(a) },
+                        "ver" => send with { Version = a },
+                        "body" => send with { Body = new CheckText(a) },
+                        _ => send with { Comment = a },
                     };
                     i++;
                     break;
@@ -343,7 +378,9 @@ internal static class CheckRuleParser
         }
     }
 
-    /// <summary>What a send rule does not say, the option before it may have said.</summary>
+    /// <summary>
+    /// Fills in what a send rule leaves out from the preceding <c>option httpchk</c>, if there is one.
+    /// </summary>
     private static CheckHttpSend Over(CheckHttpSend send, HttpCheckConfig? option)
     {
         if (option is null)
@@ -359,7 +396,10 @@ internal static class CheckRuleParser
         };
     }
 
-    /// <summary>option httpchk: its request, into the first send rule where there is one already.</summary>
+    /// <summary>
+    /// Stores the request of <c>option httpchk</c>. If a send rule exists already, the request is merged into the first
+    /// one.
+    /// </summary>
     public static void SetOption(ProxySettings settings, HttpCheckConfig? option)
     {
         var rules = settings.InheritedHttpRules ? [] : settings.CheckRules.Http.ToList();

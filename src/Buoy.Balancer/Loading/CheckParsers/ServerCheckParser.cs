@@ -8,10 +8,13 @@ namespace Buoy.Balancer.Loading.CheckParsers;
 /// <summary>Options of a server line about its checks and its agent (configuration manual 5.2).</summary>
 internal static class ServerCheckParser
 {
-    /// <summary>The server with the option at <paramref name="i"/> applied; null = not one of these options.</summary>
+    /// <summary>
+    /// Returns the server with the option at <paramref name="i"/> applied, or null if this class does not parse that
+    /// option.
+    /// </summary>
     /// <param name="delay">Reads a delay in ms.</param>
-    /// <param name="mode">The proxy's, null in defaults.</param>
-    /// <param name="proxy">Its name.</param>
+    /// <param name="mode">The mode of the proxy, or null in a defaults section.</param>
+    /// <param name="proxy">The name of the proxy.</param>
     public static ServerConfig? Option(
         LoadingContext context, ServerConfig server, string o, Func<string, int> delay, ProxyMode? mode,
         string proxy, ref int i)
@@ -35,7 +38,8 @@ internal static class ServerCheckParser
                     return server with { CheckProtocol = context[i] };
                 }
 
-                throw new ConfigurationException(context[i].Length == 0 ? "'check-proto' : missing value."
+                throw new ConfigurationException(context[i].Length == 0
+                    ? "'check-proto' : missing value."
                     : $"'check-proto' :  unknown MUX protocol '{context[i]}'.");
             case "agent-check":
                 return server with { Agent = server.AgentSettings };
@@ -47,13 +51,18 @@ internal static class ServerCheckParser
             case "observe":
                 return server with { Observe = Observe(context, server, context[++i], mode, proxy) };
             case "error-limit":
-                string limit = context[++i].Length > 0 ? context[i]
-                    : throw new ConfigurationException("'error-limit' expects an integer argument..");
-                return server with
+                if (context[++i].Length == 0)
                 {
-                    ErrorLimit = context.Number(limit) is > 0 and var n ? n
-                        : throw new ConfigurationException("error-limit has to be > 0.."),
-                };
+                    throw new ConfigurationException("'error-limit' expects an integer argument..");
+                }
+
+                int limit = context.Number(context[i]);
+                if (limit <= 0)
+                {
+                    throw new ConfigurationException("error-limit has to be > 0..");
+                }
+
+                return server with { ErrorLimit = limit };
             case "on-error":
                 return server with
                 {
@@ -87,8 +96,8 @@ internal static class ServerCheckParser
     }
 
     /// <summary>
-    /// The server at the end of its line: an agent is where checks go (<c>addr</c>, <c>port</c>) unless it says
-    /// otherwise.
+    /// Completes a server at the end of its line. An agent without its own address or port gets those of the health
+    /// check (<c>addr</c>, <c>port</c>).
     /// </summary>
     public static ServerConfig Complete(ServerConfig server)
     {
@@ -104,7 +113,7 @@ internal static class ServerCheckParser
         });
     }
 
-    /// <summary>What is wrong with the whole of a server line; null = nothing.</summary>
+    /// <summary>Returns an error message if the options of a server line conflict or are incomplete, or null.</summary>
     public static string? Problem(ServerConfig server)
     {
         if (server is { Check: true, Track: not null })
@@ -135,7 +144,7 @@ internal static class ServerCheckParser
             case "layer4":
                 return ObserveMode.Layer4;
             case "layer7" when mode == ProxyMode.Tcp:
-                // The original says this loudly, and starts.
+                // HAProxy prints an alert here, but still starts.
                 string name = server.Name.Length > 0 ? $"'server {proxy}/{server.Name}' : " : "";
                 context.Diagnostics.Add(new Diagnostic(Severity.Alert,
                     $"config : [{context.Place}] : {name}'layer7' can only be used in http proxies.."));
@@ -143,7 +152,8 @@ internal static class ServerCheckParser
             case "layer7":
                 return ObserveMode.Layer7;
             default:
-                throw new ConfigurationException(a.Length == 0 ? "'observe' expects <mode> as argument.."
+                throw new ConfigurationException(a.Length == 0
+                    ? "'observe' expects <mode> as argument.."
                     : $"'observe' expects one of 'none', 'layer4', 'layer7' but got '{a}'.");
         }
     }
@@ -217,7 +227,8 @@ internal static class ServerCheckParser
                     throw new ConfigurationException("'agent-port' expects a port number as argument..");
                 }
 
-                return agent with { Port = context.Number(a) is > 0 and < 65536 and var port ? port : 0 };
+                int port = context.Number(a);
+                return agent with { Port = port is > 0 and < 65536 ? port : 0 };
             case "agent-inter":
                 return agent with { Inter = delay(a) };
             case "agent-send":
@@ -253,7 +264,7 @@ internal static class ServerCheckParser
         }
         catch (SocketException)
         {
-            // The same message as for a name without an address.
+            // A failed lookup gets the same message below as a name without an address.
         }
 
         throw new ConfigurationException($"parsing agent-addr failed. Check if '{a}' is correct address..");

@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>The names of all actions the original knows, as its messages list them.</summary>
+/// <summary>The names of all actions that HAProxy knows, as its error messages list them.</summary>
 internal static class ActionNames
 {
     private static readonly Dictionary<string, string> Lists = new(StringComparer.Ordinal)
@@ -46,7 +46,9 @@ internal static class ActionNames
     public static string List(string ruleset) =>
         Lists[ruleset == "tcp-request session" ? "tcp-request connection" : ruleset];
 
-    /// <summary>Does the original know that action? Then it is refused by name where we do not.</summary>
+    /// <summary>
+    /// Returns true if HAProxy knows the action. If Buoy lacks such an action, it is reported by name as unsupported.
+    /// </summary>
     public static bool Knows(string ruleset, string name)
     {
         int open = name.IndexOf('(');
@@ -57,12 +59,14 @@ internal static class ActionNames
             return false;
         }
 
-        return list.Contains($"'{key}'", StringComparison.Ordinal)
+        bool isListed = list.Contains($"'{key}'", StringComparison.Ordinal)
             || list.Contains($"'{key}(*)'", StringComparison.Ordinal)
             || (key.StartsWith("track-sc", StringComparison.Ordinal)
-                && list.Contains("'track-sc", StringComparison.Ordinal))
+                && list.Contains("'track-sc", StringComparison.Ordinal));
+        return isListed
             || key is "set-bandwidth-limit" or "set-bc-mark" or "set-bc-tos" or "attach-srv"
             || key is "add-headers-bin" or "del-headers-bin" or "set-headers-bin"
-            || key is "cache-use" or "cache-store" || key.StartsWith("sc-", StringComparison.Ordinal);
+            || key is "cache-use" or "cache-store"
+            || key.StartsWith("sc-", StringComparison.Ordinal);
     }
 }

@@ -9,8 +9,8 @@ using Buoy.Balancer.Rules.Actions;
 namespace Buoy.Balancer.Loading.RuleParsers;
 
 /// <summary>
-/// Actions by name: which rulesets know them, and their parsers. A name with <c>(</c> behind it takes an argument
-/// there. To add an action: a class derived from <see cref="RuleAction"/>, and an entry below.
+/// Maps each action's name to the rulesets that allow it and to its parser. A name that ends in <c>(</c> takes an
+/// argument in parentheses. To add an action, derive a class from <see cref="RuleAction"/> and add an entry below.
 /// </summary>
 internal static class ActionTable
 {
@@ -22,7 +22,7 @@ internal static class ActionTable
     private const string Content = "tcp-request content";
     private const string TcpResponse = "tcp-response content";
 
-    /// <summary>A number follows.</summary>
+    /// <summary>The start of the names <c>track-sc0</c>, <c>track-sc1</c> and so on.</summary>
     private const string TrackPrefix = "track-sc";
     private static readonly string[] Http = [Request, Response, After];
     private static readonly string[] Tcp = [Connection, Session, Content];
@@ -86,9 +86,13 @@ internal static class ActionTable
             ["sc-add-gpc"] = (All, StickActionParser.Add),
             ["do-log"] = (All, r => new LogAction(r.Ruleset switch
             {
-                Connection => LogStep.ConnectionRule, Session => LogStep.SessionRule, Content => LogStep.ContentRule,
-                TcpResponse => LogStep.ResponseContentRule, Request => LogStep.RequestRule,
-                Response => LogStep.ResponseRule, _ => LogStep.AfterResponseRule,
+                Connection => LogStep.ConnectionRule,
+                Session => LogStep.SessionRule,
+                Content => LogStep.ContentRule,
+                TcpResponse => LogStep.ResponseContentRule,
+                Request => LogStep.RequestRule,
+                Response => LogStep.ResponseRule,
+                _ => LogStep.AfterResponseRule,
             })),
             ["strict-mode"] = (Http, StrictMode),
             ["wait-for-handshake"] = ([Request], _ => new NoAction()),
@@ -113,19 +117,16 @@ internal static class ActionTable
             ["expect-proxy"] = (Tcp, StreamActionParser.ExpectProxy),
         };
 
-    /// <summary>The parser of a ruleset's action; null = none of ours.</summary>
+    /// <summary>Returns the parser of an action, or null if Buoy has no such action in that ruleset.</summary>
     public static Func<ActionReader, RuleAction?>? Find(string ruleset, string name)
     {
-        int open = name.IndexOf('(');
-        string key = name.StartsWith(TrackPrefix, StringComparison.Ordinal) ? TrackPrefix
-            : open < 0 ? name : name.StartsWith("sc-", StringComparison.Ordinal) ? name[..open] : name[..(open + 1)];
-        if (open < 0 && name is "set-var" or "set-var-fmt" or "unset-var" && open < 0)
+        if (name is "set-var" or "set-var-fmt" or "unset-var")
         {
             return r => r.Fail($"invalid or incomplete action '{name}'. Expects 'set-var(<var-name>)', "
                 + "'set-var-fmt(<var-name>)' or 'unset-var(<var-name>)'");
         }
 
-        if (Table.TryGetValue(key, out var entry) && entry.Rulesets.Contains(ruleset))
+        if (Table.TryGetValue(TableKey(name), out var entry) && entry.Rulesets.Contains(ruleset))
         {
             return entry.Parse;
         }
@@ -133,7 +134,23 @@ internal static class ActionTable
         return null;
     }
 
-    /// <summary>The ruleset belongs to a stream, which can be parked.</summary>
+    private static string TableKey(string name)
+    {
+        if (name.StartsWith(TrackPrefix, StringComparison.Ordinal))
+        {
+            return TrackPrefix;
+        }
+
+        int open = name.IndexOf('(');
+        if (open < 0)
+        {
+            return name;
+        }
+
+        return name.StartsWith("sc-", StringComparison.Ordinal) ? name[..open] : name[..(open + 1)];
+    }
+
+    /// <summary>Returns true if the ruleset runs on a stream, which can be suspended while an action waits.</summary>
     public static bool MayWait(string ruleset) => ruleset is Request or Response or Content or TcpResponse;
 
     private static CacheReference? Cache(ActionReader r)
@@ -219,9 +236,13 @@ internal static class ActionTable
             method = found;
         }
 
-        if (method == MatchMethod.Reg && (regex = r.Regex(name, capture: false)) is null)
+        if (method == MatchMethod.Reg)
         {
-            return null;
+            regex = r.Regex(name, capture: false);
+            if (regex is null)
+            {
+                return null;
+            }
         }
 
         return new DeleteHeaderAction(name, method, regex);
@@ -291,7 +312,8 @@ internal static class ActionTable
         if (r[0] == "reason" && r[1].Length > 0 && r[1] is not ("if" or "unless"))
         {
             r.At++;
-            if ((reason = r.Format(r.Take())) is null)
+            reason = r.Format(r.Take());
+            if (reason is null)
             {
                 return null;
             }
@@ -300,7 +322,9 @@ internal static class ActionTable
         return new StatusAction((int)status, reason);
     }
 
-    /// <summary>The variable in parentheses, and the conditions behind it (manual 7.3.1, "set-var").</summary>
+    /// <summary>
+    /// Parses the variable name in the action's parentheses, and the conditions after it (manual 7.3.1, "set-var").
+    /// </summary>
     private static VariableName? Variable(ActionReader r, out string[]? conditions)
     {
         string[] parts = r.Inside.Split(',');
@@ -447,11 +471,17 @@ internal static class ActionTable
         string what = r.Ruleset;
         if (section.Proxy is { HasFrontend: true } proxy)
         {
-            section.State.Later.Add(
-                _ => (response ? proxy.Settings.Rules.ResponseCaptures : proxy.Settings.Rules.RequestCaptures)
-                .Count > value ? null
-                    : $"config : Proxy '{proxy.Name}': unable to find capture id '{value}' referenced by {what} "
-                        + "capture rule.");
+            section.State.Later.Add(_ =>
+            {
+                var slots = response ? proxy.Settings.Rules.ResponseCaptures : proxy.Settings.Rules.RequestCaptures;
+                if (slots.Count > value)
+                {
+                    return null;
+                }
+
+                return $"config : Proxy '{proxy.Name}': unable to find capture id '{value}' referenced by {what} "
+                    + "capture rule.";
+            });
         }
 
         return new CaptureAction(expression, value, null, response);

@@ -17,7 +17,7 @@ internal enum RuleKind : byte
     UseServer,
 }
 
-/// <content>Monitoring, captures, and the warning about order.</content>
+/// <content>The monitor and capture keywords, and the warning about misplaced rules.</content>
 internal sealed partial class RuleParser
 {
     private static readonly string[] KindNames =
@@ -94,7 +94,8 @@ internal sealed partial class RuleParser
     }
 
     /// <summary>
-    /// stats admin: who may act on servers from the page. False where the condition is wrong, which is said.
+    /// Parses the condition of <c>stats admin</c>, which decides who may change servers from the statistics page.
+    /// Returns false after reporting an invalid condition.
     /// </summary>
     public bool ParseStatsAdmin()
     {
@@ -146,7 +147,8 @@ internal sealed partial class RuleParser
         }
         else
         {
-            _context.Alert(direction == "cookie" ? "'capture' expects 'cookie' <cookie_name> 'len' <len>."
+            _context.Alert(direction == "cookie"
+                ? "'capture' expects 'cookie' <cookie_name> 'len' <len>."
                 : "'capture' expects 'cookie' or 'request header' or 'response header'.");
         }
     }
@@ -201,7 +203,7 @@ internal sealed partial class RuleParser
         slots.Add(new CaptureSlot(null, (int)length));
     }
 
-    /// <summary>A rule behind one that is run later is suspicious.</summary>
+    /// <summary>Warns if a rule is written after a rule of a kind that runs later.</summary>
     private void WarnOfOrder(RuleKind kind)
     {
         var r = section.Rules;
@@ -215,9 +217,10 @@ internal sealed partial class RuleParser
         {
             if (counts[later] > 0)
             {
+                string name = kind <= RuleKind.Content ? "tcp-request" : KindNames[(int)kind];
+                string article = KindNames[later][0] == 'h' ? "an" : "a";
                 section.Warn(
-                    $"a '{(kind <= RuleKind.Content ? "tcp-request" : KindNames[(int)kind])}' rule placed after "
-                    + $"{(KindNames[later][0] == 'h' ? "an" : "a")} '{KindNames[later]}' rule "
+                    $"a '{name}' rule placed after {article} '{KindNames[later]}' rule "
                     + "will still be processed before.", parsing: true);
                 return;
             }

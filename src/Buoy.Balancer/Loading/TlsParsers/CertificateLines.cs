@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Loading.TlsParsers;
 /// </summary>
 internal static class CertificateLines
 {
-    /// <summary>Those of the line that is being read; throws <see cref="ConfigurationException"/>.</summary>
+    /// <summary>Loads the certificates of the current line. Throws <see cref="ConfigurationException"/>.</summary>
     public static IReadOnlyList<NamedCertificates> Read(LoadingContext context)
     {
         var found = new List<NamedCertificates>();
@@ -34,10 +34,15 @@ internal static class CertificateLines
             }
         }
 
-        // Those that are the default by name come first, with each kind of key that they have.
-        return defaults.Count == 0 ? found
-            : [new NamedCertificates([.. defaults.SelectMany(static d => d.Paths)], defaults.Sum(static d => d.First)),
-                .. found];
+        if (defaults.Count == 0)
+        {
+            return found;
+        }
+
+        // The certificates of default-crt come first, with all their key types.
+        var merged = new NamedCertificates(
+            [.. defaults.SelectMany(static d => d.Paths)], defaults.Sum(static d => d.First));
+        return [merged, .. found];
     }
 
     private static NamedCertificates Find(LoadingContext context, string path)
@@ -50,7 +55,10 @@ internal static class CertificateLines
         return new NamedCertificates(all, first);
     }
 
-    /// <summary>A directory is a list of its files, so that the runtime API can add to it.</summary>
+    /// <summary>
+    /// Loads a file or a directory. A directory is treated as a crt-list of its files, so that the runtime API can add
+    /// to it.
+    /// </summary>
     private static IEnumerable<NamedCertificates> Files(LoadingContext context, string path)
     {
         if (!ReferencedFiles.IsDirectory(path))
@@ -63,7 +71,9 @@ internal static class CertificateLines
         return [directory, .. Find(context, name).Paths.Select(file => directory with { Paths = [file] })];
     }
 
-    /// <summary>What the runtime API calls a list or a directory: its path without a final slash.</summary>
+    /// <summary>
+    /// Returns the name of a crt-list or a directory in the runtime API: its path without a final slash.
+    /// </summary>
     public static string ListName(string path) => path.TrimEnd('/') is { Length: > 0 } name ? name : path;
 
     private static List<NamedCertificates> List(LoadingContext context, string path)
@@ -106,7 +116,8 @@ internal static class CertificateLines
     }
 
     /// <summary>
-    /// A line of a list: <c>FILE [option value …] name !other-name</c>; null = it says nothing.
+    /// Parses a crt-list line: <c>FILE [option value …] name !other-name</c>. Returns null for an empty line or a
+    /// comment.
     /// </summary>
     public static NamedCertificates? Line(LoadingContext context, string line, SourcePlace place)
     {
@@ -125,7 +136,8 @@ internal static class CertificateLines
         }
 
         var options = new List<(string, string)>();
-        int open = Array.IndexOf(words, "["), close = Array.IndexOf(words, "]");
+        int open = Array.IndexOf(words, "[");
+        int close = Array.IndexOf(words, "]");
         if (words.Count(w => w == "[") > 1)
         {
             throw new ConfigurationException($"{head}too many '['");
@@ -138,7 +150,7 @@ internal static class CertificateLines
 
         if (open >= 0 && close < open)
         {
-            // The original takes the rest of the line for options and names alike.
+            // HAProxy would instead read the rest of the line both as options and as names.
             throw new ConfigurationException($"{head}missing ']'");
         }
 
@@ -149,7 +161,9 @@ internal static class CertificateLines
             string o = words[i];
             if (o is "ocsp-update" or "key" or "issuer" or "ocsp" or "sctl" or "acme" or "domains")
             {
-                namesFiles |= load.Take(o, ++i < close ? words[i] : "") && o != "ocsp-update";
+                i++;
+                bool isTaken = load.Take(o, i < close ? words[i] : "");
+                namesFiles |= isTaken && o != "ocsp-update";
                 continue;
             }
 
@@ -168,11 +182,18 @@ internal static class CertificateLines
             options.Add((o, value));
         }
 
-        var found = Find(context, namesFiles && load.Take("crt", words[0])
-            ? load.Load(context, "", context.CertificateBase, null) : path);
-        foreach (string name in load.StatusUpdate is null ? [] : found.Paths)
+        if (namesFiles && load.Take("crt", words[0]))
         {
-            OcspUpdateParser.Note(context, name, load.StatusUpdate);
+            path = load.Load(context, "", context.CertificateBase, null);
+        }
+
+        var found = Find(context, path);
+        if (load.StatusUpdate is not null)
+        {
+            foreach (string name in found.Paths)
+            {
+                OcspUpdateParser.Note(context, name, load.StatusUpdate);
+            }
         }
 
         return found with { Options = options, Filters = words[(Math.Max(0, close) + 1)..], Place = place };

@@ -6,7 +6,7 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Rules.Actions;
 
 /// <summary>
-/// set-src, set-src-port, set-dst, set-dst-port: what the stream calls its client and itself from now on.
+/// set-src, set-src-port, set-dst and set-dst-port: change the stream's source or destination address.
 /// </summary>
 internal sealed unsafe class AddressAction(SampleExpression expression, bool source, bool port) : RuleAction
 {
@@ -27,17 +27,21 @@ internal sealed unsafe class AddressAction(SampleExpression expression, bool sou
         var b = (byte*)&address;
         if (port)
         {
-            _ = *(ushort*)b is AF_INET or AF_INET6 ? 0 : Sockets.Write(System.Net.IPAddress.Any, 0, &address);
-            (b[2], b[3]) = ((byte)(sample.Integer >> 8), (byte)sample.Integer);
+            if (*(ushort*)b is not (AF_INET or AF_INET6))
+            {
+                _ = Sockets.Write(System.Net.IPAddress.Any, 0, &address);
+            }
+
+            b[2] = (byte)(sample.Integer >> 8);
+            b[3] = (byte)sample.Integer;
         }
         else
         {
-            int old = (b[2] << 8) | b[3];
-            bool had = *(ushort*)b is AF_INET or AF_INET6;
+            bool hasPort = *(ushort*)b is AF_INET or AF_INET6;
+            int oldPort = hasPort ? (b[2] << 8) | b[3] : 0;
             fixed (byte* bytes = sample.AddressSpan)
             {
-                _ = Sockets.Write(
-                    sample.Type == SampleType.Ipv4 ? AF_INET : AF_INET6, bytes, had ? old : 0, &address);
+                _ = Sockets.Write(sample.Type == SampleType.Ipv4 ? AF_INET : AF_INET6, bytes, oldPort, &address);
             }
         }
 
@@ -102,8 +106,9 @@ internal sealed class TimeoutAction(Action<StreamRules, int> set, int? fixedTime
         int? time = fixedTime;
         if (expression is not null)
         {
-            time = expression.Evaluate(run.Scope, SampleType.Sint, out var sample)
-                && sample.Integer is > 0 and <= int.MaxValue ? (int)sample.Integer : null;
+            bool isValid = expression.Evaluate(run.Scope, SampleType.Sint, out var sample)
+                && sample.Integer is > 0 and <= int.MaxValue;
+            time = isValid ? (int)sample.Integer : null;
         }
 
         if (time is { } ms)
@@ -115,7 +120,7 @@ internal sealed class TimeoutAction(Action<StreamRules, int> set, int? fixedTime
     }
 }
 
-/// <summary>strict-mode: do rewrites that fail end the request?</summary>
+/// <summary>strict-mode: sets whether a failed rewrite aborts the request.</summary>
 internal sealed class StrictModeAction(bool on) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
@@ -125,21 +130,24 @@ internal sealed class StrictModeAction(bool on) : RuleAction
     }
 }
 
-/// <summary>Actions whose effect is on what we do not have: a nice value of tasks, a TLS handshake.</summary>
+/// <summary>Stands in for actions that have no effect in Buoy: set-nice and wait-for-handshake.</summary>
 internal sealed class NoAction : RuleAction
 {
     public override RuleResult Run(RuleRun run) => RuleResult.Continue;
 }
 
-/// <summary>wait-for-body: until all of it, or so many bytes, or the time is over.</summary>
-/// <param name="time">Null: the client may be silent for its own time-out between any two parts.</param>
+/// <summary>wait-for-body: waits until the body is complete, has enough bytes, or the time is up.</summary>
+/// <param name="time">
+/// The total time in ms. If null, the client timeout applies between any two parts of the body.
+/// </param>
 internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, IPendingAction
 {
     public bool WantsBytes => true;
 
     public override RuleResult Run(RuleRun run)
     {
-        if (Resume(run) is var result && result == RuleResult.Wait && time is { } total)
+        var result = Resume(run);
+        if (result == RuleResult.Wait && time is { } total)
         {
             return run.Wait(this, total);
         }
@@ -183,13 +191,18 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
         run.Stream.ClientTimeout ?? run.Scope.Config?.Proxies[run.Scope.Frontend].Timeouts.Client;
 
     /// <summary>
-    /// Who waits for the body tells the client to send it, also where it is here already; the server is not asked any
-    /// more (RFC 9110, 10.1.1).
+    /// Answers <c>Expect: 100-continue</c> locally, even if the body has already arrived. The header is removed, so the
+    /// server does not see it (RFC 9110, 10.1.1).
     /// </summary>
     private static void ReplyToExpect(RuleRun run, HttpMessage m)
     {
-        if (m.Minor > 0 && m.HasBody && m.Find("expect"u8) is >= 0 and var expect
-            && System.Text.Ascii.EqualsIgnoreCase(m.Lines[expect].ValueBytes, "100-continue"u8))
+        if (m.Minor <= 0 || !m.HasBody)
+        {
+            return;
+        }
+
+        int expect = m.Find("expect"u8);
+        if (expect >= 0 && System.Text.Ascii.EqualsIgnoreCase(m.Lines[expect].ValueBytes, "100-continue"u8))
         {
             m.RemoveAt(expect);
             run.GoOn = true;

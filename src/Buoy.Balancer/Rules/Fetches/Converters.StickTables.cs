@@ -3,8 +3,10 @@ using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Rules.Fetches;
 
-/// <summary>Converters that look their input up in a stick table (manual 7.3.1, in_table and table_…), and do not use
-/// the entry thereby.</summary>
+/// <summary>
+/// Converters that look up their input in a stick table (manual 7.3.1, in_table and table_…). A lookup does not count
+/// as a use of the entry.
+/// </summary>
 internal static class StickConverters
 {
     public static IEnumerable<ConverterEntry> Entries()
@@ -17,8 +19,9 @@ internal static class StickConverters
             }
 
             string name = k.Name.StartsWith("get_", StringComparison.Ordinal) ? k.Name[4..] : k.Name;
+            string signature = k.Indexed ? "integer,table" : "table";
             yield return new ConverterEntry(
-                $"table_{name}", k.Indexed ? "integer,table" : "table", SampleType.Any, SampleType.Sint,
+                $"table_{name}", signature, SampleType.Any, SampleType.Sint,
                 (SampleScope c, SampleArguments a, ref Sample s) =>
                     LookUp(c, a, k, tableAt: k.Indexed ? 1 : 0, otherwise: 0, ref s));
         }
@@ -37,7 +40,7 @@ internal static class StickConverters
         yield return new ConverterEntry("in_table", "table", SampleType.Any, SampleType.Bool, InTable);
     }
 
-    /// <param name="otherwise">What an entry that is not there counts as; null = no sample.</param>
+    /// <param name="otherwise">The value for a missing entry, or null to return no sample.</param>
     private static bool LookUp(
         SampleScope scope, SampleArguments arguments, StickKeyword keyword, int tableAt, long? otherwise,
         ref Sample sample)
@@ -51,7 +54,8 @@ internal static class StickConverters
         int index = keyword.Indexed ? (int)Math.Clamp(arguments.Integer(0, 0), 0, int.MaxValue) : 0;
         var operation = keyword.Operation(index, table);
         bool there = keyword.Query is StickQuery.Increment or StickQuery.Clear
-            ? table.Change(key, scope.Now, ref operation) : table.Peek(key, scope.Now, ref operation);
+            ? table.Change(key, scope.Now, ref operation)
+            : table.Peek(key, scope.Now, ref operation);
         sample.SetInteger(there ? operation.Value : otherwise ?? 0);
         return there ? operation.Found : otherwise is not null;
     }

@@ -8,7 +8,10 @@ namespace Buoy.Balancer.Rules.Fetches;
 /// <summary>Conditions inside of expressions: the fetch <c>acl</c>, the converter <c>when</c>.</summary>
 internal static class ConditionFetches
 {
-    /// <summary>ACLs that this thread is inside of. A later line of one may lead back to it.</summary>
+    /// <summary>
+    /// The ACLs that this thread is evaluating. It prevents recursion, because a later line of an ACL may refer back to
+    /// it.
+    /// </summary>
     [ThreadStatic]
     private static HashSet<Acl>? _open;
 
@@ -32,7 +35,8 @@ internal static class ConditionFetches
     {
         for (int i = 0; arguments[i] is { } one; i++)
         {
-            if ((one.Resolved = context.FindAcl?.Invoke(Bare(one))) is null)
+            one.Resolved = context.FindAcl?.Invoke(Bare(one));
+            if (one.Resolved is null)
             {
                 return $"ACL '{Bare(one)}' not found";
             }
@@ -62,7 +66,8 @@ internal static class ConditionFetches
 
     private static AclResult Evaluate(Acl acl, SampleScope scope)
     {
-        if (!(_open ??= []).Add(acl))
+        _open ??= [];
+        if (!_open.Add(acl))
         {
             return AclResult.False;
         }

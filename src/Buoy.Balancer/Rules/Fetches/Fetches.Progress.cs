@@ -7,7 +7,9 @@ using static Buoy.Balancer.Expressions.Samples.SampleSource;
 
 namespace Buoy.Balancer.Rules.Fetches;
 
-/// <summary>What the variables of log formats tell, as samples for rules and converters (manual of 3.2, 7.3).</summary>
+/// <summary>
+/// Fetches that expose the values of log format variables to rules and converters (manual of 3.2, 7.3).
+/// </summary>
 internal static class ProgressFetches
 {
     public static IEnumerable<FetchEntry> Entries() =>
@@ -39,10 +41,16 @@ internal static class ProgressFetches
         Number("bc_be_queue", ServerAddress, static c => Of(c)?.BackendQueue),
         Number("bc_srv_queue", ServerAddress, static c => Of(c)?.ServerQueue),
         Number("txn.conn_retries", ServerAddress, static c => Of(c)?.Retries),
-        Number("txn.status", Response, static c => Of(c)?.Status is > 0 and var status ? status : null),
+        Number("txn.status", Response, static c => Of(c)?.Status is int status && status > 0 ? status : null),
         Number("server_status", Response, static c =>
-            Of(c) is { Server: SessionLog.Stats or SessionLog.Cache or SessionLog.Exporter } own
-                ? own.Status : c.Request.Present && !c.IsResponse ? null : c.Stream?.ServerStatus),
+        {
+            if (Of(c) is { Server: SessionLog.Stats or SessionLog.Cache or SessionLog.Exporter } own)
+            {
+                return own.Status;
+            }
+
+            return c.Request.Present && !c.IsResponse ? null : c.Stream?.ServerStatus;
+        }),
         Truth("txn.redispatched", static c => Of(c)?.Redispatched),
         Truth("bc_reused", static c => c.Stream is { } stream ? stream.IsConnected && stream.IsReused : null),
         Number("cur_client_timeout", Frontend, static c => c.Frontend < 0 ? null
@@ -73,10 +81,10 @@ internal static class ProgressFetches
         },
     ];
 
-    /// <summary>Null where there is no stream.</summary>
+    /// <summary>Returns the stream's log data so far, or null if the scope has no stream.</summary>
     public static SessionLog? Of(SampleScope scope) => (scope as StreamScope)?.Progress?.Invoke();
 
-    /// <summary>Those of the backend, or of the frontend while the stream has none.</summary>
+    /// <summary>Returns the timeouts of the backend, or of the frontend while the stream has no backend.</summary>
     private static TimeoutsConfig? Timeouts(SampleScope scope) =>
         Timeouts(scope, scope.Backend >= 0 ? scope.Backend : scope.Frontend);
 
