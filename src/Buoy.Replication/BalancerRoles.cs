@@ -6,10 +6,10 @@ public enum BalancerRoles
 {
     None = 0,
 
-    /// <summary>It listens, and is its node's balancer.</summary>
+    /// <summary>The balancer listens, and is the current balancer process of its node.</summary>
     Current = 1,
 
-    /// <summary>New clients come to it.</summary>
+    /// <summary>New clients come to this balancer.</summary>
     Active = 2,
 
     /// <summary>It is the one active balancer that compacts, repairs, and orders certificates.</summary>
@@ -20,7 +20,7 @@ public enum BalancerRoles
     /// <summary>Another node runs a balancer, which has the stick tables.</summary>
     HasTeacher = 16,
 
-    /// <summary>Entries of a node that was apart are still arriving.</summary>
+    /// <summary>Journal entries of a node that was separated from this one are still arriving.</summary>
     CatchingUp = 32,
 
     /// <summary>A daemon or an active balancer may be of version 0.2.0.</summary>

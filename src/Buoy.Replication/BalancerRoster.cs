@@ -1,8 +1,8 @@
 namespace Buoy.Replication;
 
 /// <summary>
-/// The balancers of one resource on all nodes: which are active, which of those coordinates, and where their runtime
-/// state differs from the coordinator's. Pure.
+/// Tracks the balancers of one resource on all nodes: which are active, which of those coordinates, and where their
+/// runtime state differs from the coordinator's. The class does no I/O.
 /// </summary>
 /// <remarks>
 /// The node that has been active longest coordinates. A node that becomes active draws a ticket above all that it
@@ -11,7 +11,9 @@ namespace Buoy.Replication;
 /// </remarks>
 public sealed class BalancerRoster
 {
-    /// <summary>A difference is repaired when it has lasted the first time, and shown after the second.</summary>
+    /// <summary>
+    /// A difference is repaired when it has lasted for RepairMs, and shown when it has lasted for ShowMs.
+    /// </summary>
     public const int RepairMs = 1000, ShowMs = 5000;
 
     private const string TicketEvent = "ticket", DigestsEvent = "digests", AskEvent = "ask";
@@ -46,7 +48,7 @@ public sealed class BalancerRoster
         }
     } = true;
 
-    /// <summary>Null: no node is active.</summary>
+    /// <summary>The id of the coordinating node, or null if no node is active.</summary>
     public uint? Coordinator => Members.Where(static m => m.Value.Ticket > 0)
         .OrderBy(static m => (m.Value.Ticket, m.Key)).Select(static m => (uint?)m.Key).FirstOrDefault();
 
@@ -63,7 +65,7 @@ public sealed class BalancerRoster
         new(FrameKind.Role, Stamp: roles.HasFlag(BalancerRoles.Active) ? 1 : 0,
             Body: BitConverter.GetBytes((int)roles));
 
-    /// <summary>A daemon of 0.2.0 sends only the stamp.</summary>
+    /// <summary>Returns the roles in a frame. A daemon of 0.2.0 sends only the stamp.</summary>
     public static BalancerRoles RolesIn(Frame frame)
     {
         if (frame.Body.Length >= sizeof(int))
@@ -75,7 +77,7 @@ public sealed class BalancerRoster
             ? BalancerRoles.Active | BalancerRoles.Coordinator : BalancerRoles.None);
     }
 
-    /// <param name="isCurrent">Else the process is still starting.</param>
+    /// <param name="isCurrent">False while the balancer's process is still starting.</param>
     public BalancerRoles RolesOf(bool isCurrent)
     {
         return If(isCurrent, BalancerRoles.Current | If(_own.Ticket > 0, BalancerRoles.Active)
@@ -109,7 +111,7 @@ public sealed class BalancerRoster
         });
     }
 
-    /// <summary>The digests of this node's balancer.</summary>
+    /// <summary>Records the digests of this node's balancer and sends them to the other nodes.</summary>
     public void Report(DigestScope scope, ReadOnlyMemory<byte> digests = default)
     {
         _own.Take(scope, digests);
@@ -148,7 +150,10 @@ public sealed class BalancerRoster
         return [.. repairs.Distinct()];
     }
 
-    /// <summary>Parts whose files differ are left to the comparison of files.</summary>
+    /// <summary>
+    /// Returns the parts that differ from the coordinator's. Parts whose configuration files differ are left to the
+    /// comparison of files.
+    /// </summary>
     private IEnumerable<(uint Node, string Part, long? Wanted, long? Found)> Unequal()
     {
         if (Coordinator is not { } first || (_others.GetValueOrDefault(first) ?? _own).Parts is not { } reference)
@@ -223,13 +228,16 @@ public sealed class BalancerRoster
 
     private sealed class Member
     {
-        /// <summary>Each change of the view sends all parts again, mostly unchanged.</summary>
+        /// <summary>
+        /// The serialised digests. They are cached, because each change of the view sends all parts again, mostly
+        /// unchanged.
+        /// </summary>
         private ReadOnlyMemory<byte>? _written;
 
-        /// <summary>0: the node is not active.</summary>
+        /// <summary>The node's place in the order of activation, or 0 if it is not active.</summary>
         public long Ticket { get; set; }
 
-        /// <summary>Null: no balancer reports there.</summary>
+        /// <summary>The digests of the node's balancer, or null if no balancer reports there.</summary>
         public Dictionary<string, PartDigest>? Parts { get; private set; }
 
         public ReadOnlyMemory<byte> Written => _written ??= PartDigest.Write((Parts ?? []).Values);

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Buoy.Replication;
 
-/// <summary>Released values never change.</summary>
+/// <summary>The state of a backend by its health checks. Released values never change.</summary>
 public enum BackendHealth
 {
     /// <summary>A server has just passed a check.</summary>
@@ -14,18 +14,18 @@ public enum BackendHealth
 
     Down = 2,
 
-    /// <summary>So is every other backend, and it was not always so.</summary>
+    /// <summary>This backend and all others are down, but some have been up before.</summary>
     AllDown = 3,
 
-    /// <summary>So is every other backend, since the balancer's start.</summary>
+    /// <summary>This backend and all others have been down since the balancer's start.</summary>
     NoneUp = 4,
 
     /// <summary>Since the balancer's start, its own checks have not yet decided the state of each server.</summary>
     Unchecked = 5,
 }
 
-/// <summary>What a balancer tells its daemon of one backend, in a <see cref="FrameKind.Checks"/>.</summary>
-/// <param name="AgeMs">Since the last check began.</param>
+/// <summary>What a balancer reports to its daemon about one backend, in a <see cref="FrameKind.Checks"/>.</summary>
+/// <param name="AgeMs">The time since the last check began.</param>
 public readonly record struct CheckOutcome(string Backend, BackendHealth Health, long AgeMs)
 {
     public static byte[] Write(IEnumerable<CheckOutcome> all) => Encoding.UTF8.GetBytes(string.Concat(

@@ -3,8 +3,8 @@ using Buoy.Linux;
 namespace Buoy.Replication;
 
 /// <summary>
-/// A socket in the daemon's run folder, to which the daemon connects. That also works from a chroot, and with the next
-/// daemon.
+/// A listening socket in the daemon's run directory, to which the daemon connects. That also works from a chroot, and
+/// with the next daemon.
 /// </summary>
 public sealed class DaemonListener : IDisposable
 {
@@ -14,7 +14,8 @@ public sealed class DaemonListener : IDisposable
 
     public DaemonListener(EventLoop loop, string path, Action<int> accepted)
     {
-        // It gets its name when it is closed to others and listens: the daemon connects at once.
+        // The socket gets its final name only when it listens and is closed to other users, because the daemon connects
+        // at once.
         string first = Path.ChangeExtension(path, ".new");
         File.Delete(first);
         (_loop, _fd) = (loop, ControlSocket.ListenUnix(first, Backlog));
@@ -40,7 +41,7 @@ public sealed class DaemonListener : IDisposable
         });
     }
 
-    /// <summary>Why it does not listen; null: it does.</summary>
+    /// <summary>Why the socket does not listen, or null if it does.</summary>
     public string? Problem { get; }
 
     public void Dispose()

@@ -8,7 +8,7 @@ public enum FrameKind : byte
     /// <summary>An entry of a <see cref="Journal"/>.</summary>
     Entry = 1,
 
-    /// <summary>For those who listen now; nobody keeps it.</summary>
+    /// <summary>An event for the current receivers. It is not stored.</summary>
     Event = 2,
 
     /// <summary>Asks for <see cref="Synced"/> with the same stamp, once everything before it has arrived.</summary>
@@ -16,7 +16,9 @@ public enum FrameKind : byte
 
     Synced = 4,
 
-    /// <summary>A daemon takes part in this view. From a balancer: the key has its source addresses.</summary>
+    /// <summary>
+    /// A daemon takes part in this view. If a balancer sends it, the key holds the balancer's source addresses.
+    /// </summary>
     Hello = 5,
 
     /// <summary>A daemon has sent all its entries.</summary>
@@ -31,10 +33,12 @@ public enum FrameKind : byte
     /// <summary>From a balancer: <see cref="PartDigest"/>s. The stamp is a <see cref="DigestScope"/>.</summary>
     Digests = 9,
 
-    /// <summary>To a balancer: another one differs in the part that the key names. The stamp is its digest.</summary>
+    /// <summary>
+    /// To a balancer: another balancer differs in the part that the key names. The stamp is that balancer's digest.
+    /// </summary>
     Repair = 10,
 
-    /// <summary>From a balancer: it still has what a reload on another node has dropped.</summary>
+    /// <summary>From a balancer: it still has runtime changes that a reload on another node has dropped.</summary>
     Outdated = 11,
 
     /// <summary>From a balancer: <see cref="QuicChange"/>s. The first frame has all its connections.</summary>
@@ -67,34 +71,40 @@ public enum FrameKind : byte
 
 /// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>
 /// <param name="Key">Parts that each end in <see cref="Journal.Separator"/>.</param>
-/// <param name="Stamp">Nanoseconds since 1970 for an entry; no two entries have the same.</param>
+/// <param name="Stamp">For a journal entry, nanoseconds since 1970. No two entries have the same stamp.</param>
 public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, ReadOnlyMemory<byte> Body = default)
 {
     /// <summary>The largest frame, in bytes.</summary>
     public const int MaxLength = 80 << 20;
 
-    /// <summary>Releases up to 0.4.0 take any of these bits for the first.</summary>
+    /// <summary>Releases up to 0.4.0 take any of these bits to mean SecretBit.</summary>
     private const int SecretBit = 1, LocalBit = 2;
 
-    /// <summary>Whose journal: a balancer resource's, or with an empty name the cluster's.</summary>
+    /// <summary>
+    /// The journal that the frame belongs to: the name of a balancer resource, or empty for the cluster's.
+    /// </summary>
     public string Scope { get; init; } = "";
 
     /// <summary>
-    /// An entry replaces only keys that sort before this one; empty: all that begin with its key. A snapshot has its
-    /// <see cref="VersionVector"/> here.
+    /// An entry replaces only keys that sort before this one. If it is empty, the entry replaces all keys that begin
+    /// with its own. A snapshot has its <see cref="VersionVector"/> here.
     /// </summary>
     public string Until { get; init; } = "";
 
-    /// <summary>It holds a private key, and passes only an encrypted ring.</summary>
+    /// <summary>Whether the frame holds a private key, and so is sent only through an encrypted ring.</summary>
     public bool IsSecret { get; init; }
 
-    /// <summary>It reaches the daemon and the next processes of its own node, but no other node.</summary>
+    /// <summary>
+    /// Whether the frame reaches only the daemon and later balancer processes of its own node, and no other node.
+    /// </summary>
     public bool IsLocal { get; init; }
 
-    /// <summary>About what it takes in memory.</summary>
+    /// <summary>The approximate size of the frame in memory, in bytes.</summary>
     public int Size => Body.Length + (2 * Key.Length) + 128;
 
-    /// <summary>What stands before <see cref="Body"/> on the wire. It begins with the length of the rest.</summary>
+    /// <summary>
+    /// Returns the bytes that precede <see cref="Body"/> on the wire. They begin with the length of the rest.
+    /// </summary>
     public byte[] Header()
     {
         using var bytes = new MemoryStream();
@@ -111,7 +121,7 @@ public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, Read
         return bytes.ToArray();
     }
 
-    /// <summary>The frame in the bytes behind its length; null: they are none.</summary>
+    /// <summary>Parses the bytes that follow a frame's length. Returns null if they are malformed.</summary>
     internal static Frame? Read(byte[] bytes)
     {
         using var r = new BinaryReader(new MemoryStream(bytes), Encoding.UTF8);

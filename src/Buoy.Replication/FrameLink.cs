@@ -7,7 +7,7 @@ public sealed class FrameLink : IDisposable
 {
     private const int BufferSize = 32 << 10;
 
-    /// <summary>The other side has stopped reading if this much waits for it.</summary>
+    /// <summary>If this many bytes wait to be sent, the other side is taken to have stopped reading.</summary>
     private const long MaxBacklog = 4L * Journal.MaxBytes;
 
     private readonly EventLoop _loop;
@@ -19,7 +19,7 @@ public sealed class FrameLink : IDisposable
     private bool _writes;
     private int _fd;
 
-    /// <param name="fd">The link closes it.</param>
+    /// <param name="fd">The socket, which the link will close.</param>
     public FrameLink(EventLoop loop, int fd, Action<Frame> came)
     {
         _loop = loop;
@@ -29,7 +29,7 @@ public sealed class FrameLink : IDisposable
         loop.Add(fd, PollEvents.Readable, _ => OnReady());
     }
 
-    /// <summary>The other side has gone.</summary>
+    /// <summary>Called when the link has closed because the other side is gone or has failed.</summary>
     public Action? Ended { get; set; }
 
     public bool IsOpen => _fd >= 0;
@@ -37,7 +37,10 @@ public sealed class FrameLink : IDisposable
     /// <summary>About how many bytes wait to be sent.</summary>
     public long Backlog => _writer.Backlog;
 
-    /// <summary>Sent in the loop's next turn, together with what follows it until then.</summary>
+    /// <summary>
+    /// Queues a frame. It is sent in the event loop's next iteration, together with the frames that follow it until
+    /// then.
+    /// </summary>
     public void Send(Frame frame)
     {
         if (IsOpen && Backlog > MaxBacklog)
@@ -62,7 +65,10 @@ public sealed class FrameLink : IDisposable
         }
     }
 
-    /// <summary>One buffer each way per turn: a large journal must not hold up the loop's other work.</summary>
+    /// <summary>
+    /// Sends and receives at most one buffer per call, because a large journal must not hold up the event loop's other
+    /// work.
+    /// </summary>
     private void OnReady()
     {
         if (_unsent.IsEmpty)

@@ -20,7 +20,7 @@ public sealed class FrameWriter
         _queued += frame.Size;
     }
 
-    /// <summary>Takes the next bytes; how many.</summary>
+    /// <summary>Moves the next bytes of the stream into a buffer, and returns their number.</summary>
     public int Fill(Span<byte> into)
     {
         int filled = 0;
@@ -52,7 +52,10 @@ public sealed class FrameReader
     private byte[]? _frame;
     private int _filled;
 
-    /// <summary>False: the stream is damaged, and nothing more of it can be read.</summary>
+    /// <summary>
+    /// Consumes bytes and calls back for each complete frame. Returns false if the stream is damaged, and nothing more
+    /// of it can be read.
+    /// </summary>
     public bool Take(ReadOnlySpan<byte> bytes, Action<Frame> came)
     {
         while (!bytes.IsEmpty)

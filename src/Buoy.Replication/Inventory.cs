@@ -2,13 +2,13 @@ using System.Net;
 
 namespace Buoy.Replication;
 
-/// <summary>An IP address that a balancer has bound, with its first line.</summary>
+/// <summary>An IP address that a balancer has bound, with the first configuration line that names it.</summary>
 /// <param name="MustBeLocal">A start fails unless the node has this address, or it is a floating IP.</param>
 public readonly record struct BoundAddress(IPAddress Address, string Place, bool MustBeLocal);
 
 /// <summary>A certificate of a balancer's listeners. Its times are seconds since 1970.</summary>
 /// <param name="IsUsed">Clients have got it from this process.</param>
-/// <param name="RenewalError">Why ACME's last order has failed; empty: it has not.</param>
+/// <param name="RenewalError">Why the last ACME order has failed, or empty if it has not.</param>
 public readonly record struct LoadedCertificate(
     string File, long NotBefore, long NotAfter, bool IsUsed, string RenewalError)
 {
@@ -32,10 +32,13 @@ public sealed record Inventory(
     /// <summary>A line of <see cref="PortSettings"/>.</summary>
     public string Ports { get; init; } = "";
 
-    /// <summary>Describes the damaged PEM files that it has started with.</summary>
+    /// <summary>Describes the damaged PEM files with which the balancer has started.</summary>
     public IReadOnlyList<string> Damage { get; init; } = [];
 
-    /// <summary>Its <see cref="TlsOffer"/>s, which only an apply reads. Empty: not reported, as by 0.7.0.</summary>
+    /// <summary>
+    /// The balancer's <see cref="TlsOffer"/>s, which only an apply reads. Empty if they are not reported, as by release
+    /// 0.7.0.
+    /// </summary>
     public byte[] Offers { get; init; } = [];
 
     public static Inventory Read(ReadOnlyMemory<byte> body)
@@ -47,7 +50,7 @@ public sealed record Inventory(
                 new LoadedCertificate(r.ReadString(), r.ReadInt64(), r.ReadInt64(), r.ReadBoolean(), r.ReadString())),
             List(r.ReadString)) { Ports = r.ReadString(), Damage = List(r.ReadString) };
 
-        // Balancers of 0.7.0 end here, and its daemons read no further.
+        // The message of a 0.7.0 balancer ends here, and a 0.7.0 daemon reads no further.
         if (r.BaseStream.Position == body.Length)
         {
             return inventory;

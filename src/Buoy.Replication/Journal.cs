@@ -1,9 +1,9 @@
 namespace Buoy.Replication;
 
 /// <summary>
-/// Changes in the order of their stamps. Keys form a tree, and an entry replaces the older ones at and below its key:
-/// a deleted server takes its weight with it, and a reload, whose key is empty, everything. Replicas that have taken
-/// the same entries are equal, in whatever order those came. Pure.
+/// Changes in the order of their stamps. Keys form a tree, and an entry replaces the older ones at and below its key.
+/// So deleting a server also replaces the entry for its weight, and a reload, whose key is empty, replaces everything.
+/// Replicas that have taken the same entries are equal, in whatever order those came. The class does no I/O.
 /// </summary>
 public sealed class Journal(int origin)
 {
@@ -16,7 +16,10 @@ public sealed class Journal(int origin)
     /// <summary>The key of an empty entry which says that changes were left out.</summary>
     public const string OverflowKey = "overflow\n";
 
-    /// <summary>Begins the keys of empty entries that name an object, and last a digest of it in some files.</summary>
+    /// <summary>
+    /// The first part of the keys of empty entries that record versions. Such a key names an object, and ends with the
+    /// object's digest in one version of the configuration files.
+    /// </summary>
     public const string VersionsPart = "loaded";
 
     private const int OriginBits = 12;
@@ -29,10 +32,13 @@ public sealed class Journal(int origin)
 
     private long _clock, _bytes;
 
-    /// <summary>A snapshot is asked about thousands of entries in a row.</summary>
+    /// <summary>
+    /// The last parsed version vector. It is cached, because one snapshot is compared with thousands of entries in a
+    /// row.
+    /// </summary>
     private (string Text, VersionVector Value) _horizon = ("", new());
 
-    /// <summary>The last bits of this replica's stamps. They keep them apart from those of others.</summary>
+    /// <summary>The low bits of this replica's stamps, which keep them distinct from those of other replicas.</summary>
     public int Origin { get; set => field = OriginOf(value); } = OriginOf(origin);
 
     /// <summary>Oldest first.</summary>
@@ -40,7 +46,9 @@ public sealed class Journal(int origin)
 
     public bool IsFull => _byStamp.Count >= MaxEntries || _bytes >= MaxBytes;
 
-    /// <summary>An object that a command has changed was also changed in the files.</summary>
+    /// <summary>
+    /// Whether an object that a runtime command has changed was also changed in the configuration files.
+    /// </summary>
     public bool HasEditedObject => Below(KeyOf(VersionsPart))
         .DistinctBy(static e => e.Key[..(e.Key.LastIndexOf('@') + 1)])
         .CountBy(static e => e.Key[..(e.Key.LastIndexOf(Separator, e.Key.Length - 2) + 1)])
@@ -61,7 +69,7 @@ public sealed class Journal(int origin)
     /// <summary>The entries at and below a key.</summary>
     public IEnumerable<Frame> Below(string key) => _byKey.GetViewBetween(Probe(key), Probe(key + char.MaxValue));
 
-    /// <summary>False: it is known, or a later entry has replaced it.</summary>
+    /// <summary>Adds an entry. Returns false if it is already known, or a later entry has replaced it.</summary>
     public bool Take(Frame entry)
     {
         _clock = Math.Max(_clock, entry.Stamp);
@@ -76,7 +84,7 @@ public sealed class Journal(int origin)
 
         if (entry.Key.Length == 0 && !(_byStamp.Max?.Stamp > entry.Stamp))
         {
-            // The usual reload: no walk through a large journal.
+            // A reload usually replaces all entries, so clear them without walking through a large journal.
             _byKey.Clear();
             _byStamp.Clear();
             _bytes = 0;
@@ -95,7 +103,9 @@ public sealed class Journal(int origin)
         return true;
     }
 
-    /// <summary>Entries that came before this one, and whose effect it would wrongly undo. Oldest first.</summary>
+    /// <summary>
+    /// Returns the entries that arrived before this one and whose effect it would wrongly undo, oldest first.
+    /// </summary>
     public IReadOnlyList<Frame> Overtaken(Frame entry)
     {
         if (VersionVector.IsSnapshot(entry))

@@ -3,7 +3,7 @@ using System.Text;
 namespace Buoy.Replication;
 
 /// <summary>The body of an entry in a balancer's journal.</summary>
-/// <param name="Typed">Identifies the command as it was typed; 0: nobody typed it.</param>
+/// <param name="Typed">Identifies the command as it was typed, or 0 if nobody typed it.</param>
 public readonly record struct JournalCommand(ulong Typed, bool Appends, string Response, string Payload, string[] Words)
 {
     public static bool IsTyped(ReadOnlySpan<byte> body) =>

@@ -13,8 +13,12 @@ public enum DigestScope
 
 /// <summary>One server, frontend, list or certificate, as a balancer has it.</summary>
 /// <param name="Key">Kind and name, as in the journal.</param>
-/// <param name="Basis">The digest of what the files say of it; 0: they do not have it.</param>
-/// <param name="Value">The digest of what it is now; 0: it does not exist; null: it is being changed.</param>
+/// <param name="Basis">
+/// The digest of the part's definition in the configuration files, or 0 if they do not have it.
+/// </param>
+/// <param name="Value">
+/// The digest of the part's current state, 0 if it does not exist, or null while it is being changed.
+/// </param>
 public readonly record struct PartDigest(string Key, long Basis, long? Value)
 {
     public static byte[] Write(IEnumerable<PartDigest> all) => Encoding.UTF8.GetBytes(

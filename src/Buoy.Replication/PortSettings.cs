@@ -5,7 +5,7 @@ namespace Buoy.Replication;
 /// <summary>What a client finds on a TCP port of a balancer.</summary>
 public readonly record struct PortSettings(int Port, bool IsTls, bool NeedsProxyHeader, bool HasBackend)
 {
-    /// <summary>Begins the line in which the check of a start lists them.</summary>
+    /// <summary>The start of the line in which the configuration check before a start lists the ports.</summary>
     public const string Prefix = "ports:";
 
     private const string Tls = "tls", ProxyHeader = "proxy", Backend = "backend";
@@ -22,7 +22,9 @@ public readonly record struct PortSettings(int Port, bool IsTls, bool NeedsProxy
                parts.Contains(ProxyHeader), parts.Contains(Backend)),
     ];
 
-    /// <summary>Why a client that is used to these terms would fail with those of its port. Null: it would not.
+    /// <summary>
+    /// Returns why a client that expects these settings would fail with the port's next settings, or null if it would
+    /// not.
     /// </summary>
     public string? LossIn(IReadOnlyList<PortSettings> next)
     {

@@ -2,7 +2,9 @@ using System.Net;
 
 namespace Buoy.Replication;
 
-/// <summary>The connections of the cluster's own probes, which are no real clients. It never changes.</summary>
+/// <summary>
+/// Identifies the connections of the cluster's own probes, which are not real clients. The object is immutable.
+/// </summary>
 /// <param name="targets">The floating IP and port of each probe.</param>
 /// <param name="sources">The addresses from which the nodes connect.</param>
 public sealed class ProbeFlows(IEnumerable<IPEndPoint> targets, IEnumerable<IPAddress> sources)

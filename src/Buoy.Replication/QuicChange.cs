@@ -6,10 +6,14 @@ namespace Buoy.Replication;
 /// <summary>All that it takes to send a QUIC client a stateless reset (RFC 9000 section 10.3).</summary>
 public sealed record QuicClient(IPEndPoint Local, IPEndPoint Remote, UInt128 Token)
 {
-    /// <summary>How the sockets end on which balancers report their clients, in the daemon's run folder.</summary>
+    /// <summary>
+    /// The file name suffix of the sockets on which balancers report their QUIC clients, in the daemon's run directory.
+    /// </summary>
     public const string SocketEnd = ".quic";
 
-    /// <summary>It is longer than the shortest packet with the longest connection ID.</summary>
+    /// <summary>
+    /// Builds a stateless reset. It is longer than the shortest packet with the longest connection ID.
+    /// </summary>
     public byte[] Reset()
     {
         byte[] packet = new byte[48];
@@ -19,11 +23,14 @@ public sealed record QuicClient(IPEndPoint Local, IPEndPoint Remote, UInt128 Tok
         return packet;
     }
 
-    /// <summary>Without the token.</summary>
+    /// <summary>Returns the two endpoints, and leaves the token out.</summary>
     public override string ToString() => $"{Remote} to {Local}";
 }
 
-/// <summary>A client has come or gone. On the wire: open 1, token 16, and both ends as IPv6 address and port.</summary>
+/// <summary>
+/// A QUIC client has connected or disconnected. On the wire: the open flag (1 byte), the token (16), and both endpoints
+/// as IPv6 address and port.
+/// </summary>
 public readonly record struct QuicChange(QuicClient Client, bool IsOpen)
 {
     private const int EndBytes = 18, EndsAt = 17, Bytes = EndsAt + (2 * EndBytes);

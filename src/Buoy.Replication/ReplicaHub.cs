@@ -15,7 +15,7 @@ public sealed class ReplicaHub(int salt)
 
     public const int ChunkSize = 32 << 10;
 
-    /// <summary>A chunk's first byte. The sender's stream begins anew with each view.</summary>
+    /// <summary>The values of a chunk's first byte. The sender's stream starts again with each view.</summary>
     private const byte Continues = 0, Begins = 1;
 
     private readonly SortedDictionary<string, Journal> _journals = new(StringComparer.Ordinal);
@@ -26,7 +26,7 @@ public sealed class ReplicaHub(int salt)
     private bool _begins, _hasSentAll;
     private long _lastSync;
 
-    /// <summary>News from another node, or from this one: entries that were taken, and events.</summary>
+    /// <summary>Raised for each new journal entry and each event, from another node or from this one.</summary>
     public event Action<uint, Frame>? Received;
 
     /// <summary><see cref="Peers"/> or <see cref="IsCatchingUp"/> has changed.</summary>
@@ -50,19 +50,19 @@ public sealed class ReplicaHub(int salt)
         }
     }
 
-    /// <summary><see cref="NextChunk"/> has something.</summary>
+    /// <summary>Called when <see cref="NextChunk"/> has data to send.</summary>
     public Action HasOutput { get; set; } = static () => { };
 
     /// <summary>The other members that take part.</summary>
     public IReadOnlySet<uint> Peers => _peers;
 
-    /// <summary>A member that this node was apart from has not yet sent all that it knows.</summary>
+    /// <summary>Whether a member from which this node was separated has not yet sent all its entries.</summary>
     public bool IsCatchingUp => _incomplete.Count > 0;
 
     public Journal this[string scope] =>
         _journals.TryGetValue(scope, out var journal) ? journal : _journals[scope] = new Journal(salt);
 
-    /// <summary>An entry or event of this node.</summary>
+    /// <summary>Publishes a journal entry or an event of this node.</summary>
     public void Publish(Frame frame)
     {
         if (frame.Kind == FrameKind.Event || this[frame.Scope].Take(frame))
@@ -115,7 +115,9 @@ public sealed class ReplicaHub(int salt)
         Changed?.Invoke();
     }
 
-    /// <summary>Fills in the next piece of this node's stream; its length, 0: there is none.</summary>
+    /// <summary>
+    /// Fills in the next chunk of this node's stream. Returns its length, or 0 if there is nothing to send.
+    /// </summary>
     public int NextChunk(Span<byte> into)
     {
         if (_writer.IsEmpty)
@@ -127,7 +129,7 @@ public sealed class ReplicaHub(int salt)
         return 1 + _writer.Fill(into[1..]);
     }
 
-    /// <summary>A piece of another member's stream.</summary>
+    /// <summary>Called with a chunk of another member's stream.</summary>
     public void OnChunk(uint sender, ReadOnlySpan<byte> chunk)
     {
         if (chunk is [Begins, ..])

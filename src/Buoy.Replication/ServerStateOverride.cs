@@ -13,7 +13,7 @@ public sealed record ServerStateOverride(string Name, string State, long Stamp)
 
     public bool IsOut => State != Ready;
 
-    /// <summary>Whether a later command has made it ready, by a balancer's journal.</summary>
+    /// <summary>Returns whether a balancer's journal has a later command that made the server ready.</summary>
     public bool IsReadyIn(Journal journal) => journal[Journal.KeyOf("server", Name, "state")] is { } entry
         && entry.Stamp > Stamp && JournalCommand.IsTyped(entry.Body.Span)
         && JournalCommand.Read(entry.Body).Words is [.., Ready];

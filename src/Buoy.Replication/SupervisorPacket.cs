@@ -18,7 +18,7 @@ public enum SupervisorPacket : byte
     /// <summary>To a balancer: its node is passive.</summary>
     Wait = (byte)'W',
 
-    /// <summary>To a balancer: the floating IPs that drain on its node follow, between blanks.</summary>
+    /// <summary>To a balancer: a space-separated list of the floating IPs that drain on its node follows.</summary>
     Draining = (byte)'D',
 
     /// <summary>To a balancer: a reload is replacing it, or has replaced a later process.</summary>
@@ -39,6 +39,8 @@ public enum SupervisorPacket : byte
     /// <summary>From a balancer that has closed its listening sockets.</summary>
     Stopped = (byte)'X',
 
-    /// <summary>From a balancer that has stopped: its kept HTTP clients can send it no further request.</summary>
+    /// <summary>
+    /// From a balancer that has stopped: the HTTP clients that it drains can send it no further request.
+    /// </summary>
     ClientsLeft = (byte)'K',
 }

@@ -10,7 +10,7 @@ public enum ChainKind : byte
 }
 
 /// <summary>A certificate as the clients of one listener get it. Its times are seconds since 1970.</summary>
-/// <param name="Names">Those that select it and that it is valid for, in lower case.</param>
+/// <param name="Names">The names that select the certificate and for which it is valid, in lower case.</param>
 /// <param name="IsManaged">ACME replaces it, so it may be a placeholder.</param>
 public sealed record OfferedCertificate(
     string File, IReadOnlyList<string> Names, long NotBefore, long NotAfter, string Issuer, ChainKind Chain,
@@ -20,15 +20,18 @@ public sealed record OfferedCertificate(
 /// <param name="Ports">0 stands for a socket without a port.</param>
 public sealed record TlsOffer(IReadOnlyList<int> Ports, IReadOnlyList<OfferedCertificate> Certificates)
 {
-    /// <summary>Names a file for the check of a start to list them in. Its output has no room for thousands.</summary>
+    /// <summary>
+    /// The environment variable that names the file in which the configuration check before a start lists the
+    /// certificates. Thousands of them would not fit into its output.
+    /// </summary>
     public const string Variable = "BUOY_CERTIFICATE_LIST";
 
     private const string Prefix = "certificates:";
 
-    /// <summary>That file as one more line of the check's result.</summary>
+    /// <summary>Encodes the content of that file as one more line of the check's result.</summary>
     public static string LineOf(byte[] listed) => Prefix + Convert.ToBase64String(listed);
 
-    /// <summary>Null: the check has listed none.</summary>
+    /// <summary>Returns the list of certificates in the lines of a check's result, or null if there is none.</summary>
     public static byte[]? ListedIn(IEnumerable<string> lines)
     {
         if (lines.LastOrDefault(static l => l.StartsWith(Prefix, StringComparison.Ordinal)) is { } line
@@ -40,7 +43,7 @@ public sealed record TlsOffer(IReadOnlyList<int> Ports, IReadOnlyList<OfferedCer
         return null;
     }
 
-    /// <summary>Whether a name is among some, itself or by a wildcard for one label.</summary>
+    /// <summary>Returns whether a name is in a set, either itself or through a wildcard for one label.</summary>
     public static bool Covers(IReadOnlySet<string> names, string name) =>
         names.Contains(name) || (name.IndexOf('.') is > 0 and var dot && names.Contains($"*{name[dot..]}"));
 

@@ -15,8 +15,9 @@ public readonly record struct ClientCounts(
 }
 
 /// <summary>
-/// Responses, and clients that failed in a way that scanners do too: in the TLS handshake, at the PROXY header, with an
-/// unreadable request, or for want of a backend. Each has its last client.
+/// Counts the responses, and the clients that failed in a way that scanners do too: in the TLS handshake, at the PROXY
+/// header, with an unreadable request, or because there is no backend. Each count comes with the address of its last
+/// client.
 /// </summary>
 public readonly record struct RejectionCounts(int Served, uint LastServed, int Failed, uint LastFailed);
 
@@ -44,8 +45,8 @@ public sealed record ReachedLimits(
         && WithoutPorts.SequenceEqual(other.WithoutPorts) && Queueing.SequenceEqual(other.Queueing);
 }
 
-/// <summary>What a balancer tells its daemon of its clients, once a second while there is news.</summary>
-/// <param name="Ports">Of its binds, in the first frame only.</param>
+/// <summary>What a balancer reports to its daemon about its clients, once a second while anything changes.</summary>
+/// <param name="Ports">The ports of the balancer's bind lines. Only the first frame has them.</param>
 public sealed record TrafficFrame(
     IReadOnlyList<int> Ports, IReadOnlyList<ClientCounts> Counts, IReadOnlyList<DownBackend> Down)
 {
@@ -62,7 +63,7 @@ public sealed record TrafficFrame(
                 r.ReadInt32(), r.ReadInt32(), r.ReadUInt32())),
             List(() => new DownBackend(r.ReadString(), r.ReadBoolean())));
 
-        // Balancers up to 0.6.0 end here, and daemons up to 0.6.0 read no further.
+        // The frame of a balancer up to 0.6.0 ends here, and daemons up to 0.6.0 read no further.
         if (r.BaseStream.Position != body.Length)
         {
             frame = frame with
@@ -72,7 +73,7 @@ public sealed record TrafficFrame(
             };
         }
 
-        // Likewise with 0.7.0.
+        // The frame of release 0.7.0 ends here.
         if (r.BaseStream.Position != body.Length)
         {
             frame = frame with
@@ -82,7 +83,7 @@ public sealed record TrafficFrame(
             };
         }
 
-        // Likewise with 0.8.0.
+        // The frame of release 0.8.0 ends here.
         if (r.BaseStream.Position == body.Length)
         {
             return frame;

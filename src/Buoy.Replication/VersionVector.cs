@@ -35,10 +35,12 @@ public sealed class VersionVector
         }
     }
 
-    /// <summary>For an entry that has replaced the earlier ones of all origins.</summary>
+    /// <summary>
+    /// Covers all stamps up to this one. Used for an entry that has replaced the earlier ones of all origins.
+    /// </summary>
     public void AddAllUpTo(long stamp) => _floor = Math.Max(_floor, stamp);
 
-    /// <summary>As <see cref="Frame.Until"/> carries it.</summary>
+    /// <summary>Returns the form in which <see cref="Frame.Until"/> carries the vector.</summary>
     public override string ToString() =>
         Prefix + string.Join(' ', _latest.Values.Where(s => s > _floor).Prepend(_floor));
 }

@@ -5,13 +5,13 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Reads a CIB for one run of the scheduler. Nine tenths of a large one are results of operations, and most of what
-/// they say is for people: that is left out, the rest becomes <see cref="HistoryEntry"/> at once, and frequent values
-/// share one string.
+/// Reads a CIB for one run of the scheduler. Nine tenths of a large one are results of operations, and most of their
+/// attributes are only for people. Those are left out, the rest becomes a <see cref="HistoryEntry"/> at once, and
+/// frequent values share one string.
 /// </summary>
 internal static class CibLoader
 {
-    /// <param name="whole">Leave nothing out: the CIB will be written again.</param>
+    /// <param name="whole">Whether to leave nothing out, because the CIB will be written again.</param>
     /// <exception cref="XmlException">The text is not XML.</exception>
     public static XElement Load(TextReader text, bool whole)
     {
@@ -36,7 +36,9 @@ internal static class CibLoader
         private const int SharedLength = 64, RecentCount = 1024;
         private readonly XmlReader _reader;
         private readonly Dictionary<string, XName> _names = new(StringComparer.Ordinal);
-        /// <summary>Values by their hash. Few, so that they stay in the processor's cache.</summary>
+        /// <summary>
+        /// A cache of recent values by their hash. It is small, so that it stays in the processor's cache.
+        /// </summary>
         private readonly string?[] _recent = new string?[RecentCount];
         private readonly char[] _buffer = new char[256];
         private readonly List<XAttribute> _attributes = [];
@@ -86,7 +88,10 @@ internal static class CibLoader
             return root;
         }
 
-        /// <summary>A result that the reader is at; it stands beside its history's element.</summary>
+        /// <summary>
+        /// Reads the <c>lrm_rsc_op</c> that the reader is at, and attaches it to the history's element as a
+        /// <see cref="HistoryEntry"/>.
+        /// </summary>
         private void Operation(XElement history)
         {
             var fields = default(RecordedFields);

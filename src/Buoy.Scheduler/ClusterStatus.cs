@@ -20,13 +20,13 @@ public sealed record ResourceStatus(
     bool Blocked,
     bool Failed, bool FailureIgnored, bool Removed)
 {
-    /// <summary>Class:provider:type of a leaf.</summary>
+    /// <summary>The class:provider:type of a primitive.</summary>
     public string? Agent { get; init; }
 
-    /// <summary>Configured target-role, null where none is.</summary>
+    /// <summary>The configured target-role, or null if none is set.</summary>
     public string? TargetRole { get; init; }
 
-    /// <summary>A start or other operation under way: its name.</summary>
+    /// <summary>The name of a start or other operation that is under way.</summary>
     public string? Pending { get; init; }
     public bool Promotable { get; init; }
     public bool Unique { get; init; }
@@ -53,10 +53,10 @@ public sealed class ClusterStatus
 
     internal Cluster Cluster { get; }
 
-    /// <summary>In list order.</summary>
+    /// <summary>The nodes, in the order of the scheduler's list.</summary>
     public IReadOnlyList<NodeStatus> Nodes => field ??= [.. Cluster.Nodes.Select(NodeOf)];
 
-    /// <summary>Top-level resources in list order, their parts below them.</summary>
+    /// <summary>The top-level resources in the order of the scheduler's list, each with its children.</summary>
     public IReadOnlyList<ResourceStatus> Resources => field ??= [.. Cluster.Resources.Select(ResourceOf)];
     public IReadOnlyList<FailedAction> FailedActions => field ??= [.. Cluster.Failures.Select(FailureOf)];
     public bool HasQuorum => Cluster.HasQuorum;
@@ -64,7 +64,10 @@ public sealed class ClusterStatus
     public bool MaintenanceMode => Cluster.Options.MaintenanceMode;
     public bool FencingEnabled => Cluster.Options.FencingEnabled;
     public bool StopAllResources => Cluster.Options.StopAll;
-    /// <summary>Leafs, those disabled, and those blocked by failures.</summary>
+    /// <summary>
+    /// The number of resource instances. The next two count those that are disabled, and those that are blocked by
+    /// failures.
+    /// </summary>
     public int InstanceCount => Cluster.InstanceCount;
     public int DisabledCount => Cluster.DisabledCount;
     public int BlockedCount => Cluster.BlockedCount;
@@ -74,7 +77,7 @@ public sealed class ClusterStatus
 
     internal static ClusterStatus Of(Cluster cluster) => new(cluster);
 
-    /// <summary>Ids of all leafs, instances of clones with their numbers.</summary>
+    /// <summary>The ids of all primitives. Instances of clones have their numbers.</summary>
     public IEnumerable<string> InstanceIds => Cluster.Resources.SelectMany(r => r.Leafs())
         .Where(l => !l.Removed).Select(l => l.Id);
 
@@ -82,7 +85,9 @@ public sealed class ClusterStatus
     public IEnumerable<(string Id, string Node)> Running => Cluster.AllLeafs()
         .SelectMany(l => l.ActiveOn.Where(n => n.Online), (l, n) => (l.XmlId, n.Name));
 
-    /// <summary>The id with its number of the instance that is active on a node; the id itself where none is.</summary>
+    /// <summary>
+    /// Returns the numbered id of the clone instance that is active on a node, or the id itself if none is.
+    /// </summary>
     public string InstanceName(string id, string node) => Cluster.Resources.SelectMany(r => r.Leafs())
         .FirstOrDefault(l => l.DisplayId == id && l.ActiveOn.Any(n => n.Name == node))?.Id ?? id;
 

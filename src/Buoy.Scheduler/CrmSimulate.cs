@@ -29,7 +29,7 @@ public static class CrmSimulate
 
     /// <summary>Runs the command; all input and output goes through the caller.</summary>
     /// <param name="args">Arguments after the command's name.</param>
-    /// <param name="now">The time of runs that set none.</param>
+    /// <param name="now">The time to use unless <c>--set-datetime</c> is given.</param>
     /// <param name="open">Opens a file, standard input for "-", the live CIB for "" (<c>-L</c>).</param>
     /// <param name="writeFile">Takes a file's name and text (<c>-G</c>, <c>-D</c>, <c>-I</c>, <c>-O</c>).</param>
     /// <param name="write">Takes what is printed.</param>
@@ -202,7 +202,8 @@ public static class CrmSimulate
     }
 
     /// <summary>
-    /// Options as the original takes them: letters may be joined, values may follow at once, behind '=' or as a word.
+    /// Parses the options as Pacemaker's crm_simulate does: letters may be joined, and a value may follow directly,
+    /// after '=', or as the next argument.
     /// </summary>
     private static Options? Parse(IReadOnlyList<string> args, out string error)
     {

@@ -3,17 +3,19 @@ using System.Xml.Linq;
 namespace Buoy.Scheduler;
 
 /// <summary>A fence device as it is configured (a resource of the class stonith).</summary>
-/// <param name="Id">Its resource.</param>
+/// <param name="Id">The id of the device's resource.</param>
 /// <param name="Agent">The agent's type, <c>fence_…</c>.</param>
 /// <param name="Priority">Higher ones are tried first.</param>
-/// <param name="Nodes">Where it may be used: nodes that its location allows; with its parameters there.</param>
+/// <param name="Nodes">
+/// The nodes on which location constraints allow the device to be used, each with the device's parameters there.
+/// </param>
 /// <param name="RunningOn">Where its monitor runs.</param>
 public sealed record FenceDevice(
     string Id, string Agent, int Priority, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> Nodes,
     IReadOnlyList<string> RunningOn)
 {
     /// <summary>
-    /// It must let a node in before that may run anything (meta attribute <c>provides=unfencing</c>).
+    /// Whether the device must unfence a node before that may run anything (meta attribute <c>provides=unfencing</c>).
     /// </summary>
     public bool Unfences { get; init; }
 }
@@ -22,7 +24,7 @@ public sealed record FenceDevice(
 public sealed record FenceLevel(int Index, IReadOnlyList<string> Devices);
 
 /// <summary>
-/// What the configuration says of fencing, by the same reading of rules, templates and locations as all else.
+/// Reads the fencing configuration, with the same evaluation of rules, templates and locations that the scheduler uses.
 /// </summary>
 public static class FenceDevices
 {
@@ -50,8 +52,9 @@ public static class FenceDevices
     }
 
     /// <summary>
-    /// The levels for a node, lowest first; none: every device that can fence it is tried. Levels that name the node go
-    /// before those whose pattern or attribute fits (Pacemaker Explained, "Fencing Topologies").
+    /// Returns the fencing levels for a node, lowest first. If there are none, every device that can fence it is tried.
+    /// Levels that name the node take precedence over those whose pattern or attribute matches (Pacemaker Explained,
+    /// "Fencing Topologies").
     /// </summary>
     public static IReadOnlyList<FenceLevel> Levels(
         XElement cib, DateTimeOffset now, PatternMatcher patterns, string node)

@@ -32,7 +32,7 @@ public static class OperationDigest
     /// </summary>
     public const string Outdated = "outdated";
 
-    /// <summary>How the timeout of a recurring operation stands among the parameters.</summary>
+    /// <summary>The name under which the timeout of a recurring operation appears among the parameters.</summary>
     private const string Timeout = "CRM_meta_timeout";
 
     private static readonly HashSet<string> Filtered = new(StringComparer.Ordinal)
@@ -46,8 +46,8 @@ public static class OperationDigest
     /// <param name="intervalMs">0 for an operation that runs once; recurring ones include their timeout.</param>
     /// <param name="timeoutMs">The operation's timeout.</param>
     /// <param name="forceRestart">
-    /// Attribute <c>op-force-restart</c>: names, between blanks, of the parameters that cannot be reloaded; null = the
-    /// agent does not reload.
+    /// Attribute <c>op-force-restart</c>: the space-separated names of the parameters that cannot be reloaded. Null if
+    /// the agent does not support reloading.
     /// </param>
     /// <param name="secret">
     /// Attribute <c>op-secure-params</c>: names of parameters that copies of the CIB may hide.

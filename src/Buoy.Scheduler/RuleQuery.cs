@@ -2,7 +2,7 @@ using System.Xml.Linq;
 
 namespace Buoy.Scheduler;
 
-/// <summary>Rules outside a decision, for tools that tell what they mean.</summary>
+/// <summary>Evaluates rules outside a scheduler run, for tools that show whether they apply.</summary>
 public static class RuleQuery
 {
     /// <summary>Whether a rule holds at the time of a status, for a node's attributes where one is given.</summary>

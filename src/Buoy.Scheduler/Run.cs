@@ -35,7 +35,7 @@ internal sealed class Run
             now = date;
         }
 
-        // 1. options, nodes, resources, tags, status
+        // Step 1: options, nodes, resources, tags and status.
         bool quorum = o.HasQuorum ?? CibBoolean.Parse((string?)cib.Attribute("have-quorum")) ?? false;
         bool panic = CibBoolean.Parse((string?)cib.Attribute("no-quorum-panic")) ?? false;
         ClusterOptions options = ClusterOptions.Read(reader, now, quorum, panic);
@@ -65,8 +65,8 @@ internal sealed class Run
     }
 
     /// <summary>
-    /// Returns the run that has the decisions: another one where this one's plan waits for itself, or restarts
-    /// something for nothing.
+    /// Plans the transition and returns the run that holds it. That is a new run if this one's plan has an ordering
+    /// cycle or a needless restart.
     /// </summary>
     public Run Decide(PatternMatcher patterns)
     {
@@ -90,7 +90,7 @@ internal sealed class Run
     {
         Cluster cluster = Cluster;
 
-        // 2. health, then constraints in file order
+        // Step 2: node health, then the constraints in file order.
         var locations = new Locations(cluster, _reader, patterns);
         locations.ApplyHealth();
         var colocations = new ColocationReader(cluster, _reader, _orders);
@@ -112,7 +112,7 @@ internal sealed class Run
             }
         }
 
-        // 3. shutdown locks, locations, stickiness, fail-count bans, exclusive discovery
+        // Step 3: shutdown locks, locations, stickiness, fail-count bans and exclusive discovery.
         if (cluster.Options.ShutdownLock)
         {
             new ShutdownLocks(cluster, _actions).Apply();
@@ -121,22 +121,22 @@ internal sealed class Run
         locations.ApplyConstraints();
         locations.ApplyState();
 
-        // 4. internal constraints
+        // Step 4: internal constraints.
         GroupColocations(colocations);
         ContainerPlacement.Apply(cluster, colocations);
         new InternalOrders(cluster, _actions, _orders, _fencing).AddAll();
 
-        // 5. history against configuration
+        // Step 5: compare the operation history with the configuration.
         var digests = new Digests(cluster, _actions, _orders, _fencing);
         digests.Check();
 
-        // 6. nodes and roles
+        // Step 6: assign nodes and roles.
         new Assigner(cluster, locations).AssignAll();
 
-        // What depends on a container's host could not be compared before.
+        // Parameters that depend on a container's host could not be compared before the assignment.
         digests.CheckLate();
 
-        // 7. probes: instances are put in numeric order for them, and only for them
+        // Step 7: probes. Clone instances are put in numeric order for the probes, and only if there are probes.
         if (cluster.Options.StartupProbes)
         {
             foreach (Resource clone in cluster.Resources.Where(r => r.Kind == ResourceKind.Clone && IsProbed(r)))
@@ -148,23 +148,23 @@ internal sealed class Run
         var unfencing = new Unfencing(cluster, _fencing, _orders);
         new Probes(cluster, _actions, _orders, unfencing, _fencing).Create();
 
-        // 8. fail counts of removed resources
+        // Step 8: clear the fail counts of removed resources.
         ClearRemoved();
 
-        // 9. actions
+        // Step 9: create the actions.
         new CollectionActions(cluster, _actions, _orders, unfencing).CreateAll();
 
-        // 10. what happens on remote nodes needs their connections
+        // Step 10: order the actions on remote nodes against those of their connections.
         new RemoteOrders(cluster, _fencing, _orders).AddAll();
 
-        // 11. fencing and shutdown
+        // Step 11: fencing and shutdown.
         _fencing.PlanForNodes(_orders);
 
-        // 12. orderings
+        // Step 12: apply the orderings.
         new OrderBinder(cluster, _actions, _orders).BindAll();
         new OrderingUpdate(cluster, _orders).Run();
 
-        // 13. graph
+        // Step 13: build the graph.
         _synapses = new GraphBuilder(cluster, new Notifications(cluster, _actions, _orders)).Build();
     }
 

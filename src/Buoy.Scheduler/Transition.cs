@@ -3,19 +3,20 @@ namespace Buoy.Scheduler;
 /// <summary>How an action is carried out (scheduler.md, "Graph formats").</summary>
 public enum ActionKind
 {
-    /// <summary>Nothing to do: confirmed as soon as its inputs are.</summary>
+    /// <summary>Nothing is executed. The action is confirmed as soon as its inputs are.</summary>
     Pseudo,
 
-    /// <summary>By the cluster itself: stonith, do_shutdown, clear_failcount, lrm_delete.</summary>
+    /// <summary>The cluster itself carries it out: stonith, do_shutdown, clear_failcount, lrm_delete.</summary>
     Cluster,
 
-    /// <summary>By the executor of <see cref="GraphAction.Node"/>, with a resource agent.</summary>
+    /// <summary>The executor of <see cref="GraphAction.Node"/> carries it out with a resource agent.</summary>
     Resource,
 }
 
 /// <summary>The resource an action works on.</summary>
 /// <param name="Id">
-/// Id of the primitive as used in operation keys and history (an anonymous clone's instance has none of its number).
+/// The id of the primitive as used in operation keys and the history. An anonymous clone's instance has no number in
+/// it.
 /// </param>
 /// <param name="LongId">Id with the instance number, where it differs.</param>
 /// <param name="Class">ocf, systemd, lsb, service, stonith.</param>
@@ -26,7 +27,7 @@ public sealed record GraphResource(string Id, string? LongId, string Class, stri
 /// <summary>One action of a transition.</summary>
 public sealed record GraphAction
 {
-    /// <summary>Number within the transition; inputs name it.</summary>
+    /// <summary>The action's number within the transition. A synapse's inputs refer to it.</summary>
     public required int Id { get; init; }
     public required ActionKind Kind { get; init; }
 
@@ -56,7 +57,7 @@ public sealed record GraphAction
     /// <summary>How people see the resource's name; null for actions of no resource.</summary>
     public string? DisplayName { get; init; }
 
-    /// <summary>Interval in ms; 0 = once.</summary>
+    /// <summary>The interval in ms, or 0 for an operation that runs once.</summary>
     public long IntervalMs { get; init; }
 
     /// <summary>Name of the node where it runs; null for most pseudo actions.</summary>
@@ -67,10 +68,9 @@ public sealed record GraphAction
     public string? Router { get; init; }
     public GraphResource? Resource { get; init; }
 
-    /// <summary>Return code that counts as success (CRM_meta_op_target_rc), 0 if not said.</summary>
+    /// <summary>The return code that counts as success (CRM_meta_op_target_rc). The default is 0.</summary>
     public int TargetRc { get; init; }
 
-    /// <summary>Milliseconds the agent has.</summary>
     public int TimeoutMs { get; init; } = 20000;
 
     /// <summary>Resource parameters and CRM_meta_*, as in the graph's <c>attributes</c> element.</summary>
@@ -80,7 +80,9 @@ public sealed record GraphAction
         init => _attributes = value;
     }
 
-    /// <summary>Where the attributes come from when somebody asks for them: of most actions nobody does.</summary>
+    /// <summary>
+    /// The source from which <see cref="Attributes"/> is computed on demand. For most actions it is never needed.
+    /// </summary>
     internal PlannedAction? Planned { get; init; }
 
     private static readonly Dictionary<string, string> _none = [];
@@ -89,10 +91,13 @@ public sealed record GraphAction
     /// <summary>Ids of the nodes that are down after it (fencing, shutdown).</summary>
     public IReadOnlyList<string> Downed { get; init; } = [];
 
-    /// <summary>Ids of the remote nodes that it tells of their maintenance, and whether that begins.</summary>
+    /// <summary>
+    /// The ids of the remote nodes that this action notifies of their maintenance, each with whether that begins or
+    /// ends.
+    /// </summary>
     public IReadOnlyList<(string Node, bool Begins)> Maintenance { get; init; } = [];
 
-    /// <summary>Why it is planned, for people; null where nothing is to be said.</summary>
+    /// <summary>Why the action is planned, for people, or null if there is no reason to show.</summary>
     public string? Reason { get; init; }
 }
 
@@ -117,7 +122,7 @@ public sealed record Transition
     /// <summary>Earliest time at which a rule, an expiry or a limit changes the decision.</summary>
     public DateTimeOffset? RecheckBy { get; init; }
 
-    /// <summary>Actions at most in flight at once; 0 = no limit.</summary>
+    /// <summary>The maximum number of actions in flight at once, or 0 for no limit.</summary>
     public int BatchLimit { get; init; }
 
     /// <summary>Cluster option <c>cluster-delay</c>, as configured.</summary>
@@ -129,6 +134,6 @@ public sealed record Transition
     /// <summary>A failed start sets the fail count to INFINITY.</summary>
     public bool StartFailureIsFatal { get; init; } = true;
 
-    /// <summary>Migrations at most in flight at once; -1 = no limit.</summary>
+    /// <summary>The maximum number of migrations in flight at once, or -1 for no limit.</summary>
     public int MigrationLimit { get; init; } = -1;
 }

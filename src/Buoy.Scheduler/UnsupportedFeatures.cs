@@ -4,8 +4,8 @@ using Buoy.Cib;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// What a configuration asks for that a living cluster cannot do yet: the scheduler decides it (<c>crm_simulate</c>
-/// shows how), but nothing executes or records it.
+/// Finds the features of a configuration that a live cluster does not support yet. The scheduler plans for them
+/// (<c>crm_simulate</c> shows how), but nothing executes or records them.
 /// </summary>
 public static class UnsupportedFeatures
 {

@@ -1,30 +1,33 @@
 namespace Buoy.Network.Floating;
 
-/// <summary>What the log reports of a floating IP, beside the guard's notices. Scripts match the names.</summary>
+/// <summary>Log events about a floating IP, in addition to the guard's notices. Scripts match these names.</summary>
 public enum AddressNotice
 {
     /// <summary>This node has the floating IP from now on.</summary>
     Active,
 
-    /// <summary>It took over before the cluster decided.</summary>
+    /// <summary>This node took the address over before the cluster decided.</summary>
     EarlyTakeover,
 
-    /// <summary>The cluster has started it here after an early takeover.</summary>
+    /// <summary>The cluster has started the resource here after an early takeover.</summary>
     TakeoverConfirmed,
 
-    /// <summary>The early takeover was needless.</summary>
+    /// <summary>The early takeover was needless, and this node has given the address back.</summary>
     GivenBack,
 
     /// <summary>Another node has taken over.</summary>
     Displaced,
 
-    /// <summary>It was served without being started, and nobody took it.</summary>
+    /// <summary>
+    /// This node served the address without the resource being started here, and has stopped because no other node took
+    /// it.
+    /// </summary>
     GivenUp,
 
     /// <summary>The active node does not respond to the request of a planned move.</summary>
     NoResponse,
 
-    /// <summary>A draining node has lost its successor.</summary>
+    /// <summary>A draining node has lost its successor, and takes the address back.</summary>
     TakenBack,
 
     DrainEnded,
@@ -37,13 +40,16 @@ public enum AddressNotice
 
     ClientsReset,
 
-    /// <summary>There are more connections than the other nodes are told of.</summary>
+    /// <summary>There are more connections than this node reports to the other nodes.</summary>
     TooManyClients,
 
-    /// <summary>All nodes are active, and one is lost: the others lower their metric.</summary>
+    /// <summary>All nodes are active and one is lost, so the others lower the metric of their routes.</summary>
     Outbid,
 
-    /// <summary>It was taken while this node heard nobody. Now the node is heard.</summary>
+    /// <summary>
+    /// This node took the address while it received nothing from any host. Other hosts respond again and no other node
+    /// has the address, so the node raises its epoch.
+    /// </summary>
     EpochEarned,
 
     /// <summary>A system call has failed.</summary>
@@ -56,7 +62,7 @@ public enum AddressNotice
 /// <summary>Names of notices in the log and in counters.</summary>
 public static class NoticeNames
 {
-    /// <summary>late-activation and so on.</summary>
+    /// <summary>Returns the name in lower case with hyphens, such as <c>late-activation</c>.</summary>
     public static string Of<T>(T notice)
         where T : struct, Enum => string.Concat(notice.ToString()
         .Select(static (c, i) => (char.IsUpper(c) && i > 0 ? "-" : "") + char.ToLowerInvariant(c)));

@@ -9,56 +9,67 @@ public interface IAddressCluster
     /// <summary>Sends to all members, in the ring's order.</summary>
     void SendOrdered(byte[] message);
 
-    /// <summary>Whether the one node that had the resource has stopped it just now.</summary>
+    /// <summary>Returns whether the only node that ran the resource has just stopped it.</summary>
     bool WasReleased(string resource);
 
-    /// <summary>A step of a failover that only this node can see. False: none is being recorded.</summary>
+    /// <summary>
+    /// Records a step of a failover that only this node can see. Returns false if no failover is being recorded.
+    /// </summary>
     bool NoteStep(string what);
 
-    /// <summary>This node answers for a resource's address, for which nobody did from one time to the other.</summary>
+    /// <summary>
+    /// Records an outage that this node has ended: no node answered ARP for the resource's address between the two
+    /// times.
+    /// </summary>
     void NoteOutage(string resource, long began, long ended);
 
-    /// <summary>This node has given an address back, because the node from which it took over is alive.</summary>
+    /// <summary>
+    /// Called when this node has given an address back, because the node from which it took over is alive.
+    /// </summary>
     void OnGivenBack(string resource);
 
-    /// <summary>An interface of this node has another MAC address, and the members have to know it.</summary>
+    /// <summary>
+    /// Sends this node's MAC addresses to the members. Called when the MAC address of an interface has changed.
+    /// </summary>
     void SendMacs();
 }
 
-/// <summary>What a witness or a majority allows this node.</summary>
+/// <summary>The permission to own addresses that this node has from a witness or a majority.</summary>
 public interface IAddressQuorum
 {
-    /// <summary>Until when this node may answer for addresses.</summary>
+    /// <summary>The time until which this node may answer ARP for floating IPs.</summary>
     long LeaseUntil { get; }
 
-    /// <summary>A lost node's lease may last until then.</summary>
+    /// <summary>The time until which a lost node's lease may last, and so the earliest time for a takeover.</summary>
     long TakeFrom { get; }
 
     /// <summary>Whether another member runs the resource.</summary>
     bool RunsElsewhere(string resource);
 }
 
-/// <summary>The datagrams that pass the ring by.</summary>
+/// <summary>Carries the datagrams that nodes exchange directly, outside the ring.</summary>
 public interface IHeartbeatLink
 {
     void Send(ReadOnlySpan<byte> datagram);
 
-    /// <summary>Hands over the datagrams that have arrived.</summary>
+    /// <summary>Delivers the datagrams that have arrived.</summary>
     void Read()
     {
     }
 
-    /// <summary>Hands over the reports of new clients that have arrived, and wait to be read.</summary>
+    /// <summary>Delivers the reports of new clients that have arrived and are waiting to be read.</summary>
     void ReadNewClients()
     {
     }
 
-    /// <summary>False: datagrams wait for <see cref="Read"/>, and do not wake the daemon.</summary>
+    /// <summary>Sets whether arriving datagrams wake the daemon. If not, they wait for <see cref="Read"/>.</summary>
     void Listen(bool isAwaited)
     {
     }
 
-    /// <summary>Asks the daemon at a MAC address whether it holds an address. No response: no call.</summary>
+    /// <summary>
+    /// Asks the daemon at a MAC address whether it owns an address. The callback is not called if there is no response.
+    /// </summary>
     void Ask(MacAddress mac, IPAddress address, Action<bool> answered);
 
     /// <summary>The addresses at which the node with this MAC address is reached, the best first.</summary>
@@ -68,10 +79,10 @@ public interface IHeartbeatLink
 /// <summary>The built-in balancers behind the floating IPs.</summary>
 public interface IAddressBalancers
 {
-    /// <summary>What is wrong with one that serves; null: nothing.</summary>
+    /// <summary>What is wrong with a balancer that is serving, or null if nothing is.</summary>
     string? Fault => null;
 
-    /// <summary>Why a resource does not listen on this node; null: it does.</summary>
+    /// <summary>Returns why a resource does not listen on this node, or null if it does.</summary>
     string? Obstacle(string resource);
 
     /// <summary>The descriptors of a resource's listening sockets.</summary>
@@ -81,9 +92,9 @@ public interface IAddressBalancers
 /// <summary>The executor of this node's resource operations.</summary>
 public interface IAddressOperations
 {
-    /// <summary>Something is being started.</summary>
+    /// <summary>Whether a resource is being started.</summary>
     bool IsBusy { get; }
 
-    /// <summary>A node that refused a start may be in the view now.</summary>
+    /// <summary>Called when the membership has changed. A node that refused a start may have joined the view.</summary>
     void OnMembersChanged();
 }

@@ -17,29 +17,31 @@ public sealed class AddressPeer(uint node, PeerContact contact)
 
     public AddressDetails Details { get; private set; } = AddressDetails.None;
 
-    /// <summary>When its drain ends at the latest.</summary>
+    /// <summary>The time at which the peer's drain ends at the latest.</summary>
     public long DrainsUntil { get; private set; } = long.MaxValue;
 
     /// <summary>
-    /// An earlier release that drained takes the address back. Clients send its old connections here until they have
-    /// learned that.
+    /// The time until which packets are forwarded to a draining peer that runs an earlier release and takes the address
+    /// back. Clients send the packets of its old connections here until they have learned of the move.
     /// </summary>
     public long ForwardUntil { get; set; } = long.MinValue;
 
     public bool IsInView { get; set; }
 
-    /// <summary>It fails a check for the address or its balancer. Kept only while all nodes are active.</summary>
+    /// <summary>
+    /// Whether the peer fails a check for the address or its balancer. Maintained only while all nodes are active.
+    /// </summary>
     public bool IsImpaired { get; set; }
 
-    /// <summary>Its status is translated from the messages of an earlier release.</summary>
+    /// <summary>Whether the peer's status is translated from the messages of an earlier release.</summary>
     public bool IsLegacy { get; private set; }
 
-    /// <summary>Its connections that have sockets. Their clients are reset when it is lost.</summary>
+    /// <summary>The peer's connections that have sockets. Their clients are reset when the peer is lost.</summary>
     public HashSet<FlowKey> Clients { get; } = [];
 
     public NewClients NewClients { get; } = new();
 
-    /// <summary>Probes through its forwarding rule that have not come back, in a row.</summary>
+    /// <summary>The number of consecutive probes through the peer's forwarding rule that have not come back.</summary>
     public int Misses { get; set; }
 
     internal void CountClients()
@@ -48,13 +50,15 @@ public sealed class AddressPeer(uint node, PeerContact contact)
         _counted = Clients.Count;
     }
 
-    /// <summary>Its heartbeats arrive.</summary>
+    /// <summary>Returns whether a heartbeat of the peer has arrived within <see cref="TakeMs"/>.</summary>
     public bool HasHeartbeat(long now) => now - contact.ReceivedAt < TakeMs;
 
-    /// <summary>Its status counts.</summary>
+    /// <summary>
+    /// Returns whether the peer's status is to be trusted: the peer is in the view, or its heartbeats arrive.
+    /// </summary>
     public bool IsInContact(long now) => IsInView || HasHeartbeat(now);
 
-    /// <summary>It hears this node too.</summary>
+    /// <summary>Returns whether contact works both ways, so that the peer also receives from this node.</summary>
     public bool IsInTouch(long now)
     {
         if (HasHeartbeat(now))
@@ -65,10 +69,12 @@ public sealed class AddressPeer(uint node, PeerContact contact)
         return IsInView;
     }
 
-    /// <summary>Heartbeats were exchanged, and have stopped.</summary>
+    /// <summary>Returns whether heartbeats were exchanged with the peer and have stopped.</summary>
     public bool IsSuspect(long now) => contact.HadContact && now - contact.ContactAt >= SuspectMs;
 
-    /// <summary>A status by any path. True: it is news.</summary>
+    /// <summary>
+    /// Takes a status that came in a heartbeat or through the ring. Returns true if it changes what is known.
+    /// </summary>
     public bool Receive(ulong number, AddressStatus status)
     {
         if (number <= _number)
@@ -104,7 +110,9 @@ public sealed class AddressPeer(uint node, PeerContact contact)
         DrainsUntil = details.LeftMs > 0 ? now + details.LeftMs : long.MaxValue;
     }
 
-    /// <param name="isRepeated">Heartbeats repeat its status, which is then current whatever the ring says.</param>
+    /// <param name="isRepeated">
+    /// Whether heartbeats repeat the peer's status, which then stays current whatever the ring reports.
+    /// </param>
     internal void OnView(bool isMember, bool hasLeftInOrder, bool isRepeated, long now)
     {
         if (IsInView != isMember && !(isRepeated && HasHeartbeat(now) && !hasLeftInOrder))
@@ -112,12 +120,15 @@ public sealed class AddressPeer(uint node, PeerContact contact)
             Forget(drains: !IsInView || !IsLegacy || hasLeftInOrder);
         }
 
-        // One that was given up may be reachable again. It needs its clients' resets to end its drain.
+        // A peer that was given up may be reachable again. It needs its clients' resets to end its drain.
         IsInView = isMember;
         Misses = Math.Min(Misses, ForwardPlan.MaxMisses);
     }
 
-    /// <summary>Its daemon has left the view, or is another one. Its kernel may drain on.</summary>
+    /// <summary>
+    /// Forgets the peer's status, because its daemon has left the view or has restarted. Its kernel may still be
+    /// draining.
+    /// </summary>
     public void Forget(bool drains)
     {
         _number = 0;

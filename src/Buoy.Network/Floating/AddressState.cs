@@ -3,25 +3,34 @@ namespace Buoy.Network.Floating;
 /// <summary>The state of an <see cref="AddressMachine"/>. Other nodes see only its <see cref="AddressRole"/>.</summary>
 public enum AddressState
 {
-    /// <summary>Nothing is served here. If it is started, it waits for its services or for the right to take it.
+    /// <summary>
+    /// Nothing is served here. If the resource is started, the node waits for its services or for permission to take
+    /// the address.
     /// </summary>
     Passive,
 
-    /// <summary>As passive, but earlier connections are served. They also are during a request or a take.</summary>
+    /// <summary>
+    /// Like <see cref="Passive"/>, but existing connections are still served. They are also served in the states
+    /// <see cref="Requesting"/> and <see cref="Taking"/>.
+    /// </summary>
     Draining,
 
-    /// <summary>It is started and ready, and asks the active node to release the address.</summary>
+    /// <summary>
+    /// The resource is started and ready here, and this node asks the active node to release the address.
+    /// </summary>
     Requesting,
 
     /// <summary>The guard probes for the address, or activates it.</summary>
     Taking,
 
-    /// <summary>It serves, and the cluster has started it here.</summary>
+    /// <summary>This node serves the address, and the cluster has started the resource here.</summary>
     Active,
 
-    /// <summary>It serves after an early takeover, and the cluster has not decided yet.</summary>
+    /// <summary>This node serves the address after an early takeover, and the cluster has not decided yet.</summary>
     Provisional,
 
-    /// <summary>It was stopped here and still serves, until its successor is ready.</summary>
+    /// <summary>
+    /// The resource was stopped here, but this node still serves the address until its successor is ready.
+    /// </summary>
     Offering,
 }

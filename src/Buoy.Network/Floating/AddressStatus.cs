@@ -11,17 +11,17 @@ public enum AddressRole : byte
 {
     Passive,
 
-    /// <summary>It asks the active node to release the address.</summary>
+    /// <summary>The node asks the active node to release the address.</summary>
     Requesting,
 
-    /// <summary>Its guard probes the segment.</summary>
+    /// <summary>The node's guard probes the segment.</summary>
     Taking,
     Active,
 }
 
 /// <summary>
-/// All that a node tells the others of one floating IP. It is complete each time, so a lost, late or repeated status
-/// needs no rule of its own.
+/// The status of one floating IP that a node sends to the others. It is complete each time, so a lost, late or repeated
+/// status needs no special handling.
 /// </summary>
 public readonly record struct AddressStatus
 {
@@ -30,36 +30,40 @@ public readonly record struct AddressStatus
 
     public AddressRole Role { get; init; }
 
-    /// <summary>Its kernel answers for the address at this moment.</summary>
+    /// <summary>Whether the node's kernel answers ARP for the address at this moment.</summary>
     public bool AnswersArp { get; init; }
 
     /// <summary>The cluster has started the resource on this node.</summary>
     public bool IsStarted { get; init; }
 
-    /// <summary>The cluster has stopped it here and starts it nowhere else.</summary>
+    /// <summary>The cluster has stopped the resource on this node and starts it nowhere else.</summary>
     public bool IsStopped { get; init; }
 
-    /// <summary>It serves connections from before another node took over.</summary>
+    /// <summary>Whether the node still serves connections from before another node took over.</summary>
     public bool Drains { get; init; }
 
-    /// <summary>It is in contact with the active node. Told only where there is a third node.</summary>
+    /// <summary>Whether the node is in contact with the active node. Reported only if there is a third node.</summary>
     public bool ReachesActive { get; init; }
 
-    /// <summary>It has claimed the address, but the router or the provider does not know that yet.</summary>
+    /// <summary>
+    /// Whether the node has claimed the address, but the router or the provider does not know that yet.
+    /// </summary>
     public bool IsUnannounced { get; init; }
 
-    /// <summary>Grows with each takeover. Of two active nodes the later one stays.</summary>
+    /// <summary>
+    /// A number that grows with each takeover. Of two active nodes, the one with the higher epoch stays active.
+    /// </summary>
     public ulong Epoch { get; init; }
 
     public MacAddress Mac { get; init; }
 
-    /// <summary>The number of its last request.</summary>
+    /// <summary>The number of the node's last request for the address.</summary>
     public uint Request { get; init; }
 
-    /// <summary>The node and the request for which it has released the address.</summary>
+    /// <summary>The other node and its request, for which this node has released the address.</summary>
     public (uint Node, uint Request) Released { get; init; }
 
-    /// <summary>A resource as heartbeats name it.</summary>
+    /// <summary>Returns the 32-bit hash by which heartbeats identify a resource.</summary>
     public static uint NameOf(string resource) =>
         BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(resource)));
 
@@ -91,32 +95,36 @@ public readonly record struct AddressStatus
     }
 }
 
-/// <summary>What is too long for a heartbeat. It travels with the status in the ring.</summary>
+/// <summary>
+/// The part of a node's status that is too long for a heartbeat. It is sent with the status through the ring.
+/// </summary>
 public sealed record AddressDetails
 {
     public static readonly AddressDetails None = new();
 
-    /// <summary>How long the node still serves an address that has moved; 0: it has none.</summary>
+    /// <summary>How much longer the node serves an address that has moved, or 0 if it does not serve one.</summary>
     public long LeftMs { get; init; }
 
     public int Connections { get; init; }
 
-    /// <summary>The ports that its successor must have open.</summary>
+    /// <summary>The ports that the node's successor must have open.</summary>
     public IReadOnlyCollection<ushort> Ports { get; init; } = [];
 
-    /// <summary>One connection of each client, of a few clients.</summary>
+    /// <summary>A sample of the node's connections: one each for a few clients.</summary>
     public IReadOnlyList<FlowKey> Clients { get; init; } = [];
 
     /// <summary>How fast this node could take over.</summary>
     public TakeoverEstimate Outlook { get; init; }
 
-    /// <summary>A few other hosts on the segment. A node without an address there knows none by itself.</summary>
+    /// <summary>
+    /// A few other hosts on the segment. A node without its own address on the segment cannot find any by itself.
+    /// </summary>
     public IReadOnlyList<IPAddress> Neighbours { get; init; } = [];
 }
 
 /// <summary>How soon a standby would take over from an active node that dies.</summary>
-/// <param name="Ms">0: it is no standby.</param>
-/// <param name="Obstacle">Why not sooner; null: nothing delays it.</param>
+/// <param name="Ms">The time until the takeover, or 0 if the node is not a standby.</param>
+/// <param name="Obstacle">Why the takeover cannot be sooner, or null if nothing delays it.</param>
 public readonly record struct TakeoverEstimate(int Ms, string? Obstacle);
 
 /// <summary>A status with its details, as a message of the ring. Bytes after the known ones are ignored.</summary>
@@ -151,7 +159,7 @@ public sealed record StatusMessage(string Resource, ulong Number, AddressStatus 
         return bytes.ToArray();
     }
 
-    /// <summary>Null: it cannot be read.</summary>
+    /// <summary>Parses a message. Returns null if it is malformed.</summary>
     public static StatusMessage? Read(ReadOnlySpan<byte> message)
     {
         using var r = new BinaryReader(new MemoryStream(message.ToArray()));
@@ -167,7 +175,7 @@ public sealed record StatusMessage(string Resource, ulong Number, AddressStatus 
                 Ports = [.. Enumerable.Range(0, r.ReadUInt16()).Select(_ => r.ReadUInt16())],
                 Clients = [.. Enumerable.Range(0, r.ReadByte()).Select(_ => FlowKey.Read(Next(FlowKey.Bytes(false))))],
 
-                // Release 0.2.0 sends none.
+                // Release 0.2.0 sends no neighbours.
                 Neighbours = r.BaseStream.Position == r.BaseStream.Length ? []
                     : [.. r.ReadString().Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(IPAddress.Parse)],
             });

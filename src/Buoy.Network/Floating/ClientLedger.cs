@@ -3,31 +3,36 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// Tells the other nodes which connections have sockets on this one, so that they can reset the clients when it is
-/// lost. A client that only listens would wait for ever. Pure.
+/// Reports to the other nodes which connections have sockets on this one, so that they can reset the clients if this
+/// node is lost. A client that only receives would otherwise wait for ever. The class does no I/O.
 /// </summary>
-/// <remarks>Only connections that were open at two looks are sent, so that short ones cost nothing.</remarks>
+/// <remarks>
+/// Only connections that were open in two consecutive scans are sent, so that short ones cost nothing.
+/// </remarks>
 public sealed class ClientLedger
 {
-    /// <summary>Between looks.</summary>
+    /// <summary>The interval between scans of the open connections.</summary>
     public const int PollMs = 500;
 
-    /// <summary>Connections in one message: 40 KB for IPv4, 100 KB for IPv6.</summary>
+    /// <summary>The maximum number of connections in one message: 40 KB for IPv4, 100 KB for IPv6.</summary>
     public const int AtOnce = 5000;
 
-    /// <summary>Connections of one node and floating IP.</summary>
+    /// <summary>The maximum number of connections for one node and floating IP.</summary>
     public const int MaxCount = 500_000;
 
-    /// <summary>Those of the last look, and whether each was told. Never changed: another thread may read it.</summary>
+    /// <summary>
+    /// The connections of the last scan, and whether each has been sent. The dictionary is replaced and never modified,
+    /// because another thread may read it.
+    /// </summary>
     private Dictionary<FlowKey, bool> _seen = [];
     private FlowKey[] _sent = [];
     private bool _sendsFullList = true;
     private int _version;
 
-    /// <summary>This node's connections that were open at two looks.</summary>
+    /// <summary>This node's connections that were open in two consecutive scans.</summary>
     public IReadOnlyCollection<FlowKey> Lasting => _sent;
 
-    /// <summary>This node has no connections any more. Returns those that it had.</summary>
+    /// <summary>Forgets all of this node's connections and returns those that had been sent.</summary>
     public FlowKey[] Clear()
     {
         var had = _sent;
@@ -37,15 +42,17 @@ public sealed class ClientLedger
         return had;
     }
 
-    /// <summary>The next look sends the whole list.</summary>
+    /// <summary>Makes the next scan send the whole list.</summary>
     public void Restart()
     {
         _sendsFullList = true;
         _version = _version + 1;
     }
 
-    /// <summary>Begins a look. The function takes this node's open connections, and may run on any thread.</summary>
-    /// <param name="youngToo">Also those that were not open at the last look.</param>
+    /// <summary>
+    /// Begins a scan. The returned function takes this node's open connections, and may run on any thread.
+    /// </summary>
+    /// <param name="youngToo">Whether to include connections that were not open in the last scan.</param>
     public Func<IReadOnlyCollection<FlowKey>, ClientScan> Begin(bool youngToo = false)
     {
         var seen = _seen;
@@ -67,7 +74,7 @@ public sealed class ClientLedger
             lasting.AddRange(more);
             lasting.ForEach(flow => now[flow] = true);
 
-            // Those that have gone make room first.
+            // Closed connections are sent first, so that the receiver has space for the new ones.
             return new ClientScan(version, now, [.. lasting], [
                 .. gone.Chunk(AtOnce)
                 .Select(static f => new HandoverMessage(HandoverMessageKind.ClientsLeft) { Flows = f }),
@@ -78,7 +85,9 @@ public sealed class ClientLedger
         };
     }
 
-    /// <summary>Returns what the others must be told. A look is void after a later one has begun, or a restart.
+    /// <summary>
+    /// Ends a scan and returns the messages for the other nodes. The scan is discarded if a later one has begun or
+    /// <see cref="Restart"/> was called.
     /// </summary>
     public IReadOnlyList<HandoverMessage> End(ClientScan look)
     {

@@ -6,39 +6,47 @@ namespace Buoy.Network.Floating;
 /// Where a node sends packets for a floating IP that belong to none of its connections. The active node and those that
 /// drain form a circle, in the order of their ids.
 /// </summary>
-/// <param name="Next">The next node; null: nothing is forwarded.</param>
-/// <param name="Hops">The nodes in the circle.</param>
+/// <param name="Next">The next node in the circle, or null if nothing is forwarded.</param>
+/// <param name="Hops">The number of nodes in the circle.</param>
 /// <param name="IsActive">New connections begin here, so closed ones must leave the kernel's set.</param>
-/// <param name="Probed">The nodes that must show that their rule still gets and returns packets.</param>
+/// <param name="Probed">The nodes that are probed to see whether their rule still receives and returns packets.</param>
 public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IReadOnlyList<MacAddress> Probed)
 {
-    /// <summary>Between probes, and how many may be lost in a row: with a fifth of the packets lost that is rare.
+    /// <summary>
+    /// The interval between probes, and how many may be lost in a row. So many losses in a row are rare even with 20 %
+    /// packet loss.
     /// </summary>
     internal const int ProbeMs = 40, MaxMisses = 12;
 
     /// <summary>
-    /// When a dead node is outbid, the router's hash changes for the others' connections too. By then their packets
-    /// must go round it.
+    /// The number of lost probes after which packets bypass a node. When the other nodes announce better routes than a
+    /// dead node's, the router's hash changes for their connections too. By then their packets must bypass the dead
+    /// node.
     /// </summary>
     private const int BypassMisses = 3;
 
-    /// <summary>A node that has missed so many is not probed any more.</summary>
+    /// <summary>A node that has missed this many probes is not probed any more.</summary>
     private const int HopelessMisses = 250;
 
-    /// <summary>This node's id, which its QUIC connection IDs hold.</summary>
+    /// <summary>This node's id, which is part of its QUIC connection IDs.</summary>
     public uint Node { get; init; }
 
-    /// <summary>All nodes are active, so the rule stays.</summary>
+    /// <summary>All nodes are active, so the forwarding rule is permanent.</summary>
     public bool IsShared { get; init; }
 
-    /// <summary>With another number the set is filled anew, without the connections that ended unseen.</summary>
+    /// <summary>
+    /// When this number changes, the kernel's set of connections is filled again. That drops the connections whose
+    /// close went unnoticed.
+    /// </summary>
     public long Filling { get; init; }
 
-    /// <summary>The node has not served yet, so its set begins empty.</summary>
+    /// <summary>The node has not served yet, so its set of connections starts empty.</summary>
     public bool HasNoConnections { get; init; }
 
-    /// <summary>Null: the node needs no rule.</summary>
-    /// <param name="isClosing">Its drain has just ended, and the others may still have it in their circle.</param>
+    /// <summary>Returns the plan for a node, or null if the node needs no forwarding rule.</summary>
+    /// <param name="isClosing">
+    /// Whether the node's drain has just ended, so that the others may still have it in their circle.
+    /// </param>
     internal static ForwardPlan? Of(
         AddressMachine machine, uint node, IReadOnlyList<AddressPeer> peers, bool isClosing, long now)
     {
@@ -83,14 +91,17 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
     }
 
     /// <summary>
-    /// A node of an earlier release has no rule that returns probes. It is trusted until its limit. One of several
-    /// active nodes is probed only while it is out of contact: its kernel may go on without its daemon.
+    /// Returns whether a peer's forwarding rule is probed. A node of an earlier release has no rule that returns
+    /// probes, and is trusted until its drain limit. One of several active nodes is probed only while it is out of
+    /// contact, because its kernel may keep serving without its daemon.
     /// </summary>
     internal static bool IsProbed(AddressMachine machine, AddressPeer peer, long now) =>
         !peer.IsLegacy && peer.Misses < HopelessMisses && (machine.Role != AddressRole.Passive || machine.Drains)
         && (Drains(peer, now) || (Serves(machine, peer) && peer.IsSuspect(now)));
 
-    /// <summary>One of several active nodes is silent, but is not given up yet. Its clients must get no reset.
+    /// <summary>
+    /// Returns whether the peer is one of several active nodes and has stopped responding, but is not given up yet. Its
+    /// clients must get no reset.
     /// </summary>
     internal static bool IsInDoubt(AddressMachine machine, AddressPeer peer, long now) =>
         Serves(machine, peer) && peer.IsSuspect(now) && peer.Misses is > 0 and < MaxMisses;
@@ -108,8 +119,9 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
     }
 
     /// <summary>
-    /// A rule that stays gets a new set once a minute, and when an address has come or gone: the packets of a protected
-    /// connection must follow its return address.
+    /// Returns the plan with its <see cref="Filling"/>. A permanent rule gets a new set of connections once a minute,
+    /// and when an address has moved to or from this node: the packets of a protected connection must follow its return
+    /// address.
     /// </summary>
     internal ForwardPlan After(long handovers, long now) =>
         IsShared ? this with { Filling = (now / 60_000) + handovers } : this;

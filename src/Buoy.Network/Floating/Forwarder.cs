@@ -10,14 +10,14 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
     private long _probeAt;
     private bool _holdsResets;
 
-    /// <summary>Null: the kernel has no rule.</summary>
+    /// <summary>The plan that is installed, or null if the kernel has no forwarding rule.</summary>
     public ForwardPlan? Plan { get; set; }
 
     public int ProbeMs => Math.Max(ForwardPlan.ProbeMs, node.SpacingMs);
 
     private long Now => node.Clock.Now;
 
-    /// <param name="isLocal">A local route keeps the address.</param>
+    /// <param name="isLocal">Whether a local route keeps the address on this node.</param>
     public void Route(AddressMachine m, IAddressKernel kernel, bool isLocal)
     {
         var plan = host.IsOpen && kernel.CanBeMuted
@@ -36,12 +36,15 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
         }
     }
 
-    /// <summary>A node that drains must know all its connections. It serves on while they are entered.</summary>
+    /// <summary>
+    /// Prepares a drain, and returns true while that is under way. The rule of a draining node must know all its
+    /// connections, so the node keeps serving while they are added to the kernel's set.
+    /// </summary>
     public bool IsPreparingDrain(AddressMachine m, IAddressKernel kernel)
     {
         try
         {
-            // A node that requests has its own rule, so unknown packets can go round the circle already.
+            // A node that requests the address has its own rule, so unknown packets can already be forwarded to it.
             var taker = m is { Role: AddressRole.Active, IsStarted: false }
                 ? new PeerSummary(host.Peers, Now).Taker : null;
             MacAddress? next = taker is { IsLegacy: false, Status.Role: AddressRole.Requesting }
@@ -74,7 +77,7 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
         {
             FlowKey? sample = peer.Details.Clients is [var first, ..] ? first : null;
 
-            // Where probes are rare, fewer decide about a node that sends no heartbeats either.
+            // If probes are sent less often, fewer lost ones suffice to give up a node that sends no heartbeats either.
             int before = peer.Misses, weight = peer.IsInContact(Now) ? 1 : Math.Min(ProbeMs / ForwardPlan.ProbeMs, 4);
             bool isOldResult = _tunnel.HandOver(peer);
             peer.Misses = kernel.ProbeForwarding(peer.Status.Mac, sample) && !isOldResult ? 0 : before + weight;

@@ -3,10 +3,14 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
 
-/// <summary>The guard's steps in the kernel whose result, a failure too, goes back to it as an event.</summary>
+/// <summary>
+/// Carries out those effects of the guard whose result or failure is returned to the guard as an event.
+/// </summary>
 internal static class GuardSteps
 {
-    /// <summary>Carries out an effect whose result the guard may need. Null: there is none to report.</summary>
+    /// <summary>
+    /// Carries out an effect whose result the guard may need. Returns null if there is no result to report.
+    /// </summary>
     public static GuardEvent? ResultOf(GuardEffect effect, IAddressKernel kernel, ulong epoch, int leaseMs, long now) =>
         effect switch
         {

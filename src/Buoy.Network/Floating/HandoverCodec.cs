@@ -4,7 +4,9 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
 
-/// <summary>The kinds of <see cref="HandoverMessage"/>. Only the lists of clients pass between current nodes.</summary>
+/// <summary>
+/// The kinds of <see cref="HandoverMessage"/>. Nodes of the current release exchange only the lists of clients.
+/// </summary>
 public enum HandoverMessageKind : byte
 {
     /// <summary>The sender serves until another node is ready.</summary>
@@ -21,23 +23,25 @@ public enum HandoverMessageKind : byte
     /// <summary>The sender requests the address.</summary>
     Mute,
 
-    /// <summary>The sender has released it.</summary>
+    /// <summary>The sender has released the address.</summary>
     Muted,
 
-    /// <summary>Connections that began after the release.</summary>
+    /// <summary>Lists the connections that began after the address was released.</summary>
     More,
 
-    /// <summary>It was stopped and goes nowhere.</summary>
+    /// <summary>The resource was stopped and is not started on any other node.</summary>
     Stopped,
 
-    /// <summary>The sender was to take it, and has not.</summary>
+    /// <summary>The sender was meant to take the address, and has not.</summary>
     Declined,
 
     /// <summary>These clients are connected to the sender (<see cref="ClientLedger"/>).</summary>
     Clients,
     ClientsLeft,
 
-    /// <summary>An earlier release asks with these three whether forwarded packets arrive. It needs no response.
+    /// <summary>
+    /// An earlier release uses this kind and the next two to test whether forwarded packets arrive. They need no
+    /// response.
     /// </summary>
     Passed,
     Arrived,
@@ -62,10 +66,10 @@ public sealed record HandoverMessage(HandoverMessageKind Kind)
     /// <summary>This list of clients replaces the earlier ones.</summary>
     public bool IsFullList { get; init; }
 
-    /// <summary>Open connections.</summary>
+    /// <summary>The number of open connections.</summary>
     public int Alive { get; init; }
 
-    /// <summary>Until they are closed.</summary>
+    /// <summary>The time left until the open connections are closed.</summary>
     public long LeftMs { get; init; }
 
     public IReadOnlyCollection<ushort> Ports { get; init; } = [];
@@ -74,16 +78,14 @@ public sealed record HandoverMessage(HandoverMessageKind Kind)
 }
 
 /// <summary>
-/// <see cref="HandoverMessage"/> on the ring, in network order: kind, flags (1 = IPv4 flows, 2 = last, 4 = was silent,
-/// 8 = anew), station (8 bytes), to (4), alive (4), left (8), length and name of the resource (2, UTF-8), number of
-/// ports
-/// (2) and ports, number of flows (4) and flows. Pure.
+/// The format of a <see cref="HandoverMessage"/> on the ring, in network byte order: kind, flags (1 = IPv4 flows, 2 =
+/// last, 4 = was muted, 8 = full list), MAC address (8 bytes), to (4), alive (4), left (8), length and name of the
+/// resource (2, UTF-8), number of ports (2) and ports, number of flows (4) and flows.
 /// </summary>
 public static class HandoverCodec
 {
     private const int FixedBytes = 28;
 
-    /// <summary>To the wire.</summary>
     public static byte[] Encode(string resource, HandoverMessage word, bool v4)
     {
         byte[] name = Encoding.UTF8.GetBytes(resource);
@@ -117,7 +119,7 @@ public static class HandoverCodec
         return b;
     }
 
-    /// <summary>From the wire; null: it is none.</summary>
+    /// <summary>Parses a message. Returns null if the bytes are not a handover message.</summary>
     public static (string Resource, HandoverMessage Word)? Decode(ReadOnlySpan<byte> b)
     {
         if (b.Length < FixedBytes || !Enum.IsDefined((HandoverMessageKind)b[0]))

@@ -9,34 +9,47 @@ public sealed class PeerContact
 {
     internal const long Never = long.MinValue / 2;
 
-    /// <summary>When its last heartbeat arrived.</summary>
+    /// <summary>When the peer's last heartbeat arrived.</summary>
     public long ReceivedAt { get; internal set; } = Never;
 
-    /// <summary>When it last showed that it hears this node. Time in which this node stalled is left out.</summary>
+    /// <summary>
+    /// When the peer last showed that it receives this node's heartbeats. Time in which this node stalled is not
+    /// counted.
+    /// </summary>
     public long ContactAt { get; internal set; } = Never;
 
-    /// <summary>When the last heartbeat arrived that this node gave its consent to.</summary>
+    /// <summary>
+    /// When the last of the peer's heartbeats arrived that this node answered with its consent flag, which prolongs the
+    /// peer's lease.
+    /// </summary>
     public long ConsentedAt { get; internal set; } = Never;
 
-    /// <summary>When this node sent the last heartbeat that the other gave its consent to.</summary>
+    /// <summary>When this node sent the last heartbeat that the peer answered with its consent flag.</summary>
     public long Evidence { get; internal set; } = Never;
 
-    /// <summary>It has promised to be silent <see cref="WitnessTakeMs"/> after this node's last consent.</summary>
+    /// <summary>
+    /// Whether the peer has promised to stop answering ARP <see cref="WitnessTakeMs"/> after this node's last consent.
+    /// </summary>
     public bool Promises { get; internal set; }
 
-    /// <summary>One heartbeat for each tick is enough for it. Releases up to 0.3.0 never say so.</summary>
+    /// <summary>
+    /// Whether the node is idle, so that one heartbeat per tick is enough for it. Releases up to 0.3.0 never report
+    /// this.
+    /// </summary>
     public bool Rests { get; internal set; }
 
     public bool HadContact => ContactAt > Never;
 
-    /// <summary>Its connections with all floating IPs.</summary>
+    /// <summary>The number of the peer's connections, over all floating IPs.</summary>
     internal int Clients { get; set; }
 
     internal byte[]? Key { get; set; }
 
     internal ulong Number { get; set; }
 
-    /// <summary>The send time in its last heartbeat, and the one of ours that it repeated.</summary>
+    /// <summary>
+    /// The send time in the peer's last heartbeat, and the send time of this node that the peer echoed.
+    /// </summary>
     internal (long Theirs, long Ours) Echo { get; set; } = (Never, Never);
 }
 
@@ -49,10 +62,10 @@ public sealed class PeerContact
 /// </code>
 /// Each daemon makes a key when it starts and sends it in the ring. The number grows, so a recording is ignored.
 /// </summary>
-/// <param name="key">This daemon's.</param>
+/// <param name="key">This daemon's HMAC key.</param>
 public sealed class Heartbeats(byte[] key)
 {
-    /// <summary>The statuses that fit one packet.</summary>
+    /// <summary>The number of statuses that fit into one packet.</summary>
     public const int MaxAddresses = 32;
 
     public const int KeyBytes = 32, SumBytes = 16;
@@ -62,12 +75,14 @@ public sealed class Heartbeats(byte[] key)
     private const int EntryBytes = 4 + AddressStatus.Bytes;
     private readonly Dictionary<uint, PeerContact> _peers = [];
 
-    /// <summary>Kept, because setting a key up costs more than the sum of a heartbeat.</summary>
+    /// <summary>
+    /// The HMAC state for each peer. It is reused, because setting up a key costs more than the HMAC of a heartbeat.
+    /// </summary>
     private readonly Dictionary<uint, IncrementalHash> _theirSums = [];
     private IncrementalHash? _ownSum;
     private bool _isBeating;
 
-    /// <summary>Gets the statuses of a heartbeat.</summary>
+    /// <summary>Called for each status in a heartbeat.</summary>
     public delegate void Receiver(uint node, ulong number, uint resource, AddressStatus status);
 
     public byte[] Key => key;
@@ -81,7 +96,9 @@ public sealed class Heartbeats(byte[] key)
 
     public PeerContact Of(uint node) => _peers.TryGetValue(node, out var peer) ? peer : _peers[node] = new();
 
-    /// <summary>A member's key. True: it is that of another daemon than before.</summary>
+    /// <summary>
+    /// Sets a member's HMAC key. Returns true if the key is new, which means that the member runs a new daemon.
+    /// </summary>
     public bool SetKey(uint node, ReadOnlySpan<byte> theirs)
     {
         var peer = Of(node);
@@ -98,7 +115,10 @@ public sealed class Heartbeats(byte[] key)
         return true;
     }
 
-    /// <summary>The interval has passed. What this node was late is not the others' silence.</summary>
+    /// <summary>
+    /// Called when the heartbeat interval has passed. The time by which this call is late does not count as silence of
+    /// the peers.
+    /// </summary>
     public void Tick(long now, long late)
     {
         _isBeating = true;
@@ -111,7 +131,7 @@ public sealed class Heartbeats(byte[] key)
         }
     }
 
-    /// <summary>No heartbeats are sent from now on, so silence means nothing.</summary>
+    /// <summary>Called when this node stops sending heartbeats. From then on a lack of contact means nothing.</summary>
     public void Pause()
     {
         _isBeating = false;
@@ -135,7 +155,7 @@ public sealed class Heartbeats(byte[] key)
         {
             if (peer.Key is not null && to[26] < MaxPeers)
             {
-                // A node that may be about to take over must not prolong the other's right.
+                // A node that may be about to take over must not prolong the other node's lease.
                 bool consents = now - peer.ContactAt < SuspectMs;
                 if (consents)
                 {
@@ -166,7 +186,9 @@ public sealed class Heartbeats(byte[] key)
         return Sign(to, at);
     }
 
-    /// <summary>Takes a datagram. False: it is no member's, or has come before by another path.</summary>
+    /// <summary>
+    /// Processes a datagram. Returns false if it is not a member's heartbeat, or has already arrived by another path.
+    /// </summary>
     public bool Read(ReadOnlySpan<byte> datagram, uint own, long now, Receiver receiver)
     {
         if (datagram.Length < HeaderBytes + SumBytes || !Is(datagram))
@@ -220,7 +242,9 @@ public sealed class Heartbeats(byte[] key)
         return true;
     }
 
-    /// <summary>Appends this daemon's HMAC to so many bytes, and returns the new length.</summary>
+    /// <summary>
+    /// Appends this daemon's HMAC of the first <paramref name="length"/> bytes, and returns the new length.
+    /// </summary>
     internal int Sign(Span<byte> datagram, int length)
     {
         Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];

@@ -5,8 +5,8 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// All of one floating IP that is in the kernel or on the wire. The simulator has another one. What cannot be done is a
-/// <see cref="Linux.LinuxException"/>.
+/// Everything that one floating IP does in the kernel or on the network. The simulator has its own implementation. An
+/// operation that fails throws <see cref="Linux.LinuxException"/>.
 /// </summary>
 public interface IAddressKernel : IDisposable
 {
@@ -14,72 +14,85 @@ public interface IAddressKernel : IDisposable
 
     MacAddress Mac { get; }
 
-    /// <summary>The address can be on the interface and silent.</summary>
+    /// <summary>Whether the address can stay on the interface without the kernel answering ARP for it.</summary>
     bool CanBeMuted { get; }
 
     /// <summary>The interface is up and has a carrier.</summary>
     bool IsUsable { get; }
 
     /// <summary>
-    /// False: NetworkManager's interface has lost its carrier, or all own addresses. It would take an address that
-    /// appears there for a manual setup, and not configure the interface again.
+    /// False if NetworkManager manages the interface and it has lost its carrier or all its own addresses.
+    /// NetworkManager would take an address that appears there for a manual setup, and not configure the interface
+    /// again.
     /// </summary>
     bool IsConfigured => true;
 
-    /// <summary>False: the last <see cref="Forward"/> is under way, and the host gets a turn at its end.</summary>
+    /// <summary>
+    /// False while the last <see cref="Forward"/> is under way. The <see cref="AddressHost"/> is called when it has
+    /// finished.
+    /// </summary>
     bool IsForwardingSettled => true;
 
-    /// <summary>Null: ARP or another resource draws the packets here.</summary>
+    /// <summary>Null if ARP or another resource directs the packets to this node.</summary>
     IAnnouncer? Announcer { get; }
 
-    /// <summary>Gets what is heard.</summary>
+    /// <summary>Sets the <see cref="AddressHost"/> that gets the received packets about the address.</summary>
     void Attach(AddressHost host);
 
-    /// <summary>Guards the address and listens for it. From now on it is silent without a lease.</summary>
-    /// <param name="openMs">Packets to it come in for so long.</param>
-    /// <param name="leaseMs">It answers already, and goes on for so long.</param>
+    /// <summary>
+    /// Starts to guard the address and to listen for packets about it. From then on the address is muted unless it has
+    /// a lease.
+    /// </summary>
+    /// <param name="openMs">How long packets to the address are accepted.</param>
+    /// <param name="leaseMs">If the kernel already answers for the address, how long it continues to.</param>
     void Open(long openMs, long leaseMs);
 
-    /// <summary>Ends the local route and the guard. An address that is on the interface answers again.</summary>
+    /// <summary>
+    /// Removes the local route and the guard. If the address is on the interface, the kernel answers for it again.
+    /// </summary>
     void Close();
 
-    /// <summary>Hands over what has been heard.</summary>
+    /// <summary>Delivers the packets about the address that have been received.</summary>
     void Read();
 
-    /// <summary>Sends a probe or one announcement. Null, or why it failed.</summary>
+    /// <summary>Sends a probe or one announcement. Returns the error message, or null on success.</summary>
     string? Send(AddressPacketKind kind, ulong epoch, MacAddress? to);
 
-    /// <summary>Announces the address several times, while <paramref name="may"/> says so.</summary>
+    /// <summary>Announces the address several times, as long as <paramref name="may"/> returns true.</summary>
     void Announce(ulong epoch, Func<bool> may);
 
     void PlaceTicket(int ms);
 
-    /// <summary>Adds the address and turns the ticket into a lease. False: the ticket has run out.</summary>
+    /// <summary>Adds the address and turns the ticket into a lease. Returns false if the ticket has expired.</summary>
     bool Activate(int ms);
 
-    /// <summary>False: the lease has run out.</summary>
+    /// <summary>Renews the lease. Returns false if it has already expired.</summary>
     bool Renew(int ms, long until);
 
-    /// <summary>Ends the lease. Packets to the address come in for <paramref name="openMs"/>.</summary>
+    /// <summary>Ends the lease. Packets to the address are still accepted for <paramref name="openMs"/>.</summary>
     void Drop(long openMs);
 
     /// <summary>Puts the address on the interface, or takes it off.</summary>
     void SetAddress(bool isThere);
 
-    /// <summary>Whether a local route keeps the address this node's while it is off the interface.</summary>
+    /// <summary>Adds or removes the local route that keeps the address local while it is off the interface.</summary>
     void SetLocal(bool isLocal);
 
     /// <summary>
-    /// Installs the rule of a drain that is to come, or with null gives that up. False: it is under way, and the host
-    /// gets a turn at its end.
+    /// Installs the forwarding rule for a coming drain, or cancels that if the plan is null. Returns false while the
+    /// work is under way. The <see cref="AddressHost"/> is called when it has finished.
     /// </summary>
     bool PrepareForwarding(ForwardPlan? drain) => true;
 
-    /// <summary>Null: nothing is forwarded, and no probe is returned.</summary>
+    /// <summary>Installs a forwarding plan. With null, nothing is forwarded and no probe is returned.</summary>
     void Forward(ForwardPlan? plan);
 
-    /// <summary>Sends a probe through another node's rule. True: an earlier one has come back.</summary>
-    /// <param name="sample">A connection of that node: the network shall treat the probe like its packets.</param>
+    /// <summary>
+    /// Sends a probe through another node's forwarding rule. Returns true if an earlier probe has come back.
+    /// </summary>
+    /// <param name="sample">
+    /// A connection of that node. The probe imitates it, so that the network treats both alike.
+    /// </param>
     bool ProbeForwarding(MacAddress to, FlowKey? sample);
 
     /// <summary>Responses go to <see cref="AddressHost.OnNeighbour"/>.</summary>
@@ -87,13 +100,13 @@ public interface IAddressKernel : IDisposable
 
     SocketFlows Connections();
 
-    /// <summary>Calls back at once where there are few, and else later.</summary>
+    /// <summary>Calls back at once if there are few connections, and otherwise later.</summary>
     void CountConnections(Action<SocketFlows> counted) => counted(Connections());
 
     /// <summary>Gives <see cref="Established"/> to a function on any thread, and runs its result on the loop.</summary>
     void ReadEstablished(Func<IReadOnlyCollection<FlowKey>, Action> work) => work(Established())();
 
-    /// <summary>Those whose client does not know of an end.</summary>
+    /// <summary>Returns the connections that their clients still consider open.</summary>
     IReadOnlyCollection<FlowKey> Established();
 
     /// <summary>
@@ -107,10 +120,15 @@ public interface IAddressKernel : IDisposable
 
     void CloseConnections(bool onlyIdle);
 
-    /// <summary>Renews the rules for this node's own packets, which an address on all nodes does not have.</summary>
+    /// <summary>
+    /// Rewrites the rules for this node's own packets. An address that is active on all nodes has no such rules.
+    /// </summary>
     void OnOwnAddress();
 
-    /// <summary>For so long, packets of connections that this node does not know get no reset. 0 ends that.</summary>
+    /// <summary>
+    /// Suppresses, for the given time, the resets for packets of connections that this node does not know. A time of 0
+    /// ends the suppression.
+    /// </summary>
     void HoldResets(long ms);
 
     /// <summary>Makes each client send a packet. The active node resets it if its connection is over.</summary>
@@ -126,12 +144,14 @@ public interface IClientStore
 {
     IReadOnlyCollection<FlowKey> Load(string resource, IPAddress address);
 
-    /// <summary>Does not wait for the disk. The caller leaves <paramref name="flows"/> as they are.</summary>
-    /// <param name="address">Null: the resource is deleted.</param>
+    /// <summary>
+    /// Saves the clients without waiting for the disk. The caller must not modify <paramref name="flows"/> afterwards.
+    /// </summary>
+    /// <param name="address">The floating IP, or null if the resource has been deleted.</param>
     void Save(string resource, IPAddress? address, IReadOnlyCollection<FlowKey> flows);
 }
 
-/// <summary>The daemon's loop, or the simulator's.</summary>
+/// <summary>The clock and timers of the daemon's event loop, or of the simulator.</summary>
 public interface IAddressClock
 {
     long Now { get; }
@@ -144,68 +164,85 @@ public interface IAddressClock
 /// <summary>The resource agent of a floating IP.</summary>
 public interface IAddressAgent
 {
-    /// <summary>Protected connections that have no sockets; null: there are none.</summary>
+    /// <summary>The protected connections that have no sockets, or null if there are none.</summary>
     ISplicedDrain? Spliced { get; }
 
-    /// <summary>It was started and cannot be had.</summary>
+    /// <summary>Called when the resource was started here but the address cannot be acquired.</summary>
     void OnFailure(string resource, string reason);
 
-    /// <summary>The protected connections of the address are this node's from now on, or another's.</summary>
+    /// <summary>Called when this node gains or loses ownership of the address's protected connections.</summary>
     void OnOwnership(IPAddress address, bool isOwn);
 
-    /// <summary>This node has become active or passive. That is not who owns the protected connections.</summary>
+    /// <summary>
+    /// Called when this node has become active or passive. Ownership of the protected connections is reported
+    /// separately.
+    /// </summary>
     void OnActive(IPAddress address, bool isActive);
 
     void Log(string resource, string topic, bool isProblem, string text);
 }
 
 /// <summary>The parameters of the resource.</summary>
-/// <param name="DrainMs">drain_limit.</param>
-/// <param name="IsDrainAsked">The operator has set it, so it holds for any service.</param>
+/// <param name="DrainMs">The parameter <c>drain_limit</c>.</param>
+/// <param name="IsDrainAsked">
+/// Whether the operator has set <c>drain_limit</c>, so that it applies to any service.
+/// </param>
 public sealed record AddressSettings(GuardParameters Guard, long DrainMs, long DrainIdleMs, bool IsDrainAsked)
 {
     public AnnounceKind Announce { get; init; }
 
-    /// <summary>It is a clone with a route: all nodes are active.</summary>
+    /// <summary>Whether the resource is a clone with a route, so that all nodes are active.</summary>
     public bool IsShared { get; init; }
 }
 
 /// <summary>What the cluster's configuration and state say of a floating IP, for one node.</summary>
-/// <param name="Balancer">The one built-in balancer that is tied to it; null: there is none, or several.</param>
-/// <param name="Drains">A balancer is behind it, so its connections outlive a move by default.</param>
-/// <param name="NoEarly">Why no node may take over before the ring has decided; null: one may.</param>
-/// <param name="NotNext">Why this node is not the one; null: it is.</param>
+/// <param name="Balancer">
+/// The built-in balancer that is tied to the address, or null if there is none or more than one.
+/// </param>
+/// <param name="Drains">
+/// Whether a balancer is behind the address, so that its connections outlive a move by default.
+/// </param>
+/// <param name="NoEarly">Why no node may take over before the ring has decided, or null if one may.</param>
+/// <param name="NotNext">Why this node is not next in line to take over, or null if it is.</param>
 public readonly record struct AddressPlan(string? Balancer, bool Drains, string? NoEarly, string? NotNext)
 {
-    /// <summary>Its parameter ip.</summary>
+    /// <summary>The resource's parameter <c>ip</c>.</summary>
     public string? Ip { get; init; }
 
-    /// <summary>A cloud's resource agent is tied to it, and decides where its packets go.</summary>
+    /// <summary>Whether a cloud's resource agent is tied to the address, and decides where its packets go.</summary>
     public bool HasCloudAgent { get; init; }
 
     /// <summary>The active node fails a backend's checks, and the address may move here if this node passes them.
     /// </summary>
     public bool ChecksServers { get; init; }
 
-    /// <summary>It is a clone with a route, so all nodes are active. Null: it is not configured.</summary>
+    /// <summary>
+    /// Whether the resource is a clone with a route, so that all nodes are active. Null if the resource is not
+    /// configured.
+    /// </summary>
     public bool? IsShared { get; init; }
 
-    /// <summary>It may leave a node that cannot serve.</summary>
+    /// <summary>Whether the address may move away from a node that cannot serve.</summary>
     public bool MovesToHealthiest { get; init; }
 
     /// <summary>An early takeover is left out only because the ring decides at least as soon.</summary>
     public bool IsRingFaster { get; init; }
 
-    /// <summary>From the last contact until an early takeover resets that node's clients; null: the default.</summary>
+    /// <summary>
+    /// The time from the last contact with a node until an early takeover resets that node's clients, or null for the
+    /// default.
+    /// </summary>
     public long? ResetDelayMs { get; init; }
 
-    /// <summary>Standby, a ban or maintenance keeps the cluster from starting it on this node.</summary>
+    /// <summary>
+    /// Whether standby, a ban or maintenance keeps the cluster from starting the resource on this node.
+    /// </summary>
     public bool IsBarred { get; init; }
 
     /// <summary>There are other nodes, and all are barred.</summary>
     public bool HasNoSuccessor { get; init; }
 
-    /// <summary>The operator has stopped it, so no successor will come.</summary>
+    /// <summary>Whether the operator has stopped the resource, so that no successor will come.</summary>
     public bool IsDisabled { get; init; }
 
     /// <summary>The node that is next in line keeps a balancer ready.</summary>

@@ -4,23 +4,29 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// Leaves no client of a floating IP waiting for a connection that is over. Each node knows the clients of all nodes,
-/// stores them, and sends an ACK to those whose node is lost.
+/// Makes sure that no client of a floating IP keeps waiting on a dead connection. Each node knows the clients of all
+/// nodes, stores them, and sends an ACK to the clients of a lost node.
 /// </summary>
 internal sealed class KnownClients(AddressHost host, AddressNode node)
 {
-    /// <summary>The lists are compared with the stored ones for no more than this part of the time.</summary>
+    /// <summary>Comparing the lists with the stored ones may take at most 1/CostPart of the time.</summary>
     private const int CostPart = 100;
 
     private const int PollMs = ClientLedger.PollMs - AddressTimes.HeartbeatMs, LostPollMs = 10_000;
 
-    /// <summary>So much quiet time makes up for pauses between datagrams with new clients.</summary>
+    /// <summary>
+    /// Up to this much quiet time is credited against the pauses between datagrams with new clients, which allows a
+    /// burst.
+    /// </summary>
     private const int BurstMs = 100;
 
-    /// <summary>Clients that get a packet in a few milliseconds.</summary>
+    /// <summary>The number of clients in one batch. Sending to them takes a few milliseconds.</summary>
     private const int AtOnce = 200;
 
-    /// <summary>Between batches that only repeat. Many clients would keep a core busy for minutes.</summary>
+    /// <summary>
+    /// The pause between batches that only repeat earlier packets. Without it, many clients would keep a core busy for
+    /// minutes.
+    /// </summary>
     private const int PauseMs = 20;
 
     private readonly ClientLedger _ledger = new();
@@ -32,7 +38,9 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     private bool _isUnchecked, _isSlow, _wasFull, _isResetting;
     private int _reconnections;
 
-    /// <summary>The node from which this one took over early, and until when it may only be paused.</summary>
+    /// <summary>
+    /// The node from which this one took over early, and the time until which it may merely be paused.
+    /// </summary>
     private (AddressPeer? Peer, long Until) _spared;
 
     /// <summary>When <see cref="ResetLost"/> has something to do.</summary>
@@ -54,10 +62,12 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         }
     }
 
-    /// <summary>The other nodes get the whole list again.</summary>
+    /// <summary>Makes the next scan send the whole list to the other nodes again.</summary>
     public void Repeat() => _ledger.Restart();
 
-    /// <summary>A node has a new daemon, which may know nothing of the clients that it had.</summary>
+    /// <summary>
+    /// Called when a peer runs a new daemon, which may know nothing of the clients that the peer had.
+    /// </summary>
     public void OnNewDaemon(AddressPeer peer)
     {
         _lost.Add([.. peer.Clients, .. peer.NewClients.Take()], areCertain: false);
@@ -68,14 +78,14 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         }
     }
 
-    /// <summary>Takes those that a previous daemon knew.</summary>
+    /// <summary>Loads the clients that a previous daemon has stored.</summary>
     public void Load(IAddressKernel kernel)
     {
         _stored = [.. node.Clients?.Load(host.Resource, kernel.Address) ?? []];
         _lost.Add(_stored, areCertain: false);
     }
 
-    /// <summary>Reads, tells and stores the connections when that is due.</summary>
+    /// <summary>Reads the connections, sends them to the other nodes and stores them, each when it is due.</summary>
     public void Poll(AddressMachine m, IAddressKernel kernel, ISplicedDrain? spliced)
     {
         // Another node may have reset clients of this one. Their sockets would keep the drain until its limit,
@@ -96,7 +106,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
                 () => m.Drains || m.Role == AddressRole.Active)));
         }
 
-        // A node that gives the address away may be shutting down, and then has no time for two looks.
+        // A node that gives the address away may be shutting down, and then has no time for two scans.
         bool begins = (m.IsOffering || m.Drains) && _leaving != (m.IsOffering, m.Drains);
         _leaving = (m.IsOffering, m.Drains);
         if (now >= _ledgerAt || begins)
@@ -114,7 +124,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         }
     }
 
-    /// <summary>Has the other nodes told of each new client of the active node.</summary>
+    /// <summary>Listens for new clients if this node is active, and reports each to the other nodes.</summary>
     public void Listen(IAddressKernel kernel)
     {
         if (Now >= node.NewClientsAt && host.Kernel == kernel && host.Machine!.Role == AddressRole.Active
@@ -124,7 +134,9 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         }
     }
 
-    /// <summary>Stores also the connections that no look has seen yet. No later look removes them.</summary>
+    /// <summary>
+    /// Stores all connections, including those that no scan has seen yet. No later scan removes them.
+    /// </summary>
     public void StoreAll(IAddressKernel kernel, ISplicedDrain? spliced)
     {
         // Sockets first: a connection that becomes protected meanwhile is then in one of the lists.
@@ -137,7 +149,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     {
         if (m is { Role: not AddressRole.Active, Drains: false } && _ledger.Lasting.Count > 0)
         {
-            // Their last packets may not have left this node.
+            // The last packets of these connections may not have left this node.
             _lost.Add(_ledger.Clear(), areCertain: false);
         }
 
@@ -168,7 +180,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
 
         if (_reconnections != node.Health.Reconnections)
         {
-            // The rounds so far may have reached nobody.
+            // This node was disconnected, so the rounds of ACKs so far may have reached nobody.
             _reconnections = node.Health.Reconnections;
             _lost.Restart();
         }
@@ -223,7 +235,10 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         }
     }
 
-    /// <summary>Copying and comparing costs far less than a set would. The store removes what is there twice.</summary>
+    /// <summary>
+    /// Saves the known clients if they have changed. Copying and comparing a list costs far less than a set would. The
+    /// store removes duplicates.
+    /// </summary>
     private void Store(IAddressKernel kernel, ISplicedDrain? spliced)
     {
         long began = Now;
@@ -261,7 +276,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         }
     }
 
-    /// <summary>The node that clients reach, as far as this one can tell.</summary>
+    /// <summary>Returns the node that clients reach, as far as this node knows, or null if there is none.</summary>
     private (uint Node, ulong Epoch)? Server(AddressMachine m, IAddressKernel kernel)
     {
         if (m.Role == AddressRole.Active)
@@ -282,12 +297,18 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         return null;
     }
 
-    /// <summary>The ring is enough: a firewall may have begun to drop the heartbeats.</summary>
+    /// <summary>
+    /// Returns whether this node is in touch with the active node. Contact through the ring is enough, because a
+    /// firewall may have begun to drop the heartbeats.
+    /// </summary>
     private bool IsInTouch(AddressMachine m) => !node.Suspicious && m.Watch.Owner?.IsInTouch(Now) != false;
 
     private bool IsSpared(AddressPeer peer) => _spared.Peer == peer && Now < _spared.Until;
 
-    /// <summary>It neither serves nor drains. Only a node that forwards can tell whether a drain has died.</summary>
+    /// <summary>
+    /// Returns whether the peer neither serves nor drains any more. Only a node that forwards can detect that a
+    /// draining peer has died.
+    /// </summary>
     private bool IsLost(AddressMachine m, AddressPeer peer, (uint Node, ulong Epoch) server) => server.Node == node.Node
         ? !ForwardPlan.IsInCircle(m, peer, Now) && peer.Status.Epoch <= server.Epoch && !IsSpared(peer)
         : peer.Node != server.Node && !peer.Status.Drains && !peer.IsLegacy

@@ -4,7 +4,8 @@ namespace Buoy.Network.Floating;
 
 /// <summary>
 /// Translates between statuses and the handover messages of the releases up to 0.1.0, so that a pair can be upgraded
-/// node by node. Those releases forward old connections by lists, so they get lists. Pure.
+/// node by node. Those releases need lists of the connections to forward, so this class sends such lists. It does no
+/// I/O.
 /// </summary>
 /// <param name="flows">Lists this node's connections.</param>
 /// <param name="report">Sends to all members.</param>
@@ -19,7 +20,7 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
     private uint _theirRequests, _responded;
     private long? _lastListAt;
 
-    /// <summary>The next <see cref="SendStatus"/> repeats what new members must know.</summary>
+    /// <summary>Makes the next <see cref="SendStatus"/> repeat what new members must know.</summary>
     public void Restart() => _announced = _announced is var (kind, _) ? (kind, -1) : null;
 
     public void Receive(AddressPeer peer, HandoverMessage w, long now)
@@ -75,7 +76,7 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
         void Set(AddressStatus status) => peer.Set(status, isLegacy: true);
     }
 
-    /// <summary>Sends the messages that this node's status amounts to.</summary>
+    /// <summary>Sends the handover messages that correspond to this node's status.</summary>
     public void SendStatus(
         AddressMachine machine, AddressStatus s, AddressDetails d, IEnumerable<AddressPeer> peers, long now)
     {

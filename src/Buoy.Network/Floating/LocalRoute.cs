@@ -3,8 +3,8 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// Keeps a floating IP the node's own while it is off the interface, so that its connections go on: in a drain, beside
-/// a cloud's agent, and without quorum.
+/// Keeps a floating IP local by a route while it is off the interface, so that its connections continue. That is needed
+/// during a drain, together with a cloud's resource agent, and without quorum.
 /// </summary>
 internal sealed class LocalRoute(AddressHost host)
 {
@@ -17,7 +17,7 @@ internal sealed class LocalRoute(AddressHost host)
     public void Update(AddressMachine machine, GuardState guard, IAddressKernel kernel, bool isClosing)
     {
         // Scripts find the active node by "ip address". So the address stays off the interface until the cluster has
-        // started it here again, or this node answers for it.
+        // started it here again, or this node answers ARP for it.
         bool wasUnlisted = _isUnlisted, isActive = machine.Role == AddressRole.Active;
         bool isSilentOffer = host.IsOpen && machine.IsOffering && guard != GuardState.Held;
         _isUnlisted = isSilentOffer && (wasUnlisted || machine.AwaitsQuorum);
@@ -39,7 +39,10 @@ internal sealed class LocalRoute(AddressHost host)
         }
     }
 
-    /// <summary>The kernel has removed the route, or is no longer this host's.</summary>
+    /// <summary>
+    /// Called when the kernel has removed the route, or the <see cref="AddressHost"/> no longer uses this
+    /// <see cref="IAddressKernel"/>.
+    /// </summary>
     public void Forget()
     {
         IsSet = false;

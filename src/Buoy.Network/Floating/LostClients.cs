@@ -5,22 +5,22 @@ using static Buoy.Network.Floating.AddressTimes;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// Clients whose connections may be over without their knowledge, and when to send each an ACK. The reply goes to the
-/// active node, which resets it unless the connection lives. So any node may send it, and one too many does no harm.
-/// Pure.
+/// Tracks the clients whose connections may be dead without their knowledge, and when to send each an ACK. The client's
+/// reply goes to the active node, which resets the connection unless it is alive. So any node may send the ACK, and one
+/// too many does no harm. The class does no I/O.
 /// </summary>
 public sealed class LostClients
 {
-    /// <summary>Of all nodes, with and without sockets.</summary>
+    /// <summary>The maximum number of connections, over all nodes, with and without sockets.</summary>
     private const int MaxCount = 4 * ClientLedger.MaxCount;
 
     /// <summary>
-    /// After the first announcement, for those who have missed it, and then ever more seldom: a node cannot tell
-    /// whether its packets arrive.
+    /// The times of the rounds of ACKs, in ms: after the first announcement, then for clients that missed it, and then
+    /// at growing intervals, because a node cannot know whether its packets arrive.
     /// </summary>
     private static readonly int[] Rounds = [HeartbeatMs, LearnMs / 2, 2000, 5000, 12_000, 25_000, 60_000];
 
-    /// <summary>Each with whether it is certain.</summary>
+    /// <summary>The connections, each with whether it is certain to be dead.</summary>
     private Dictionary<FlowKey, bool> _all = [];
     private (uint Node, ulong Epoch)? _server;
     private long _since;
@@ -28,7 +28,7 @@ public sealed class LostClients
 
     public IReadOnlyCollection<FlowKey> All => _all.Keys;
 
-    /// <summary>When <see cref="Due"/> has something.</summary>
+    /// <summary>The time at which <see cref="Due"/> next returns clients.</summary>
     public long NextAt
     {
         get
@@ -43,7 +43,8 @@ public sealed class LostClients
     }
 
     /// <param name="areCertain">
-    /// None is protected. Others skip the first round, because the active node may not have their records yet.
+    /// Whether it is certain that none of the connections is protected. If not, they skip the first round, because the
+    /// active node may not have their records yet.
     /// </param>
     public void Add(IReadOnlyCollection<FlowKey> flows, bool areCertain)
     {
@@ -55,13 +56,17 @@ public sealed class LostClients
         }
     }
 
-    /// <summary>All clients of the last round have had an ACK before it.</summary>
+    /// <summary>Whether all clients of the latest round had already got an ACK in an earlier round.</summary>
     public bool IsRepeating => _round is 0 or > 2;
 
     public void Restart() => _server = null;
 
-    /// <summary>Those that get an ACK now. They are forgotten when one node has served through all rounds.</summary>
-    /// <param name="server">The node that answers for the address; null: none, or this node is cut off.</param>
+    /// <summary>
+    /// Returns the clients that get an ACK now. They are forgotten when one node has served through all rounds.
+    /// </summary>
+    /// <param name="server">
+    /// The node that answers ARP for the address, or null if none does or this node is cut off.
+    /// </param>
     public FlowKey[] Due((uint Node, ulong Epoch)? server, long now)
     {
         if (server != _server)
@@ -76,7 +81,7 @@ public sealed class LostClients
             return [];
         }
 
-        // After a stall the next round still keeps its distance.
+        // Keep the interval to the next round even if this node has stalled.
         _since = now - Rounds[_round];
         FlowKey[] due = [.. _round == 0 ? _all.Where(static f => f.Value).Select(static f => f.Key) : _all.Keys];
         if (++_round == Rounds.Length)

@@ -5,19 +5,19 @@ namespace Buoy.Network.Floating;
 /// <summary>Whether hosts on the segment that are no cluster nodes respond to this node.</summary>
 public enum NeighbourVerdict
 {
-    /// <summary>None is known to respond at all.</summary>
+    /// <summary>No neighbour is known to respond at all.</summary>
     Unknown,
 
-    /// <summary>They have done so for as long as the guard probes.</summary>
+    /// <summary>The neighbours have responded throughout the time that the guard has probed.</summary>
     Respond,
 
-    /// <summary>They used to, and have not just now.</summary>
+    /// <summary>The neighbours responded earlier, but have not responded recently.</summary>
     Silent,
 }
 
 /// <summary>
-/// A node whose own link is broken misses the active node just as if that had died. The neighbours tell the two cases
-/// apart. Pure.
+/// A node whose own link is broken loses the active node just as if that had died. Whether other hosts on the segment
+/// respond distinguishes the two cases. The class does no I/O.
 /// </summary>
 internal sealed class NeighbourCheck
 {
@@ -27,10 +27,16 @@ internal sealed class NeighbourCheck
     private long _since, _unansweredSince = long.MaxValue;
     private bool _expected;
 
-    /// <summary>The start that a suspicion was for comes a moment after it.</summary>
+    /// <summary>
+    /// Returns whether the neighbours are asked at the short interval. That lasts a while beyond a suspicion, because
+    /// the start of the resource follows a moment later.
+    /// </summary>
     public bool IsUrgent(long now) => now < _urgentUntil;
 
-    /// <param name="isProbing">Its result counts only if they responded throughout. Later probes need no wait.</param>
+    /// <param name="isProbing">
+    /// Whether the guard is probing. Its result counts only if the neighbours responded throughout. Probes that begin
+    /// later need no such wait.
+    /// </param>
     public NeighbourVerdict Verdict(long now, bool isProbing)
     {
         if (!_expected)
@@ -47,8 +53,11 @@ internal sealed class NeighbourCheck
         return NeighbourVerdict.Silent;
     }
 
-    /// <summary>True: the neighbours are to be asked now.</summary>
-    /// <param name="isInTouch">The active node is heard, so silent neighbours are gone, and not cut off.</param>
+    /// <summary>Returns true if the neighbours are to be asked now.</summary>
+    /// <param name="isInTouch">
+    /// Whether this node is in touch with the active node. If so, neighbours that do not respond are gone, and this
+    /// node is not cut off.
+    /// </param>
     /// <param name="isUrgent">A takeover may follow.</param>
     public bool Poll(bool isInTouch, bool isUrgent, long now)
     {
@@ -61,7 +70,7 @@ internal sealed class NeighbourCheck
         return IsDue(IsUrgent(now) ? UrgentMs : CalmMs, now);
     }
 
-    /// <summary>As <see cref="Poll"/>, for an active node that has heard nobody yet.</summary>
+    /// <summary>Like <see cref="Poll"/>, for an active node to which no neighbour has responded yet.</summary>
     public bool Search(long now) => IsDue(SearchMs, now);
 
     public bool IsRecent(long now) => now - _respondedAt < RecentMs;
@@ -80,7 +89,7 @@ internal sealed class NeighbourCheck
 
     public void OnResponse(long now)
     {
-        // A late question is this node's delay, and no gap.
+        // If this node sent its request late, the delay does not count as a gap in the responses.
         if (now - _unansweredSince > GapMs || now - _respondedAt > CalmMs / 4)
         {
             _since = now;

@@ -14,7 +14,9 @@ namespace Buoy.Network.Floating;
 /// </summary>
 public sealed class NewClients
 {
-    /// <summary>Connections in one datagram, which must not be longer than the longest heartbeat.</summary>
+    /// <summary>
+    /// The maximum number of connections in one datagram, which must not be longer than the longest heartbeat.
+    /// </summary>
     public const int AtOnce = 64;
 
     /// <summary>The pause after a datagram, on average. It bounds what a SYN flood costs both nodes.</summary>
@@ -22,7 +24,10 @@ public sealed class NewClients
 
     private const int KeepMs = 4 * ClientLedger.PollMs, MaxCount = 200_000, HeaderBytes = 14,
         SumBytes = Heartbeats.SumBytes;
-    /// <summary>A node with many connections looks at them less often.</summary>
+    /// <summary>
+    /// Entries are kept 1 ms longer for every this many listed connections, because a node with many connections scans
+    /// them less often.
+    /// </summary>
     private const int ListedPerMs = 15;
     private readonly Queue<(long At, FlowKey Flow)> _flows = new();
 
@@ -52,7 +57,7 @@ public sealed class NewClients
         return datagram;
     }
 
-    /// <summary>Null: it is no member's.</summary>
+    /// <summary>Parses a datagram. Returns null if it is malformed or not signed by a member.</summary>
     public static (uint Node, uint Resource, FlowKey[] Flows)? Read(ReadOnlySpan<byte> datagram, Heartbeats keys)
     {
         if (datagram.Length < HeaderBytes + SumBytes)
@@ -89,8 +94,11 @@ public sealed class NewClients
         Forget(now);
     }
 
-    /// <summary>Only while the node lives does its ledger take them over.</summary>
-    /// <param name="aliveAt">The last sign of the node.</param>
+    /// <summary>
+    /// Forgets the entries that the node's ledger has had time to report. Only the time in which the node was alive
+    /// counts.
+    /// </summary>
+    /// <param name="aliveAt">When the node was last known to be alive.</param>
     public void Forget(long aliveAt)
     {
         while (_flows.TryPeek(out var oldest)

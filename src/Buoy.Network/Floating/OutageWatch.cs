@@ -1,22 +1,28 @@
 namespace Buoy.Network.Floating;
 
-/// <summary>Measures for how long no node answered for a floating IP, as the node that takes over sees it. Pure.
+/// <summary>
+/// Measures how long no node answered ARP for a floating IP, as the node that takes over sees it. The class does no
+/// I/O.
 /// </summary>
 internal sealed class OutageWatch
 {
-    /// <summary>A shorter gap is a planned move's: the status that ends it is still on its way.</summary>
+    /// <summary>A shorter gap belongs to a planned move, where the status that ends it is still on its way.</summary>
     private const int MinMs = AddressTimes.SuspectMs;
 
     private AddressPeer? _server;
     private long? _servedAt;
     private bool _answered, _wasRingSilent;
 
-    /// <summary>A node has answered for the address, and nobody has stopped it since.</summary>
+    /// <summary>Whether a node has answered ARP for the address, and the resource has not been stopped since.</summary>
     public bool WasServed => _servedAt is not null;
 
-    /// <summary>Returns when the outage began that this node has ended just now, or null.</summary>
-    /// <param name="answersArp">This node does.</param>
-    /// <param name="hasHeartbeat">Heartbeats are exchanged. Without them an overdue token is the first sign.</param>
+    /// <summary>
+    /// If this node has just ended an outage, returns the time at which the outage began. Otherwise returns null.
+    /// </summary>
+    /// <param name="answersArp">Whether this node answers ARP for the address.</param>
+    /// <param name="hasHeartbeat">
+    /// Whether heartbeats are exchanged. Without them an overdue token is the first sign of an outage.
+    /// </param>
     public long? Poll(IReadOnlyList<AddressPeer> peers, bool answersArp, bool hasHeartbeat, bool isRingSilent, long now)
     {
         if (_answered || _server is not null)
@@ -34,7 +40,7 @@ internal sealed class OutageWatch
                 _server = peers[i];
             }
 
-            // An address that the operator has stopped is not missed.
+            // If the operator has stopped the address, that is not an outage.
             if (peers[i].Status.IsStopped)
             {
                 _servedAt = null;
@@ -47,7 +53,7 @@ internal sealed class OutageWatch
         return ends ? _servedAt : null;
     }
 
-    /// <summary>The cluster has stopped the address here and starts it nowhere.</summary>
+    /// <summary>Called when the cluster has stopped the address here and starts it nowhere else.</summary>
     public void Forget()
     {
         _servedAt = null;

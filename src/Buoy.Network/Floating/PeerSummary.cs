@@ -14,7 +14,7 @@ internal readonly struct PeerSummary
             var s = peer.Status;
             Epoch = Math.Max(Epoch, s.Epoch);
 
-            // A node without quorum only keeps its connections. It may never hear a request.
+            // A node without quorum only keeps its connections. It may never receive a request for the address.
             bool isOutvoted = !peer.IsInView && s is { Role: AddressRole.Active, IsStarted: false, AnswersArp: false };
             if (!peer.IsInContact(now) || isOutvoted)
             {
@@ -45,19 +45,19 @@ internal readonly struct PeerSummary
         }
     }
 
-    /// <summary>The highest that is known.</summary>
+    /// <summary>The highest epoch of any peer.</summary>
     public ulong Epoch { get; }
 
-    /// <summary>The node that took over last, of those whose kernel answers.</summary>
+    /// <summary>Of the nodes whose kernel answers ARP, the one that took over last.</summary>
     public AddressPeer? Server { get; }
 
-    /// <summary>The same, also if it is silent for a moment.</summary>
+    /// <summary>Of the active nodes, the one that took over last, even if it is muted for a moment.</summary>
     public AddressPeer? Active { get; }
 
     /// <summary>The active node, if the cluster has not started the address there: it releases it on request.</summary>
     public AddressPeer? Giver => (Server ?? Active) is { Status.IsStarted: false } peer ? peer : null;
 
-    /// <summary>A node on which the cluster has started it, and which is ready for it.</summary>
+    /// <summary>A node on which the cluster has started the resource, and which is ready to take the address.</summary>
     public AddressPeer? Taker { get; }
 
     public bool AnyStarted { get; }
@@ -65,12 +65,13 @@ internal readonly struct PeerSummary
     /// <summary>Some node serves, or is going to.</summary>
     public bool AnyInCharge { get; }
 
-    /// <summary>The epoch at which the cluster stopped it for good; null: it has not.</summary>
+    /// <summary>The epoch at which the cluster stopped the resource on all nodes, or null if it has not.</summary>
     public ulong? StoppedEpoch { get; }
 
     /// <summary>
-    /// Where there are further members, one is in contact with this node and none with the active one. Otherwise only
-    /// a link may have failed, and the active node would keep its majority.
+    /// Returns whether the other members, if there are any, confirm the loss of the active node: at least one is in
+    /// contact with this node, and none with the active node. Otherwise only a link may have failed, and the active
+    /// node would keep its majority.
     /// </summary>
     public bool AgreeOnLossOf(AddressPeer active, long now)
     {
@@ -83,7 +84,9 @@ internal readonly struct PeerSummary
     public AddressPeer? ReleasedFor(uint node, uint request) =>
         _peers.FirstOrDefault(p => p.Status.Released == (node, request));
 
-    /// <summary>Whether a node has moved on from the request that the address was released for.</summary>
+    /// <summary>
+    /// Returns whether the node for which the address was released has taken it or has stopped requesting it.
+    /// </summary>
     public bool HasUsed((uint Node, uint Request) released, ulong epoch) => _peers.Any(p => p.Node == released.Node
         && (p.Status.Epoch > epoch || (p.IsInView && p.Status.Role != AddressRole.Requesting)));
 }

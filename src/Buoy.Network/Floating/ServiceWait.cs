@@ -1,6 +1,8 @@
 namespace Buoy.Network.Floating;
 
-/// <summary>Holds a floating IP back until the service behind it listens on this node, or will not. Pure.</summary>
+/// <summary>
+/// Delays a floating IP until the service behind it listens on this node, or is not expected to. The class does no I/O.
+/// </summary>
 internal sealed class ServiceWait
 {
     private long _since;
@@ -8,8 +10,8 @@ internal sealed class ServiceWait
 
     public void Begin(long now) => _since = now;
 
-    /// <summary>True: the wait is over although the service is not ready.</summary>
-    /// <param name="isBusy">Something is being started on this node.</param>
+    /// <summary>Returns true if the wait is over although the service is not ready.</summary>
+    /// <param name="isBusy">Whether a resource is being started on this node.</param>
     /// <param name="portsOpen">How many of the active node's ports are open here.</param>
     public bool IsOver(bool isBusy, int portsOpen, long now)
     {

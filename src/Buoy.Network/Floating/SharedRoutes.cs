@@ -1,17 +1,21 @@
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// The other nodes' routes for an address that all nodes have. A node that cannot withdraw its route keeps its share
-/// until the router misses it, unless the others announce a better one. Pure.
+/// Tracks the other nodes' routes for an address that is active on all nodes. A node that cannot withdraw its route
+/// keeps its share of the traffic until the router notices its loss, unless the others announce a better route. Raising
+/// the epoch to do that is called a bid. The class does no I/O.
 /// </summary>
 internal sealed class SharedRoutes
 {
     /// <summary>
-    /// A node that hears nothing raises its epoch too, so the others need a second bid. More could go on for ever.
+    /// A node that receives nothing raises its epoch too, so the others need a second bid. With more, the bidding could
+    /// go on for ever.
     /// </summary>
     private const int MaxBids = 2;
 
-    /// <summary>A node that leaves has withdrawn its route after this, so its silence needs no bid.</summary>
+    /// <summary>
+    /// A node that stops being active has withdrawn its route after this time, so its later loss needs no bid.
+    /// </summary>
     private const int WithdrawnMs = 1200;
 
     /// <summary>When each node was last active and with which epoch, and the bids against it since.</summary>
@@ -20,7 +24,7 @@ internal sealed class SharedRoutes
     public static bool HasActiveBelow(uint node, IReadOnlyList<AddressPeer> peers, long now) =>
         peers.Any(p => p.Node < node && p.Status.Role == AddressRole.Active && !IsLost(p, now));
 
-    /// <summary>Why this node must raise its epoch above the peer's now; null: it need not.</summary>
+    /// <summary>Returns why this node must raise its epoch above the peer's now, or null if it need not.</summary>
     public string? Check(AddressPeer peer, ulong epoch, long now)
     {
         bool isLost = IsLost(peer, now);
@@ -35,7 +39,7 @@ internal sealed class SharedRoutes
             return null;
         }
 
-        // Release 0.5.0 matches each bid while it lives, so one is kept for its silence.
+        // A live node of release 0.5.0 matches each bid, so one more bid is reserved for when its heartbeats stop.
         int maxBids = peer.HasHeartbeat(now) ? MaxBids : MaxBids + 1;
         if (isLost && route.Bids < maxBids && epoch <= peer.Status.Epoch)
         {

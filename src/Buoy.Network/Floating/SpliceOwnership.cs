@@ -2,13 +2,21 @@ using System.Net;
 
 namespace Buoy.Network.Floating;
 
-/// <summary>Tells the agent when a floating IP's protected connections become this node's, or another's.</summary>
+/// <summary>
+/// Notifies the agent when this node gains or loses ownership of a floating IP's protected connections.
+/// </summary>
 internal sealed class SpliceOwnership
 {
     private bool _leads, _owns;
 
-    /// <summary>True: their packets take another way from now on.</summary>
-    /// <param name="isEnding">A stop without a drain, which the agent reports: it may have to close them.</param>
+    /// <summary>
+    /// Notifies the agent of changes. Returns true if the packets of the protected connections take another path from
+    /// now on.
+    /// </summary>
+    /// <param name="isEnding">
+    /// Whether this is a stop without a drain. The agent reports that itself, because it may have to close the
+    /// connections.
+    /// </param>
     public bool Follow(AddressMachine machine, IAddressAgent agent, IPAddress address, bool isEnding)
     {
         bool hasMoved = _leads != machine.Leads;

@@ -1,11 +1,14 @@
 namespace Buoy.Network.Floating;
 
-/// <summary>A node that was out of contact, or has answered too, may have drawn the neighbours to itself.</summary>
+/// <summary>
+/// Detects the end of a possible split brain. A node that was out of contact, or that answered ARP too, may have put
+/// its own MAC address into the neighbours' caches.
+/// </summary>
 internal sealed class SplitBrainWatch
 {
     private int _muted;
 
-    /// <summary>True: one more node is in contact and silent than at the last look.</summary>
+    /// <summary>Returns true if more nodes are in contact and muted than at the last call.</summary>
     public bool HasEnded(IReadOnlyList<AddressPeer> peers, long now)
     {
         int before = _muted;

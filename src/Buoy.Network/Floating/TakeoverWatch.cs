@@ -13,7 +13,9 @@ public sealed class TakeoverWatch
     /// <summary>The node that was last known to be active, or about to be.</summary>
     public AddressPeer? Owner { get; private set; }
 
-    /// <summary>It is out of contact, and this node may take over: the guard probes all the time.</summary>
+    /// <summary>
+    /// Whether the owner is out of contact and this node may take over. The guard then probes continuously.
+    /// </summary>
     public bool Suspects { get; private set; }
 
     /// <summary>Nothing shows that the owner is gone, or that this node is cut off.</summary>
@@ -36,7 +38,7 @@ public sealed class TakeoverWatch
             && (Suspects || isEligible) && WaitMs(facts, now) < facts.TokenMs;
     }
 
-    /// <summary>The owner was only slow or cut off for a moment.</summary>
+    /// <summary>Records a needless takeover: the owner was only slow, or cut off for a moment.</summary>
     internal void NoteNeedless(long now) => _needless.Enqueue(now);
 
     internal long SilentMs(long now) => now - (Owner?.Contact.ContactAt ?? now);
@@ -47,12 +49,16 @@ public sealed class TakeoverWatch
         && facts.Neighbours == NeighbourVerdict.Respond && SilentMs(now) >= WaitMs(facts, now)
         && (!facts.HasWitness || (IsShort(facts) && now - Owner!.Contact.ConsentedAt >= WitnessTakeMs));
 
-    /// <summary>The owner is missing and so are the neighbours: it is this node that has lost its network.</summary>
+    /// <summary>
+    /// Returns whether neither the owner nor the neighbours respond, which means that this node has lost its network.
+    /// </summary>
     internal bool IsCutOff(in AddressFacts facts) =>
         Owner is not null && !IsInTouch && facts.Neighbours == NeighbourVerdict.Silent;
 
     /// <summary>How soon this node would take over.</summary>
-    /// <param name="obstacle">What the configuration or this node's balancer has against an early takeover.</param>
+    /// <param name="obstacle">
+    /// Why the configuration or this node's balancer prevents an early takeover, or null.
+    /// </param>
     public TakeoverEstimate Outlook(string? obstacle, in AddressFacts facts, long now)
     {
         if (Owner is null)

@@ -1,12 +1,14 @@
 namespace Buoy.Network.Floating;
 
-/// <summary>Gives one floating IP its next turn: at a deadline, at an interval, or in the next free slice.</summary>
+/// <summary>
+/// Schedules the next step of one floating IP: at a deadline, at an interval, or in the next free time slice.
+/// </summary>
 internal sealed class TurnTimer(AddressNode node, Action turn)
 {
-    /// <summary>So many addresses have their timers at the same moments.</summary>
+    /// <summary>The number of addresses whose timers fire at the same moments.</summary>
     public const int InOneTurn = 16;
 
-    /// <summary>All that so many do fits one turn of the loop.</summary>
+    /// <summary>The work of up to this many addresses fits into one iteration of the event loop.</summary>
     private const int FewAddresses = 4;
 
     private long _wakeAt = long.MaxValue;
@@ -34,7 +36,7 @@ internal sealed class TurnTimer(AddressNode node, Action turn)
         }
     }
 
-    /// <summary>True: the loop has no time now, and the turn comes later.</summary>
+    /// <summary>Returns true if the event loop has no time now. The step then runs in a later time slice.</summary>
     public bool Defers()
     {
         bool defers = node.Work.IsSpent && node.Hosts.Count > FewAddresses;

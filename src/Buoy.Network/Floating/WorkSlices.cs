@@ -1,8 +1,8 @@
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// Spreads the work of many floating IPs or connections over turns of the loop, so that heartbeats, probes and leases
-/// keep their times. While there is little to do, everything runs at once.
+/// Spreads the work of many floating IPs or connections over iterations of the event loop, so that heartbeats, probes
+/// and leases stay on time. While there is little to do, everything runs at once.
 /// </summary>
 public sealed class WorkSlices(IAddressClock clock)
 {
@@ -11,10 +11,12 @@ public sealed class WorkSlices(IAddressClock clock)
     private long _spentMs;
     private int _depth;
 
-    /// <summary>This turn of the loop has had its share.</summary>
+    /// <summary>Whether this iteration of the event loop has used up its time slice.</summary>
     public bool IsSpent => _spentMs >= SliceMs;
 
-    /// <summary>Runs it now, or in a later turn after all that waits.</summary>
+    /// <summary>
+    /// Runs the work now or, if the time slice is used up, in a later iteration after the work that is already queued.
+    /// </summary>
     public void Run(Action work)
     {
         if (IsSpent)
@@ -27,7 +29,7 @@ public sealed class WorkSlices(IAddressClock clock)
         }
     }
 
-    /// <summary>Runs what cannot wait, and counts its time.</summary>
+    /// <summary>Runs work that cannot wait, and counts its time against the slice.</summary>
     public void Charge(Action work)
     {
         long began = clock.Now;

@@ -1,117 +1,143 @@
 namespace Buoy.Network.Guard;
 
-/// <summary>Where the life of an address on this node stands.</summary>
+/// <summary>The state of an address in this node's guard.</summary>
 public enum GuardState
 {
-    /// <summary>Not ours, nothing under way.</summary>
+    /// <summary>This node does not own the address, and nothing is under way.</summary>
     Free,
 
-    /// <summary>Asking the segment, to take it; or, while the ring is silent, to be ready to.</summary>
+    /// <summary>
+    /// The guard probes the segment in order to take the address or, while the ring is silent, to be ready to take it.
+    /// </summary>
     Probing,
 
-    /// <summary>Ours: the kernel has a lease that is being renewed.</summary>
+    /// <summary>This node owns the address. The kernel has a lease that is being renewed.</summary>
     Held,
 
-    /// <summary>Perhaps still on the interface, but silent: the lease is over, and the segment has to be asked
-    /// again.</summary>
+    /// <summary>
+    /// The address may still be on the interface, but is muted. The lease has expired, and the segment has to be probed
+    /// again.
+    /// </summary>
     Muted,
 
-    /// <summary>Silent here and another's, but old connections are served to their end.</summary>
+    /// <summary>
+    /// The address is muted here and belongs to another node, but existing connections are served until they close.
+    /// </summary>
     Draining,
 
-    /// <summary>Given up and removed.</summary>
+    /// <summary>The address has been given up and removed.</summary>
     Gone,
 }
 
-/// <summary>What a packet said about the address.</summary>
+/// <summary>What an ARP or neighbour discovery packet means for the address.</summary>
 public enum AddressPacketKind
 {
-    /// <summary>Somebody asks whether it is in use, to take it.</summary>
+    /// <summary>The sender asks whether the address is in use, in order to take it.</summary>
     Probe,
 
-    /// <summary>A member asks only to know: it does not take it without another window.</summary>
+    /// <summary>
+    /// A member asks only for information. It does not take the address without another probe window.
+    /// </summary>
     Watch,
 
-    /// <summary>Somebody speaks as its owner: an answer, an announcement, any packet with it as the sender.</summary>
+    /// <summary>
+    /// The sender acts as the owner: a reply, an announcement, or any packet with the address as its sender.
+    /// </summary>
     Claim,
 }
 
 /// <summary>A packet about the address.</summary>
-/// <param name="Term">The sender's right to it; 0: not said.</param>
+/// <param name="Term">The epoch of the sender's claim to the address, or 0 if the packet has none.</param>
 public readonly record struct AddressPacket(AddressPacketKind Kind, MacAddress Mac, ulong Term = 0)
 {
-    /// <summary>Another station has sent it in that one's name, as a cache does.</summary>
+    /// <summary>Whether another host has sent the packet on behalf of that MAC address, as an ARP cache does.</summary>
     public bool IsRelayed { get; init; }
 
-    /// <summary>The node that probes would serve nobody, so it is of no use to let go for it.</summary>
+    /// <summary>
+    /// Whether the probing node could not serve any client, so that releasing the address for it is of no use.
+    /// </summary>
     public bool CannotServe { get; init; }
 }
 
 /// <summary>A cluster node on the segment.</summary>
-/// <param name="InView">In the same view as this node: one scheduler rules both.</param>
+/// <param name="InView">Whether the node is in the same view as this node, so that one scheduler controls both.</param>
 public readonly record struct GuardMember(string Name, bool InView);
 
-/// <summary>Something that happened.</summary>
+/// <summary>An input of the guard's state machine.</summary>
 public abstract record GuardEvent;
 
 /// <summary>
-/// Take it. <see cref="AcquireCompleted"/> follows, unless <see cref="ReleaseRequested"/> comes first.
+/// Asks the guard to take the address. <see cref="AcquireCompleted"/> follows, unless <see cref="ReleaseRequested"/>
+/// comes first.
 /// </summary>
-/// <param name="Term">This node's right to it: grows with every take in the cluster.</param>
-/// <param name="Released">The former holder has just told that it gave the address up: nothing is asked.</param>
+/// <param name="Term">The epoch of this node's claim. It grows with every takeover in the cluster.</param>
+/// <param name="Released">
+/// Whether the previous owner has just reported that it released the address. Then no probes are sent.
+/// </param>
 public sealed record AcquireRequested(ulong Term, bool Released) : GuardEvent;
 
-/// <summary>A <see cref="AcquireRequested"/> that still asks the segment ends, without an answer.</summary>
+/// <summary>Cancels an <see cref="AcquireRequested"/> that is still probing the segment. No result follows.</summary>
 public sealed record AcquireCancelled : GuardEvent;
 
 /// <summary>The address that is held here has a later epoch from now on.</summary>
 public sealed record EpochRaised(ulong Term) : GuardEvent;
 
-/// <summary>Give it up.</summary>
+/// <summary>Asks the guard to give the address up.</summary>
 public sealed record ReleaseRequested : GuardEvent;
 
-/// <summary>Be silent from now on, so that another may hold it; connections that are here go on.</summary>
-/// <param name="Ms">How long at most.</param>
+/// <summary>
+/// Asks the guard to mute the address, so that another node may own it. Existing connections continue.
+/// </summary>
+/// <param name="Ms">The maximum duration of the drain.</param>
 public sealed record DrainRequested(long Ms) : GuardEvent;
 
 /// <summary>
-/// The holder is being asked for the address. It will say when it is silent, and not speak again before the ticket that
-/// is placed now is over.
+/// The active node is being asked for the address. It will report when it is muted, and will not answer ARP again
+/// before the ticket that is placed now has expired.
 /// </summary>
 public sealed record HandoverExpected(int Ms) : GuardEvent;
 
-/// <summary>The holder has said that it is silent: take it. <see cref="AcquireCompleted"/> follows.</summary>
+/// <summary>
+/// The previous owner has reported that it is muted, so the guard takes the address. <see cref="AcquireCompleted"/>
+/// follows.
+/// </summary>
 /// <param name="Term">As in <see cref="AcquireRequested"/>.</param>
-/// <param name="From">Who did; what it said before may still arrive.</param>
+/// <param name="From">The previous owner's MAC address. Packets that it sent earlier may still arrive.</param>
 public sealed record HandedOver(ulong Term, MacAddress From) : GuardEvent;
 
-/// <summary>The ring became silent (true) or is whole again.</summary>
+/// <summary>The ring has become silent (true) or works again (false).</summary>
 public sealed record SuspicionChanged(bool Suspicious) : GuardEvent;
 
-/// <summary>A packet about the address was heard.</summary>
+/// <summary>A packet about the address was received.</summary>
 public sealed record AddressPacketReceived(AddressPacket AddressPacket) : GuardEvent;
 
-/// <summary>The daemon of the station that answers has answered as well.</summary>
+/// <summary>The daemon on the node that answers ARP has responded to <see cref="QueryOwner"/>.</summary>
 public sealed record OwnerResponded(MacAddress Mac, bool Holds) : GuardEvent;
 
-/// <summary>Whether the lease may be renewed; a reason: it may not.</summary>
-/// <param name="AtOnce">A lease that may not be renewed does not run out, but ends now.</param>
+/// <summary>
+/// The permission to renew the lease has changed. <c>Denied</c> is the reason against it, or null if it may be renewed.
+/// </summary>
+/// <param name="AtOnce">Whether a lease that may not be renewed ends now instead of expiring.</param>
 public sealed record PermissionChanged(string? Denied, bool AtOnce = false) : GuardEvent;
 
-/// <summary>Stations of the cluster's nodes, also of those that are away.</summary>
+/// <summary>
+/// Gives the guard the MAC addresses of the cluster's nodes, including those that are not in the view.
+/// </summary>
 public sealed record MembersChanged(IReadOnlyDictionary<MacAddress, GuardMember> Members) : GuardEvent;
 
-/// <summary>How <see cref="PlaceTicket"/> with <c>Confirm</c> ended; an error: it did not.</summary>
+/// <summary>The result of <see cref="PlaceTicket"/> with <c>Confirm</c>. <c>Error</c> is null on success.</summary>
 public sealed record TicketPlaced(string? Error) : GuardEvent;
 
-/// <summary>How <see cref="Activate"/> ended.</summary>
+/// <summary>The result of <see cref="Activate"/>.</summary>
 public sealed record Activated(ActivationResult Result, string Error = "") : GuardEvent;
 
-/// <summary>How <see cref="RenewLease"/> ended; false: the kernel's lease was over.</summary>
+/// <summary>
+/// The result of <see cref="RenewLease"/>. <c>Renewed</c> is false if the kernel's lease had expired.
+/// </summary>
 public sealed record LeaseRenewed(bool Renewed) : GuardEvent;
 
 /// <summary>
-/// The interface of the address has another link address: a bond with another active port, or somebody set it.
+/// The MAC address of the interface has changed, because a bond has another active port or somebody set it.
 /// </summary>
 public sealed record MacChanged(MacAddress Own) : GuardEvent;
 
@@ -129,34 +155,38 @@ public enum ActivationResult
 {
     Done,
 
-    /// <summary>The ticket had run out: the kernel refused the lease.</summary>
+    /// <summary>The ticket had expired, so the kernel refused the lease.</summary>
     TooLate,
     Failed,
 }
 
-/// <summary>Something the host must do, in order.</summary>
+/// <summary>An output of the guard's state machine. The caller must carry the effects out in order.</summary>
 public abstract record GuardEffect;
 
-/// <summary>Ask the segment, or one station only.</summary>
-/// <param name="Claiming">To take it; else only to know.</param>
+/// <summary>Probe the whole segment, or only one MAC address.</summary>
+/// <param name="Claiming">Whether the probe is sent in order to take the address, and not only for information.</param>
 public sealed record SendProbe(bool Claiming, MacAddress? To = null) : GuardEffect;
 
 /// <summary>
 /// Put a ticket into the kernel that runs out by itself: <see cref="Activate"/> only works while it is there.
 /// </summary>
-/// <param name="Confirm">Hand over what has been heard, then a <see cref="TicketPlaced"/>.</param>
+/// <param name="Confirm">
+/// Whether to deliver the received packets to the guard afterwards, and then a <see cref="TicketPlaced"/>.
+/// </param>
 public sealed record PlaceTicket(int Ms, bool Confirm) : GuardEffect;
 
-/// <summary>Set the address and turn the ticket into a lease, then hand over <see cref="Activated"/>.</summary>
-/// <param name="Until">The lease ends then, if it would not before.</param>
+/// <summary>
+/// Add the address and turn the ticket into a lease, then deliver <see cref="Activated"/> to the guard.
+/// </summary>
+/// <param name="Until">The latest time at which the lease ends.</param>
 public sealed record Activate(long Until = long.MaxValue) : GuardEffect;
 
-/// <summary>Make the lease last anew if it is not over, then hand over <see cref="LeaseRenewed"/>.</summary>
-/// <param name="Until">It ends then, if it would not before.</param>
+/// <summary>Renew the lease if it has not expired, then deliver <see cref="LeaseRenewed"/> to the guard.</summary>
+/// <param name="Until">The latest time at which the lease ends.</param>
 public sealed record RenewLease(long Until = long.MaxValue) : GuardEffect;
 
 /// <summary>End the lease at once.</summary>
-/// <param name="OpenMs">What is spoken to the address comes in for so long.</param>
+/// <param name="OpenMs">How long packets to the address are still accepted.</param>
 public sealed record DropLease(long OpenMs = 0) : GuardEffect;
 
 /// <summary>Take the address off the interface, if it is there.</summary>
@@ -165,40 +195,42 @@ public sealed record RemoveAddress : GuardEffect;
 /// <summary>Begin to announce.</summary>
 public sealed record BeginAnnouncing : GuardEffect;
 
-/// <summary>Announce once, against a stranger.</summary>
+/// <summary>Announce the address once, to defend it against a host that is not a member.</summary>
 public sealed record Defend : GuardEffect;
 
-/// <summary>Ask the daemon of that station whether it holds the address.</summary>
+/// <summary>Ask the daemon at that MAC address whether it owns the address.</summary>
 public sealed record QueryOwner(MacAddress Mac) : GuardEffect;
 
-/// <summary>The take ended; a reason: it was refused.</summary>
+/// <summary>
+/// The attempt to take the address has ended. <c>Refused</c> is the reason if it was refused, and null on success.
+/// </summary>
 public sealed record AcquireCompleted(string? Refused) : GuardEffect;
 
-/// <summary>A held address was lost: a monitor must say so.</summary>
+/// <summary>This node has lost an address that it owned. The resource's monitor must report that.</summary>
 public sealed record AddressLost(string Reason) : GuardEffect;
 
-/// <summary>A line for the log and a count.</summary>
+/// <summary>Write a line to the log and increment the notice's counter.</summary>
 public sealed record GuardReport(GuardNotice Notice, string Text) : GuardEffect;
 
 /// <summary>What the guard reports; each has a counter.</summary>
 public enum GuardNotice
 {
-    /// <summary>A take was refused: a member holds the address.</summary>
+    /// <summary>This node may not take the address, because a member owns it.</summary>
     Refused,
 
-    /// <summary>A station that is no member has the address.</summary>
+    /// <summary>A host that is not a member has the address.</summary>
     Conflict,
 
-    /// <summary>Another member takes it at the same time, and goes first.</summary>
+    /// <summary>Another member is taking the address at the same time, and has priority.</summary>
     Yielded,
 
-    /// <summary>The verdict was too old when it could have been used.</summary>
+    /// <summary>The result of the probes was too old by the time the address could have been activated.</summary>
     LateActivation,
 
-    /// <summary>A holder's kernel answers, its daemon does not.</summary>
+    /// <summary>The owner's kernel answers ARP, but its daemon does not respond.</summary>
     HolderFrozen,
 
-    /// <summary>Something answers for a station that does not answer itself.</summary>
+    /// <summary>A cache answers ARP on behalf of a MAC address that does not answer itself.</summary>
     AnsweredByCache,
 
     /// <summary>The lease ran out.</summary>
@@ -207,6 +239,6 @@ public enum GuardNotice
     /// <summary>A member announced the address that this node holds.</summary>
     Contested,
 
-    /// <summary>Somebody removed the address's rules from the kernel; they were laid again.</summary>
+    /// <summary>Somebody removed the address's rules from the kernel, and they were installed again.</summary>
     RulesRestored,
 }

@@ -3,13 +3,15 @@ using System.Globalization;
 
 namespace Buoy.Network.Guard;
 
-/// <summary>An Ethernet address as a number: it compares as its bytes do, which decides who yields.</summary>
+/// <summary>
+/// An Ethernet address as a number. It compares as its bytes do, which decides who yields when two nodes probe at once.
+/// </summary>
 public readonly record struct MacAddress(ulong Value) : IComparable<MacAddress>
 {
     /// <summary>Bytes on the wire.</summary>
     public const int Bytes = 6;
 
-    /// <summary>From the wire. Throws <see cref="ArgumentException"/> where there are not six bytes.</summary>
+    /// <summary>Converts six bytes. Throws <see cref="ArgumentException"/> for any other length.</summary>
     public static MacAddress From(ReadOnlySpan<byte> mac)
     {
         if (mac.Length != Bytes)
@@ -23,7 +25,7 @@ public readonly record struct MacAddress(ulong Value) : IComparable<MacAddress>
         return new MacAddress(BinaryPrimitives.ReadUInt64BigEndian(whole));
     }
 
-    /// <summary>From <c>aa:bb:cc:dd:ee:ff</c>; null: it is none.</summary>
+    /// <summary>Parses <c>aa:bb:cc:dd:ee:ff</c>. Returns null if the text is not a MAC address.</summary>
     public static MacAddress? Parse(string text)
     {
         string[] parts = text.Split(':');
@@ -42,7 +44,6 @@ public readonly record struct MacAddress(ulong Value) : IComparable<MacAddress>
         return parts.Length == Bytes ? new MacAddress(value) : null;
     }
 
-    /// <summary>To the wire.</summary>
     public byte[] ToBytes()
     {
         byte[] whole = new byte[8];

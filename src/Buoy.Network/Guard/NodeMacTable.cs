@@ -4,12 +4,12 @@ using System.Text;
 namespace Buoy.Network.Guard;
 
 /// <summary>
-/// Where the cluster's nodes are on their segments: each one's link addresses and the addresses of those interfaces, as
-/// it told them last. A node's stations as text: its name, then a line for each interface.
+/// The MAC addresses of each cluster node and the IP addresses of those interfaces, as the node last reported them. A
+/// node's report is text: its name, then a line for each interface.
 /// </summary>
 public sealed class NodeMacTable
 {
-    /// <summary>Interfaces that a node tells of at most.</summary>
+    /// <summary>The maximum number of interfaces that a node reports.</summary>
     public const int MaxMacs = 256;
 
     private readonly SortedDictionary<uint, Node> _nodes = [];
@@ -19,7 +19,7 @@ public sealed class NodeMacTable
         public string Text { get; } = Write(Name, Stations);
     }
 
-    /// <summary>What a node tells the others.</summary>
+    /// <summary>Returns the report that a node sends to the others.</summary>
     public static string Write(string name, IReadOnlyDictionary<MacAddress, IPAddress[]> macs)
     {
         var text = new StringBuilder(name).Append('\n');
@@ -31,7 +31,9 @@ public sealed class NodeMacTable
         return text.ToString();
     }
 
-    /// <summary>A node's stations; whether they are news, null: the text cannot be read.</summary>
+    /// <summary>
+    /// Stores a node's report. Returns whether it changes the table, or null if the text cannot be parsed.
+    /// </summary>
     public bool? Receive(uint node, string text)
     {
         if (Read(text) is not { } told)
@@ -49,11 +51,11 @@ public sealed class NodeMacTable
         return news || formerIds.Count > 0;
     }
 
-    /// <summary>Whether a node has ever told its stations. The first release tells none.</summary>
+    /// <summary>Returns whether a node has ever reported its MAC addresses. The first release reports none.</summary>
     public bool Knows(uint node) => _nodes.ContainsKey(node);
 
-    /// <summary>All stations, for the guards.</summary>
-    /// <param name="view">The nodes that are here.</param>
+    /// <summary>Returns the MAC addresses of all nodes, for the guards.</summary>
+    /// <param name="view">The nodes in the current view.</param>
     public Dictionary<MacAddress, GuardMember> Members(IReadOnlyCollection<uint> view)
     {
         var members = new Dictionary<MacAddress, GuardMember>();
@@ -68,13 +70,18 @@ public sealed class NodeMacTable
         return members;
     }
 
-    /// <summary>An address of that station that its daemon can be asked at about another one of the same family.
+    /// <summary>
+    /// Returns an IP address of the interface with this MAC address, at which its daemon can be queried about
+    /// <paramref name="about"/>. Both are of the same family. Returns null if there is none.
     /// </summary>
     public IPAddress? AddressOf(MacAddress mac, IPAddress about) => _nodes.Values.SelectMany(static n => n.Stations)
         .Where(s => s.Key == mac).SelectMany(static s => s.Value)
         .FirstOrDefault(a => a.AddressFamily == about.AddressFamily && !a.Equals(about) && !a.IsIPv6LinkLocal);
 
-    /// <summary>The node with this MAC address: that interface's addresses, then its others. Null: unknown.</summary>
+    /// <summary>
+    /// Returns the node with this MAC address, the IP addresses of that interface, and those of its other interfaces.
+    /// Returns null if the MAC address is unknown.
+    /// </summary>
     public (uint Node, IPAddress[] Own, IPAddress[] Others)? Find(MacAddress mac) => _nodes
         .Where(n => n.Value.Stations.ContainsKey(mac))
         .Select(n => ((uint, IPAddress[], IPAddress[])?)(n.Key, n.Value.Stations[mac],
@@ -84,14 +91,14 @@ public sealed class NodeMacTable
     public IEnumerable<(uint Node, IPAddress Address)> AddressesOfNodes() =>
         _nodes.SelectMany(static n => n.Value.Stations.Values.SelectMany(static a => a), static (n, a) => (n.Key, a));
 
-    /// <summary>All addresses of all stations.</summary>
+    /// <summary>Returns the IP addresses of all interfaces of all nodes.</summary>
     public IEnumerable<IPAddress> Addresses() =>
         _nodes.Values.SelectMany(static n => n.Stations.Values).SelectMany(static a => a);
 
-    /// <summary>All of it, to be kept for a start without a ring.</summary>
+    /// <summary>Returns the whole table as text, to be stored for a start without a ring.</summary>
     public string Save() => string.Join('\n', _nodes.Select(static n => $"{n.Key}\n{n.Value.Text}"));
 
-    /// <summary>Takes what <see cref="Save"/> gave; the parts that cannot be read.</summary>
+    /// <summary>Loads the text from <see cref="Save"/>. Returns the parts that cannot be parsed.</summary>
     public List<string> Load(string text)
     {
         var bad = new List<string>();

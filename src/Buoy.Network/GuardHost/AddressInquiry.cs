@@ -5,8 +5,8 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// Asks the segment once who has an address (IPv4: ARP, IPv6: neighbour discovery), without wanting it: no member that
-/// takes the address yields to the question.
+/// Asks the segment once who has an address (IPv4: ARP, IPv6: neighbour discovery), without claiming it. A member that
+/// is taking the address does not yield to these probes.
 /// </summary>
 public sealed class AddressInquiry : IDisposable
 {
@@ -20,8 +20,8 @@ public sealed class AddressInquiry : IDisposable
     private EventLoop.LoopTimer? _timer;
     private int _sent;
 
-    /// <summary>Asks. Throws <see cref="LinuxException"/> where no socket can be had.</summary>
-    /// <param name="done">Gets the station that answered, or null, and whether the question could be sent.</param>
+    /// <summary>Starts the inquiry. Throws <see cref="LinuxException"/> if no socket can be opened.</summary>
+    /// <param name="done">Gets the MAC address that answered, or null, and whether the probes could be sent.</param>
     public AddressInquiry(EventLoop loop, LinkInfo link, IPAddress address, Action<MacAddress?, bool> done)
     {
         _loop = loop;

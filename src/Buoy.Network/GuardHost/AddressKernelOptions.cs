@@ -5,9 +5,9 @@ using Buoy.Network.Local;
 
 namespace Buoy.Network.GuardHost;
 
-/// <summary>What a <see cref="LinuxAddressKernel"/> is given.</summary>
-/// <param name="Address">As it is added.</param>
-/// <param name="Rules">Null: the kernel has no nf_tables, and the address's lifetime is its lease.</param>
+/// <summary>The constructor arguments of a <see cref="LinuxAddressKernel"/>.</summary>
+/// <param name="Address">The address as it is added to the interface.</param>
+/// <param name="Rules">Null if the kernel has no nf_tables. The address's lifetime then serves as its lease.</param>
 public sealed record AddressKernelOptions(string Resource, LinkInfo Link, AddressInfo Address, Ruleset? Rules,
     NetworkStack Stack, SocketTable Sockets, SharedSockets Shared, AddressNode Node, ILinuxAddressAgent Agent)
 {
@@ -18,7 +18,10 @@ public sealed record AddressKernelOptions(string Resource, LinkInfo Link, Addres
 
     public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
 
-    /// <summary>Other containers are clients, and no daemon may follow that would remove the address.</summary>
+    /// <summary>
+    /// Whether the daemon runs in a container. Other containers are then clients, and there may be no later daemon that
+    /// would remove the address.
+    /// </summary>
     public bool IsInContainer { get; init; }
 
     /// <inheritdoc cref="IAddressKernel.Announcer"/>
@@ -27,22 +30,26 @@ public sealed record AddressKernelOptions(string Resource, LinkInfo Link, Addres
     /// <summary>The announcer's own port, which is open on the active node only.</summary>
     public ushort? AnnouncerPort { get; init; }
 
-    /// <summary>Null: packets are forwarded on the segment.</summary>
+    /// <summary>Null if packets are forwarded directly on the segment.</summary>
     public Tunnel? Tunnel { get; init; }
 }
 
 /// <summary>What a <see cref="LinuxAddressKernel"/> needs of its resource agent.</summary>
 public interface ILinuxAddressAgent
 {
-    /// <summary>Null: there is no built-in balancer.</summary>
+    /// <summary>Null if there is no built-in balancer.</summary>
     IQuicConnections? Quic => null;
 
-    /// <summary>The ports from which this node connects to servers as a floating IP; null: all.</summary>
+    /// <summary>
+    /// The source ports that this node uses to connect to servers from a floating IP, or null if it may use all.
+    /// </summary>
     (int First, int Last)? OwnPorts => null;
 
-    /// <summary>Whether a balancer has the address behind <c>source</c>.</summary>
+    /// <summary>Returns whether a balancer's configuration names the address in <c>source</c>.</summary>
     bool IsSource(IPAddress address) => false;
 
-    /// <summary>Makes an announcer of a packet; it may only announce while the function says so.</summary>
+    /// <summary>
+    /// Creates an announcer that sends the packet, but only while <paramref name="may"/> returns true.
+    /// </summary>
     Announcer? Announce(string resource, LinkInfo link, Func<bool> may, byte[] packet);
 }

@@ -2,28 +2,30 @@ using Buoy.Linux;
 
 namespace Buoy.Network.GuardHost;
 
-/// <summary>How the kernel is told that the address is ours, for how long.</summary>
+/// <summary>Lets the kernel answer for an address for a limited time.</summary>
 internal interface IAddressLease
 {
-    /// <summary>Puts the ticket that <see cref="Activate"/> needs.</summary>
+    /// <summary>Places the short-lived ticket that <see cref="Activate"/> needs.</summary>
     void PlaceTicket(int ms);
 
-    /// <summary>Sets the address and makes it answer; false: the ticket has expired.</summary>
+    /// <summary>Adds the address and makes the kernel answer for it. Returns false if the ticket has expired.</summary>
     bool Activate(int ms);
 
-    /// <summary>Renews the lease, but not beyond a moment; false: it has expired.</summary>
+    /// <summary>Renews the lease, but not beyond <paramref name="until"/>. Returns false if it has expired.</summary>
     bool Renew(int ms, long until);
 
-    /// <summary>The address is silent from now on. While it drains, its packets still come in.</summary>
+    /// <summary>Mutes the address. While it drains, its packets are still accepted.</summary>
     void Drop(bool drains);
 
-    /// <summary>An address that is still there answers without a guard.</summary>
+    /// <summary>
+    /// Ends the guarding. If the address is still on the interface, the kernel answers for it without a lease.
+    /// </summary>
     void Close();
 }
 
 /// <summary>
-/// The lease as the address's lifetime (IFA_CACHEINFO), where there is no nf_tables: in whole seconds, and a daemon
-/// that is stopped between its look at the clock and the call is not noticed by the kernel.
+/// Uses the address's lifetime (IFA_CACHEINFO) as the lease if there is no nf_tables. It counts in whole seconds, and
+/// the kernel does not notice if the daemon is paused between reading the clock and the system call.
 /// </summary>
 internal sealed class LifetimeLease(NetworkStack stack, AddressInfo address) : IAddressLease
 {

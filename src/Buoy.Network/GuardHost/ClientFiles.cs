@@ -16,7 +16,7 @@ namespace Buoy.Network.GuardHost;
 /// zero, and an old one does no harm. Records of zeros fill its last page. A thread of its own keeps a slow disk away
 /// from the daemon's loop.
 /// </summary>
-/// <param name="problem">Called on any thread.</param>
+/// <param name="problem">Gets error messages. It may be called on any thread.</param>
 public sealed class ClientFiles(string directory, Action<string> problem) : IClientStore, IDisposable
 {
     private const int HeaderBytes = 32, PageBytes = 4096, TryAgainMs = 5000, HangMs = 10_000;

@@ -7,8 +7,8 @@ using Buoy.Network.Rules;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// The rules of a floating IP that drains without a daemon. After a firewall has removed them, the address is silent
-/// again, and the active node's probes come back.
+/// Maintains the rules of a floating IP that drains without a daemon. If a firewall removes them, they are installed
+/// again, so that the address stays muted and the active node's probes come back.
 /// </summary>
 public sealed class DetachedDrainRules : IDisposable, ILeaseOwner, IForwardingOwner
 {
@@ -57,7 +57,7 @@ public sealed class DetachedDrainRules : IDisposable, ILeaseOwner, IForwardingOw
 
     IEnumerable<MacAddress> IForwardingOwner.Peers => NextHops.Entries(_stack, []).Select(static n => n.Station);
 
-    /// <summary>The drain is over.</summary>
+    /// <summary>Removes the rules when the drain is over.</summary>
     public void End()
     {
         _forwarding.Apply(null);

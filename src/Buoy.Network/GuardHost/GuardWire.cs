@@ -10,10 +10,10 @@ namespace Buoy.Network.GuardHost;
 /// RFC 4862 section 5.4) for IPv6.
 /// </summary>
 /// <remarks>
-/// Behind the packet proper, in what Ethernet would pad anyway, members tell each other what no field has room for:
-/// "BUOY", one byte (1: to take it, 2: to watch, 3: as its owner), the term (8 bytes, network order). Others do not
-/// look there. IPv6 carries the same as an option of type 253 (RFC 4727). It decides who yields between members, and is
-/// believed only with a member's link address; who can forge that can speak for the address anyway.
+/// Members append a tag to the packet, in bytes that Ethernet would pad anyway, for what no field can carry: "BUOY",
+/// one byte (1: probe, 2: watch, 3: claim), and the epoch (8 bytes, network order). Other hosts ignore these bytes.
+/// IPv6 carries the same as an option of type 253 (RFC 4727). The tag decides which member yields, and is trusted only
+/// with a member's MAC address. Whoever can forge that can answer for the address anyway.
 /// </remarks>
 internal abstract class GuardWire
 {
@@ -22,10 +22,10 @@ internal abstract class GuardWire
     /// <summary>The Ethernet protocol.</summary>
     public abstract ushort Protocol { get; }
 
-    /// <summary>Where a packet to all goes.</summary>
+    /// <summary>The destination MAC address of a packet to all hosts.</summary>
     public abstract byte[] Everybody { get; }
 
-    /// <summary>The wire of an address.</summary>
+    /// <summary>Returns the ARP or the neighbour discovery implementation, by the address's family.</summary>
     public static GuardWire For(IPAddress address, LinkInfo link)
     {
         if (Announcer.ProtocolFor(address) == PacketSocket.ProtocolArp)
@@ -36,20 +36,22 @@ internal abstract class GuardWire
         return new NeighbourWire(address, link);
     }
 
-    /// <summary>The IPv6 group of that; empty for IPv4.</summary>
+    /// <summary>The IPv6 multicast group that belongs to <see cref="Everybody"/>. Empty for IPv4.</summary>
     public virtual byte[] Group => [];
 
-    /// <summary>The packet that says it.</summary>
-    /// <param name="cannotServe">A byte after the mark, or before it in the option. Release 0.3.0 has 0 there.</param>
+    /// <summary>Builds a packet of the given kind.</summary>
+    /// <param name="cannotServe">
+    /// Sent as a byte after the tag, or before it in the IPv6 option. Release 0.3.0 sends 0 there.
+    /// </param>
     public abstract byte[] Encode(AddressPacketKind kind, ulong term, bool cannotServe = false);
 
     /// <summary>A request for a neighbour's MAC address, with the floating IP as its sender.</summary>
     public abstract byte[] Request(IPAddress neighbour, ulong term);
 
-    /// <summary>What a packet says of the address; null: nothing.</summary>
+    /// <summary>Parses a packet. Returns null if it is not about the address.</summary>
     public abstract AddressPacket? Decode(ReadOnlySpan<byte> packet);
 
-    /// <summary>The members' own words.</summary>
+    /// <summary>Builds the tag that members append to their packets.</summary>
     protected static byte[] EncodeTag(AddressPacketKind kind, ulong term)
     {
         byte[] mark = new byte[TagBytes];
@@ -59,7 +61,7 @@ internal abstract class GuardWire
         return mark;
     }
 
-    /// <summary>Reads them; a packet of somebody else has none.</summary>
+    /// <summary>Reads the tag. Returns null if there is none, as in the packets of other hosts.</summary>
     protected static (AddressPacketKind Kind, ulong Term)? ReadTag(ReadOnlySpan<byte> mark)
     {
         if (mark.Length >= TagBytes && mark.StartsWith("BUOY"u8) && mark[4] is >= 1 and <= 3)
@@ -125,7 +127,9 @@ internal abstract class GuardWire
 
         public override ushort Protocol => PacketSocket.ProtocolIPv6;
 
-        /// <summary>Of the solicited-node address (RFC 4291 section 2.7.1), which its owner listens to.</summary>
+        /// <summary>
+        /// The MAC address of the solicited-node group (RFC 4291 section 2.7.1), to which the address's owner listens.
+        /// </summary>
         public override byte[] Everybody => [0x33, 0x33, 0xFF, .. _address.AsSpan(13)];
 
         public override byte[] Group => [0xFF, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xFF, .. _address.AsSpan(13)];
@@ -190,7 +194,8 @@ internal abstract class GuardWire
         }
 
         /// <summary>
-        /// A probe has no option with its sender's address: a member's is in its words, of strangers' nothing follows.
+        /// Returns what a packet means for the address. A probe has no option with its sender's MAC address. A member's
+        /// probe is recognised by its tag, and those of other hosts are ignored.
         /// </summary>
         private static AddressPacket? Classify(
             ReadOnlySpan<byte> p, ReadOnlySpan<byte> mac, (AddressPacketKind Kind, ulong Term)? mark)

@@ -15,7 +15,7 @@ internal interface ISegmentProbe : IDisposable
     /// <inheritdoc cref="NeighbourProbe.HasAddress"/>
     bool HasAddress { get; }
 
-    /// <summary>The interface's own queue has dropped the last request, or still holds it.</summary>
+    /// <summary>Whether the interface's own queue has dropped the last request, or still holds it.</summary>
     bool IsHeldByOwnQueue => false;
 
     bool HasDefaultRoute(AddressFamily family);

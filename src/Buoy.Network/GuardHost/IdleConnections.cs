@@ -4,16 +4,17 @@ using Buoy.Linux;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// Closes old connections of an address at a moment when nothing is in flight. A client like Kubernetes' keeps one
-/// connection for ever, and would keep it until the limit; closed like this it opens the next one, with the address's
-/// new holder, and loses no answer. The client reads the end of the stream, which libraries take better than a reset:
-/// many try again without an error.
+/// Closes draining connections of an address at a moment when nothing is in flight. A client like Kubernetes' keeps one
+/// connection for ever, and would keep it until the drain limit. Closed like this, it opens the next one to the
+/// address's new owner and loses no response. The client reads the end of the stream, which libraries take better than
+/// a reset: many try again without an error.
 /// </summary>
 public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
 {
     /// <summary>
-    /// Silence in both directions that counts as nothing in flight, unless the balancer has marked an HTTP request.
-    /// Clients that say something every two seconds, as a lease is renewed, are silent for as long in between.
+    /// After this time without data in either direction, nothing counts as in flight, unless the balancer has marked an
+    /// HTTP request. Clients that send every two seconds, for example to renew a lease, are quiet for this long in
+    /// between.
     /// </summary>
     public const int QuietMs = 1000;
 
@@ -22,7 +23,8 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
     private Task<IdleSocket[]>? _closingAll;
 
     /// <summary>
-    /// Closes those that carry nothing now, unless the last call is still being carried out; or all.
+    /// Closes all connections, or only the idle ones. Closing the idle ones is skipped while the last call is still
+    /// being carried out.
     /// </summary>
     public void Close(IPAddress address, bool onlyIdle = true)
     {
@@ -61,20 +63,24 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
     }
 
     /// <summary>
-    /// Returns when a call that closes all has sent its FINs, or after half a second. They need the address's route.
+    /// Waits until a call that closes all connections has sent its FINs, but at most half a second. The FINs need the
+    /// address's route.
     /// </summary>
     public void AwaitAll()
     {
         if (_closingAll is { } closing && Task.WaitAny([closing], AwaitMs) == 0 && closing.IsCompletedSuccessfully)
         {
-            // The loop of a daemon that ends does not turn again.
+            // If the daemon is exiting, its event loop does not run again.
             Reset(closing.Result);
         }
 
         _closingAll = null;
     }
 
-    /// <summary>Where another process's socket cannot be had (an old kernel, a container), a reset ends it.</summary>
+    /// <summary>
+    /// Resets the connections whose sockets could not be taken from their process, as on an old kernel or in a
+    /// container.
+    /// </summary>
     private void Reset(IEnumerable<IdleSocket> left)
     {
         _busy = false;
@@ -87,7 +93,7 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
         }
         catch (Exception e) when (e is LinuxException or ObjectDisposedException)
         {
-            // The limit ends them.
+            // The drain limit will close them.
         }
     }
 }

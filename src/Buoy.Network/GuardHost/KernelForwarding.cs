@@ -19,7 +19,9 @@ internal interface IForwardingOwner
     /// <summary>Further interfaces at which clients' packets may come in.</summary>
     IEnumerable<int> Entrances => [];
 
-    /// <summary>The ports from which this node connects to servers as the floating IP; null: any.</summary>
+    /// <summary>
+    /// The ports from which this node connects to servers as the floating IP, or null if it may use any.
+    /// </summary>
     (int First, int Last)? OwnPorts => null;
 
     /// <inheritdoc cref="DrainRules.SeesOwnSyns"/>
@@ -31,13 +33,14 @@ internal interface IForwardingOwner
     /// <summary>Calls back, now or later, with the address's connections.</summary>
     void ReadFlows(Action<IReadOnlyList<FlowKey>> read);
 
-    /// <summary><see cref="KernelForwarding.IsSettled"/> may have changed.</summary>
+    /// <summary>Called when <see cref="KernelForwarding.IsSettled"/> may have changed.</summary>
     void OnForwarding(string? error);
 }
 
 /// <summary>
-/// Keeps the <see cref="DrainRules"/> of one floating IP, and probes those of other nodes. A set of connections comes
-/// in three steps: it learns new ones, it gets those that began before, and the rule begins to use it.
+/// Maintains the <see cref="DrainRules"/> of one floating IP, and probes those of other nodes. A set of connections is
+/// built in three steps: it learns new connections, it is filled with those that began earlier, and then the rule
+/// begins to use it.
 /// </summary>
 internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddress address, IForwardingOwner owner)
 {
@@ -50,10 +53,10 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
     private string? _here, _next;
     private bool _isWritten = true, _hasFailed;
 
-    /// <summary>Null: there is no plan.</summary>
+    /// <summary>Null if there is no forwarding plan.</summary>
     public DrainRules? Rules { get; private set; }
 
-    /// <summary>The kernel does what the plan says, or has refused it.</summary>
+    /// <summary>Whether the kernel has applied the plan, or has refused it.</summary>
     public bool IsSettled => _hasFailed || (_isWritten && (Rules is null || _here is not null));
 
     /// <inheritdoc cref="IAddressKernel.PrepareForwarding"/>
@@ -69,10 +72,12 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
         return drain is null || _hasFailed || (_isWritten && _next is null);
     }
 
-    /// <summary>Null: there is to be no rule. It also follows the interface.</summary>
+    /// <summary>
+    /// Installs a plan, or removes the rule if the plan is null. It also picks up changes of the interface.
+    /// </summary>
     public void Apply(ForwardPlan? plan)
     {
-        // The set serves on until a new one is ready, without the connections that ended unseen.
+        // A stale set stays in use until a new one is ready, which lacks the connections whose close went unnoticed.
         bool isStale = _drain is null && plan is not null && _plan is not null
             && (plan.IsActive, plan.Filling) != (_plan.IsActive, _plan.Filling);
         _here ??= plan is { HasNoConnections: true } ? NewSet() : null;
@@ -92,7 +97,7 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
         }
         else if (result.Error is not null && !_hasFailed)
         {
-            // Its set may lack connections now.
+            // After a failed write, connections may be missing from the set.
             _here = null;
             _next = null;
             _hasFailed = true;
@@ -101,7 +106,10 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
         }
     }
 
-    /// <summary>Whether a probe has come back from a node since the last call. Without a rule none is missed.</summary>
+    /// <summary>
+    /// Returns whether a probe has come back from a node since the last call. While the rule is not ready, it returns
+    /// true.
+    /// </summary>
     public bool HasReturned(MacAddress from)
     {
         const int grainMs = 10;
@@ -112,7 +120,9 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
             <= EventLoop.Now - since + grainMs;
     }
 
-    /// <summary>A probe: a TCP segment as a client of the other node would send it, with its IP header.</summary>
+    /// <summary>
+    /// Builds a probe: a TCP segment as a client of the other node would send it, with its IP header.
+    /// </summary>
     public byte[] Probe(FlowKey? sample)
     {
         // It must come back with a TTL of 1, also from a node that can only lower it.
@@ -186,7 +196,10 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
         }
     }
 
-    /// <summary>A set that has no connection of this floating IP. Those that move together get the same one.</summary>
+    /// <summary>
+    /// Returns the name of a set that has no connection of this floating IP. Floating IPs that move together get the
+    /// same set.
+    /// </summary>
     private string NewSet()
     {
         string set = ruleset.FlowSets

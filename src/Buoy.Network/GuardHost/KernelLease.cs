@@ -49,10 +49,10 @@ internal sealed class KernelLease : IAddressLease
 
     public bool IsOpen => _state.HasFlag(LeaseState.Guarded);
 
-    /// <summary>The tables were there at the last look.</summary>
+    /// <summary>Whether the nf_tables tables were there at the last check.</summary>
     public bool IsInstalled { get; set; }
 
-    /// <summary>The kernel does not guard the address, and will not in a moment.</summary>
+    /// <summary>Whether the kernel does not guard the address, and is not about to.</summary>
     public bool HasFailed { get; private set; }
 
     private static long Now => EventLoop.Now;
@@ -71,7 +71,9 @@ internal sealed class KernelLease : IAddressLease
         Set(_state, false);
     }
 
-    /// <summary>An address that is open stays guarded, and its lease runs out.</summary>
+    /// <summary>
+    /// Detaches this object from the ruleset. An address that is still open stays guarded, and its lease expires.
+    /// </summary>
     public void Leave()
     {
         _ = IsOpen || _ruleset.Leases.Remove(this);
@@ -88,7 +90,10 @@ internal sealed class KernelLease : IAddressLease
         }
     }
 
-    /// <summary>The address has got a new lifetime. Until the lease is dropped, the guard ends after it.</summary>
+    /// <summary>
+    /// Called when the address has got a new lifetime. Until the lease is dropped, the guard expires after that
+    /// lifetime.
+    /// </summary>
     public void Expire(bool isLong)
     {
         _state = (_state & ~LeaseState.LivesLong) | LeaseState.Expires | (isLong ? LeaseState.LivesLong : default);
@@ -134,7 +139,7 @@ internal sealed class KernelLease : IAddressLease
             _commands.Send(LeaseCommand.NeedsLease, LeaseCommands.StepOf(ms), _key, null);
         }
 
-        // No step fits into the last moments of a right.
+        // Shortly before the deadline, none of the lease's fixed durations fits any more.
         for (int i = 0; i < tries && IsInstalled && (until - Now >= 2 * GlanceMs || before > until); i++)
         {
             // The look at the clock comes after the ticket, so a daemon that freezes here adds nothing to the lease.
@@ -168,7 +173,7 @@ internal sealed class KernelLease : IAddressLease
         End();
     }
 
-    /// <summary>The writer has looked at the tables.</summary>
+    /// <summary>Called when the <see cref="RuleWriter"/> has checked or written the tables.</summary>
     public void OnWritten(RuleResult result)
     {
         if (result.Error is not null)
@@ -196,7 +201,10 @@ internal sealed class KernelLease : IAddressLease
         }
     }
 
-    /// <summary>For the table of the drains, which comes later than the lease's and can outlast them.</summary>
+    /// <summary>
+    /// Sends the state again for the table of the drains, which is created later than the lease's tables and can
+    /// outlast them.
+    /// </summary>
     public void Repeat() => _commands.Send(LeaseCommand.SetState, IsOpen ? (int)_state : 0, _key, null);
 
     public void Report(string error) => _owner.OnRulesFailed(error);
@@ -242,7 +250,8 @@ internal sealed class KernelLease : IAddressLease
         _state &= ~LeaseState.KeepsLease;
         if (IsInstalled && _leaseUntil > Now)
         {
-            // The daemon's own clock says how long it lasts. A busy machine can miss so short a ticket.
+            // The daemon's own clock shows how long the lease lasts. A busy machine can miss such a short ticket, so
+            // this tries several times.
             for (int i = 0; i < 5 && _commands.PlaceTicket(_key, GlanceMs) is { } ticket; i++)
             {
                 long left = _leaseUntil - Now - (GlanceMs / 2);
@@ -285,7 +294,7 @@ internal sealed class KernelLease : IAddressLease
 /// <summary>What a <see cref="KernelLease"/> and a <see cref="KernelForwarding"/> need of their floating IP.</summary>
 internal interface ILeaseOwner
 {
-    /// <summary>No other node could take over, and none has a say in this node's right to serve.</summary>
+    /// <summary>Whether no other node could take over, and this node needs no other's permission to serve.</summary>
     bool IsAlone { get; }
 
     void SetAddress(bool isThere);

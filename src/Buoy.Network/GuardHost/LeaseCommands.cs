@@ -16,29 +16,34 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
     private readonly LoopbackDetour _detour = new(stack);
     private int _tickets = Random.Shared.Next();
 
-    /// <summary>The last command had no effect for a long time, though the tables were whole.</summary>
+    /// <summary>Whether the last command had no effect for a long time, although the tables were intact.</summary>
     public bool IsDeaf { get; private set; }
 
     public static int StepOf(long ms) => Math.Max(0, Array.FindLastIndex(LeaseRules.StepsMs, step => step <= ms));
 
     public bool IsGuarded(IPAddress address) => Left(address.GetAddressBytes(), LeaseRules.Guarded) is not null;
 
-    /// <summary>No other program has changed the rules.</summary>
+    /// <summary>Returns whether the tables are intact, so that no other program has changed the rules.</summary>
     public bool AreWhole(bool v4) => Array.TrueForAll(AddressRules.LeaseTables(v4), t => reader.Stamp(t) is not null);
 
-    /// <summary>The ms until a lease or a ticket expires; null: a table lacks it.</summary>
+    /// <summary>
+    /// Returns the time in ms until a lease or a ticket expires, or null if it is missing from a table.
+    /// </summary>
     public long? Left(byte[] key, string set = LeaseRules.Lease) => AddressRules.LeaseTables(key.Length == 4)
         .Aggregate((long?)long.MaxValue,
             (min, table) => min is { } a && reader.Find(table, set, key) is { } b ? Math.Min(a, b) : null);
 
-    /// <summary>False: the tables have not confirmed it.</summary>
+    /// <summary>Sets the state of an address. Returns false if the tables have not confirmed it.</summary>
     public bool SetState(IPAddress address, LeaseState state)
     {
         byte[] key = address.GetAddressBytes(), receipt = NewTicket(key);
         return Await(key, () => Send(LeaseCommand.SetState, (int)state, key, receipt), () => Left(receipt) is not null);
     }
 
-    /// <summary>A ticket that expires at most so long after this returns. Null: the tables have not taken it.</summary>
+    /// <summary>
+    /// Places a ticket that expires at most <paramref name="ms"/> after this returns. Returns null if the tables have
+    /// not accepted it.
+    /// </summary>
     public byte[]? PlaceTicket(byte[] key, int ms)
     {
         // A repeated frame that comes late must not prolong the ticket, so each has its own.
@@ -56,7 +61,7 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
         return placed;
     }
 
-    /// <summary>True: the address has a lease.</summary>
+    /// <summary>Turns a ticket into a lease. Returns true if the address has a lease afterwards.</summary>
     public bool Grant(byte[] key, byte[] ticket, long ms) => Left(ticket) is not null
         && Await(key, () => Send(LeaseCommand.NeedsTicket, StepOf(ms), key, ticket),
             () => Left(key) is not null || Left(ticket) is null) && Left(key) is not null;
@@ -86,7 +91,10 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
         _detour.Dispose();
     }
 
-    /// <summary>Where the tables are gone, nothing from such a source leaves the node.</summary>
+    /// <summary>
+    /// Returns a new ticket, which is a loopback or link-local source address. If the tables are gone, no packet from
+    /// such a source leaves the node.
+    /// </summary>
     private byte[] NewTicket(byte[] key) =>
         [.. key.Length == 4 ? [127] : (byte[])[0xFE, 0x80, .. new byte[11]], .. NftField.Bytes(++_tickets, 3)];
 

@@ -26,7 +26,10 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     private long _heldUntil, _forwardsUntil;
     private Announcer? _announcer;
 
-    /// <summary>Probes for this node's own address. Who answers those too is the network, and no owner.</summary>
+    /// <summary>
+    /// Builds probes for this node's own address. A host that answers those too is an ARP proxy of the network, and not
+    /// an owner.
+    /// </summary>
     private GuardWire? _control;
 
     public LinuxAddressKernel(EventLoop loop, AddressKernelOptions options)
@@ -75,10 +78,10 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     /// <summary>This node's own programs can keep their connections when the address comes or goes.</summary>
     public bool CanRouteLocally => _local?.IsPossible == true;
 
-    /// <summary>False: without the floating IP, this node can reach nobody on the interface.</summary>
+    /// <summary>False if this node can reach no host on the interface without the floating IP.</summary>
     public bool HasOwnAddress { get; set; } = true;
 
-    /// <summary>Null: the address is not announced by this node.</summary>
+    /// <summary>Sends the later announcements. Null if this node does not announce the address.</summary>
     internal PeriodicAnnouncer? Reminders { get; private set; }
 
     PeriodicAnnouncer? ISegmentAddress.Reminders => Reminders;
@@ -87,7 +90,9 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     internal KernelLease? Lease { get; }
 
-    /// <summary>Only a probe ends the long lease, and routed addresses have none.</summary>
+    /// <summary>
+    /// Only another host's probe ends the long lease of a lone node, and routed addresses get no probes.
+    /// </summary>
     bool ILeaseOwner.IsAlone => _options.Kind == AnnounceKind.Arp && _options.Node.ServesAlone(_options.Resource);
 
     int IForwardingOwner.Exit => _options.Tunnel?.Index ?? Link.Index;
@@ -120,7 +125,9 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         OnOwnAddress();
     }
 
-    /// <summary>The interface has changed: its MAC address, or it is up again without its routes.</summary>
+    /// <summary>
+    /// Called when the interface has changed: it has another MAC address, or is up again without its routes.
+    /// </summary>
     public void SetLink(LinkInfo link)
     {
         var before = Mac;
@@ -133,7 +140,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         }
     }
 
-    /// <summary>An own address of the interface has come or gone.</summary>
+    /// <summary>Called when one of the node's own addresses was added to the interface or removed from it.</summary>
     public void OnOwnAddress()
     {
         Lease?.Rules = Lease.Rules with { Tunnel = HasTunnel ? new(Link.Mtu, Lease.Rules.Tunnel?.Senders) : null };
@@ -192,7 +199,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         CloseSockets();
         _idle.AwaitAll();
 
-        // The kernel answers for every address that a route calls local, and only the rules keep it silent.
+        // The kernel answers ARP for every address that has a local route, and only the rules keep it muted.
         _options.Stack.EndLocal(Address);
         _ = _forwarding?.Prepare(null);
         _forwarding?.Apply(null);
@@ -287,7 +294,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         }
         catch (LinuxException)
         {
-            // The next take says what is wrong.
+            // The next attempt to take the address reports the error.
             return false;
         }
     }
@@ -448,7 +455,10 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         _host?.Turn();
     }
 
-    /// <summary>Packets that a rule is about to forward get no reset: their clients repeat them.</summary>
+    /// <summary>
+    /// Updates the lease's state to match the forwarding. Packets that a rule is about to forward get no reset, because
+    /// their clients retransmit them.
+    /// </summary>
     private void FollowForwarding() => _host?.Try("forwarding", () =>
     {
         bool forwards = _forwarding?.Rules is not null;
@@ -473,7 +483,10 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     private void ConnectTunnel() => _options.Tunnel?.Connect(Link,
         [.. Peers.Distinct().Select(mac => (mac, _options.Node.Link?.PathsTo(mac) ?? []))], _options.Rules!, Lease!);
 
-    /// <summary>Clients on the segment find such an address by ARP, whatever the router is told.</summary>
+    /// <summary>
+    /// Returns whether the address is in one of the interface's own subnets. Clients on the segment then find it by
+    /// ARP, whatever route is announced.
+    /// </summary>
     private bool IsInOwnSubnet() => _host?.Machine is { IsShared: false }
         && _options.Stack.View.Addresses(Link.Index).Exists(a => !a.Address.Equals(Address) && a.Covers(Address));
 
@@ -491,7 +504,10 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     private void Run(Action action) => _host?.Work.Run(() => _host?.Try("connections", action));
 
-    /// <summary>A failure here is logged, and must not cost the other hosts their floating IP.</summary>
+    /// <summary>
+    /// Runs a step for this node's local traffic. A failure is only logged, because it must not take the floating IP
+    /// away from other hosts.
+    /// </summary>
     private void Local(Action<LocalTraffic> step)
     {
         if (_local is { } local)

@@ -14,7 +14,7 @@ internal sealed class LoopbackDetour(NetworkStack stack) : IDisposable
     private SafeFileHandle? _switch;
     private RawSocket? _socket;
 
-    /// <summary>False: lo has IPv6, or the node has no IPv6 address.</summary>
+    /// <summary>Sends a command by the detour. Returns false if lo has IPv6, or the node has no IPv6 address.</summary>
     public bool TrySend(byte[] packet, uint mark)
     {
         if (!IsNeeded() || stack.View.Addresses(static l => l.IsUp).Select(static e => e.Address).FirstOrDefault(a =>

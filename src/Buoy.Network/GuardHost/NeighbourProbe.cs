@@ -13,16 +13,21 @@ public sealed class NeighbourProbe(
     EventLoop loop, NetworkStack stack, Func<MacAddress, bool> isMember, Action<IPAddress, MacAddress> responded)
     : ISegmentProbe
 {
-    /// <summary>Hosts that are asked at a time, remembered, and named to other nodes.</summary>
+    /// <summary>
+    /// The maximum numbers of hosts that are asked at a time, remembered, and reported to other nodes.
+    /// </summary>
     private const int MaxQueried = 12, MaxSeen = 16, MaxNamed = 4;
 
-    /// <summary>The kernel's tables are read no more often, ms.</summary>
+    /// <summary>The minimum interval between readings of the kernel's tables.</summary>
     private const int RefreshMs = 200;
 
-    /// <summary>A watch reads them so often in any case, but for no more than a thousandth of the time.</summary>
+    /// <summary>
+    /// While gateways are watched, the tables are read every WatchMs in any case, but for no more than 1/CostPart of
+    /// the time.
+    /// </summary>
     private const int WatchMs = 2000, CostPart = 1000;
 
-    /// <summary>The interface's neighbour table is read so often while a host responds.</summary>
+    /// <summary>The interval at which the interface's neighbour table is read while a host responds.</summary>
     private const int TableMs = 60_000;
 
     private const byte Solicitation = 135, Advertisement = 136, Solicited = 0x40;
@@ -43,12 +48,14 @@ public sealed class NeighbourProbe(
     /// <summary>Hosts that other nodes know.</summary>
     public Func<IEnumerable<IPAddress>> Hints { get; init; } = static () => [];
 
-    /// <summary>Where this family has gateways on the link, no other host's response is enough.</summary>
+    /// <summary>If this address family has gateways on the link, only a gateway's response is enough.</summary>
     public AddressFamily? WatchesGateways { get; init; }
 
     public IReadOnlyList<IPAddress> Gateways { get; private set; } = [];
 
-    /// <summary>The node itself has a global address of that family on the link.</summary>
+    /// <summary>
+    /// Whether the node itself has a global address of the family <see cref="WatchesGateways"/> on the link.
+    /// </summary>
     public bool HasAddress { get; private set; }
 
     /// <summary>Hosts for the other nodes' <see cref="Hints"/>. The list changes seldom.</summary>
@@ -74,7 +81,7 @@ public sealed class NeighbourProbe(
     public void Send(ushort protocol, byte[] packet, byte[] to) =>
         _ = _sockets.GetValueOrDefault(protocol)?.Send(packet, to);
 
-    /// <summary>Asks. While one host responds, only that one is asked.</summary>
+    /// <summary>Sends requests to the known hosts. While one host responds, only that one is asked.</summary>
     public void Ask(LinkInfo link)
     {
         _link = link;
@@ -124,7 +131,10 @@ public sealed class NeighbourProbe(
         .Find(a => new IPNetwork(a.Address, a.PrefixLength).Contains(target) && !IsFloating(a.Address))?.Address
         ?? IPAddress.Any;
 
-    /// <summary>The gateways, whom the kernel has talked to, and who was heard asking.</summary>
+    /// <summary>
+    /// Rebuilds the list of hosts to ask: the gateways, the kernel's neighbour table, and hosts whose requests were
+    /// received.
+    /// </summary>
     private void Refresh(LinkInfo link)
     {
         long began = EventLoop.Now;

@@ -27,7 +27,9 @@ public sealed class NewClientsInbox : IDisposable
         AwaitFirst();
     }
 
-    /// <summary>Null: the kernel refuses the filter, and the reports stay with the heartbeats.</summary>
+    /// <summary>
+    /// Returns null if the kernel refuses the filter. The reports then arrive on the heartbeats' socket.
+    /// </summary>
     public static NewClientsInbox? Open(EventLoop loop, AddressNode node, UdpSocket heartbeats, UdpEndpoint bound)
     {
         try
@@ -40,7 +42,7 @@ public sealed class NewClientsInbox : IDisposable
         }
     }
 
-    /// <summary>Hands over the reports that wait for the timer.</summary>
+    /// <summary>Delivers the reports that are waiting for the timer.</summary>
     public void Flush()
     {
         if (_timer is { Pending: true })

@@ -12,7 +12,9 @@ namespace Buoy.Network.GuardHost;
 /// </summary>
 internal static class NextHops
 {
-    /// <param name="floating">Up to 0.3.0 each floating IP had entries of its own.</param>
+    /// <param name="floating">
+    /// The floating IP, to get an entry of the releases up to 0.3.0, in which each floating IP had its own.
+    /// </param>
     public static IPAddress AddressOf(bool v4, MacAddress node, IPAddress? floating = null)
     {
         byte[] hash = SHA256.HashData([.. floating?.GetAddressBytes() ?? [], .. node.ToBytes()]);
@@ -20,7 +22,9 @@ internal static class NextHops
         return new IPAddress(bytes);
     }
 
-    /// <summary>With each change of the rules, because an interface that goes down loses its entries.</summary>
+    /// <summary>
+    /// Adds the entries. Called with each change of the rules, because an interface that goes down loses its entries.
+    /// </summary>
     public static void Add(NetworkStack stack, DrainRules[] drains) => drains
         .SelectMany(static d => d.Nodes, static (d, node) => (d.Forward.Exit, d.Forward.IsV4, node)).Distinct()
         .Where(e => stack.Link(e.Exit) is not null).ToList()
@@ -29,7 +33,7 @@ internal static class NextHops
     public static void Remove(NetworkStack stack, IEnumerable<IPAddress?> floating) =>
         Entries(stack, floating).ForEach(n => stack.SetNeighbour(n.Interface, n.Address, null));
 
-    /// <summary>Also those of a previous daemon.</summary>
+    /// <summary>Returns the entries in the kernel, including those of a previous daemon.</summary>
     public static List<NeighbourInfo> Entries(NetworkStack stack, IEnumerable<IPAddress?> floating) =>
     [
         .. stack.Neighbours().Where(n => n.Address.GetAddressBytes()[0] is >= 240 or 1

@@ -5,10 +5,10 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// The announcements of a floating IP after the first second. A router that has missed those would send to the previous
-/// node until its entry expires, which can take hours. Pure.
+/// Repeats the announcements of a floating IP after the first second. A router that has missed the first ones would
+/// send to the previous node until its entry expires, which can take hours. The class does no I/O.
 /// </summary>
-/// <param name="may">This node still answers for the address.</param>
+/// <param name="may">Returns whether this node still answers ARP for the address.</param>
 /// <param name="since">When the first announcement was sent.</param>
 internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> may, long since)
 {
@@ -20,7 +20,7 @@ internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> 
     /// <summary>A node that was cut off has learned by then whether another one has taken over.</summary>
     private const int SettleMs = 400;
 
-    /// <summary>From one broadcast to the next: they come after 2, 5 and 10 s.</summary>
+    /// <summary>The pauses between the first broadcasts, which are sent after 2, 5 and 10 s.</summary>
     private static readonly int[] Pauses = [2000, 3000, 5000];
 
     private long _broadcastAt = since + Pauses[0], _requestAt = since;
@@ -28,7 +28,9 @@ internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> 
 
     public delegate void Sender(ushort protocol, byte[] packet, byte[] to);
 
-    /// <summary>The segment was out of reach, so no announcement may have arrived.</summary>
+    /// <summary>
+    /// Starts the announcements again. Called when the segment was unreachable, so that none may have arrived.
+    /// </summary>
     public void Restart(long now)
     {
         _broadcastAt = now + SettleMs;
@@ -50,10 +52,11 @@ internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> 
     }
 
     /// <summary>
-    /// A neighbour has just responded. If it is due, it gets a request from the floating IP. It learns from that also
-    /// where it ignores gratuitous ARP (RFC 826; RFC 4861 section 7.2.3).
+    /// Called when a neighbour has just responded. Sends it a request from the floating IP, if one is due. The
+    /// neighbour learns the MAC address from that even if it ignores gratuitous ARP (RFC 826; RFC 4861 section 7.2.3).
     /// </summary>
-    /// <param name="isWhole">No node is missing. In a split brain, the router would change sides with each request.
+    /// <param name="isWhole">
+    /// Whether no node is missing. In a split brain, the router would change sides with each request.
     /// </param>
     public void Request(long now, IPAddress neighbour, MacAddress mac, bool isWhole, int addresses, Sender send)
     {

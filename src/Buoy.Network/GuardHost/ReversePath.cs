@@ -3,7 +3,9 @@ namespace Buoy.Network.GuardHost;
 /// <summary>IPv4's rp_filter (RFC 3704).</summary>
 internal static class ReversePath
 {
-    /// <summary>The kernel drops what comes in here, unless its response would leave here too.</summary>
+    /// <summary>
+    /// Returns whether the kernel drops a packet that arrives on this interface unless the reply would leave by it too.
+    /// </summary>
     public static bool IsStrict(string link) => Math.Max(Setting("all"), Setting(link)) == 1;
 
     private static int Setting(string link)

@@ -7,8 +7,8 @@ using Buoy.Network.Rules;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// Finds out which rules the kernel takes, by transactions that it only checks. So a missing module costs one feature,
-/// and not the lease. A trial can load a module, so each waits until a floating IP needs its feature.
+/// Finds out which rules the kernel accepts, by transactions that it only validates. So a missing module costs one
+/// feature, and not the lease. Such a dry run can load a module, so each waits until a floating IP needs its feature.
 /// </summary>
 internal sealed class RuleFeatureDetector
 {
@@ -36,7 +36,7 @@ internal sealed class RuleFeatureDetector
 
     private RuleFeatures Basic => Rewrites ? RuleFeatures.Rewrites : default;
 
-    /// <summary>Why a family has no lease; null: it has one.</summary>
+    /// <summary>Returns why the addresses of a family can have no lease, or null if they can.</summary>
     public string? Problem(bool v4)
     {
         if (_families[v4].Errno is not 0 and var errno)
@@ -49,7 +49,10 @@ internal sealed class RuleFeatureDetector
 
     public bool HasLocal(bool v4) => _families[v4].HasLocal;
 
-    /// <summary>For any thread. False also for a feature that nothing has needed yet.</summary>
+    /// <summary>
+    /// Returns whether the kernel is known to lack a feature, so false if nothing has needed it yet. Safe on any
+    /// thread.
+    /// </summary>
     public bool IsMissing(RuleFeatures feature) => !_known.GetValueOrDefault(feature, true);
 
     public RuleFeatures For(AddressRules[] all) => Basic

@@ -6,12 +6,12 @@ using Buoy.Network.Rules;
 
 namespace Buoy.Network.GuardHost;
 
-/// <summary>What the kernel is to have.</summary>
+/// <summary>The desired state of the kernel's nf_tables rules.</summary>
 /// <param name="Flows">Connections to enter in sets that an earlier job has made.</param>
-/// <param name="Retired">Resources whose lease tables from 0.3.0 and earlier can go.</param>
+/// <param name="Retired">Resources whose lease tables from 0.3.0 and earlier can be removed.</param>
 /// <param name="Replaced">Resources for which no previous daemon's rule shall forward any more.</param>
 /// <param name="Marks">The tables of <see cref="Local.AcceptLocal"/>.</param>
-/// <param name="Restarts">The tables take no commands, and are replaced.</param>
+/// <param name="Restarts">Whether the tables do not react to commands, and are to be replaced.</param>
 internal sealed record RuleJob(AddressRules[] Addresses, DrainRules[] Drains,
     (string Set, IPAddress Address, IReadOnlyList<FlowKey> Flows)[] Flows, HashSet<string> Retired,
     Dictionary<string, IPAddress> Replaced, string[] Marks, bool Restarts);
@@ -23,13 +23,13 @@ internal readonly record struct RuleResult(bool IsWritten = false, bool WasRemov
 /// Makes the transactions that turn the kernel's tables into those of a <see cref="RuleJob"/>, and none if they are the
 /// same. It waits for other programs, so it never runs in the daemon's loop.
 /// </summary>
-/// <param name="adopts">Tables that a daemon has written stay as they are.</param>
+/// <param name="adopts">Whether tables that a daemon has written stay as they are.</param>
 internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials, NetworkStack stack, bool adopts)
 {
     /// <summary>Up to 0.3.0 each resource had the tables buoy-ID, buoy-ID/tunnel and buoy-ID-from-N.</summary>
     public const string OldPrefix = "buoy-", OldDrain = "-from-";
 
-    /// <summary>So many fit the socket's buffer in a user namespace.</summary>
+    /// <summary>This many elements fit into the socket's buffer in a user namespace.</summary>
     private const int FlowsAtOnce = 2000;
 
     private readonly HashSet<TableName> _written = [];
@@ -39,7 +39,7 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
     public (RuleResult Leases, RuleResult Drains) Write(RuleJob job) =>
         (Persist(() => WriteLeases(job)), Persist(() => WriteDrains(job)));
 
-    /// <summary>What was read can be out of date when the transaction gets the lock.</summary>
+    /// <summary>Retries a write, because what was read can be out of date when the transaction gets the lock.</summary>
     private RuleResult Persist(Func<RuleResult> write)
     {
         const int maxTries = 5;
@@ -123,7 +123,8 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
         Run(batch, "forwarding");
         _ = drains.Length > 0 ? _written.Add(DrainTable) : _written.Remove(DrainTable);
 
-        // In a second step, because each keeper takes out only its own floating IP.
+        // Remove other processes' empty tables in a second step, because each drain keeper takes out only its own
+        // floating IP.
         Run(others.Where(t => session.IsEmpty(t, DrainRules.Gate(true)) && session.IsEmpty(t, DrainRules.Gate(false))
             && session.Stamp(t) is not null).Aggregate(new NftBatch(), static (b, t) => b.Remove(t)), "forwarding");
         if (!trials.Rewrites && !batch.IsEmpty && !session.Tables().Exists(Ruleset.IsDrainTable))
@@ -155,7 +156,10 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
         }
     }
 
-    /// <summary>The rule sees packets before a NAT rule leads them to another port.</summary>
+    /// <summary>
+    /// Adds the job's connections to their sets. It uses the original port from conntrack, because the rule sees
+    /// packets before a NAT rule redirects them to another port.
+    /// </summary>
     private void Fill(RuleJob job)
     {
         using var conntrack = job.Flows.Length > 0 && ConntrackTable.HasEntries ? new ConntrackTable() : null;

@@ -10,13 +10,16 @@ using Buoy.Network.Rules;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// The nf_tables rules of all floating IPs. The loop says what they should be, and a thread writes them.
-/// Other programs' changes are noticed by the ruleset's generation. A subscription would make the kernel keep a
-/// notice for each element of anybody's transaction, and a long block list would use up the memory.
+/// The nf_tables rules of all floating IPs. The event loop decides what they should be, and a thread writes them. Other
+/// programs' changes are noticed by the ruleset's generation. A subscription would make the kernel keep a notification
+/// for each element of anybody's transaction, and a long block list would use up the memory.
 /// </summary>
 public sealed class Ruleset : IDisposable
 {
-    /// <summary>Where a firewall can remove a drain's table, its connections get resets until it is back.</summary>
+    /// <summary>
+    /// The poll interval if a firewall can remove a drain's table. The drain's connections get resets until the table
+    /// is back.
+    /// </summary>
     private const int DrainPollMs = 10;
 
     private const int RetryMs = 10_000;
@@ -35,8 +38,10 @@ public sealed class Ruleset : IDisposable
     private long _retryAt = long.MaxValue;
     private bool _isDirty, _isBusy, _restarts, _isDisposed;
 
-    /// <summary>Waits for other programs, so it belongs before the loop's start. Throws LinuxException.</summary>
-    /// <param name="adopts">It is a drain keeper's, and leaves a daemon's tables as they are.</param>
+    /// <summary>Waits for other programs, so call it before the event loop starts. Throws LinuxException.</summary>
+    /// <param name="adopts">
+    /// Whether the ruleset belongs to a drain keeper, which leaves a daemon's tables as they are.
+    /// </param>
     public Ruleset(EventLoop loop, bool adopts = false)
         : this(loop, adopts, adopts ? RuleFeatures.Owner : default)
     {
@@ -73,7 +78,7 @@ public sealed class Ruleset : IDisposable
 
     internal TableName DrainTable => _writer.DrainTable;
 
-    /// <summary>Who changes these two, or their rules, calls <see cref="Change"/>.</summary>
+    /// <summary>Call <see cref="Change"/> after modifying this list, <see cref="Drains"/>, or their rules.</summary>
     internal List<KernelLease> Leases { get; } = [];
 
     internal List<KernelForwarding> Drains { get; } = [];
@@ -81,7 +86,7 @@ public sealed class Ruleset : IDisposable
     /// <summary>The sets of connections, with the floating IPs that have ever used each.</summary>
     internal Dictionary<string, HashSet<IPAddress>> FlowSets { get; } = [];
 
-    /// <summary>Null: the kernel has no nf_tables, or this process may not use it.</summary>
+    /// <summary>Returns null if the kernel has no nf_tables, or this process may not use it.</summary>
     public static Ruleset? TryOpen(EventLoop loop, out string? why)
     {
         try
@@ -96,10 +101,10 @@ public sealed class Ruleset : IDisposable
         }
     }
 
-    /// <summary>Why such an address can have no rules; null: it can.</summary>
+    /// <summary>Returns why an address of this family can have no rules, or null if it can.</summary>
     public string? Problem(IPAddress address) => Trials.Problem(address.IsIPv4());
 
-    /// <summary>A previous daemon's rules keep the address silent.</summary>
+    /// <summary>Returns whether a previous daemon has left rules that keep the address muted.</summary>
     public bool HasLeft(string resource, IPAddress address) =>
         !Leases.Exists(l => l.IsOpen && l.Rules.Address.Equals(address)) && ((Commands.IsGuarded(address)
                 && Reader.Sets(AddressRules.LeaseTables(address.IsIPv4())[0]).Contains(NftTable.Bypass))
@@ -114,7 +119,9 @@ public sealed class Ruleset : IDisposable
     }
 
     /// <summary>Turns accept_local off where Buoy has turned it on, once no floating IP needs it.</summary>
-    /// <param name="keepsLoopback">A floating IP and its protected connections serve on without a daemon.</param>
+    /// <param name="keepsLoopback">
+    /// Whether to leave it on for lo, because a floating IP and its protected connections continue without a daemon.
+    /// </param>
     public void RestoreAcceptLocal(bool keepsLoopback = false)
     {
         if (!Leases.Exists(static l => l is { IsOpen: true, Rules.IsV4: true })
@@ -167,7 +174,10 @@ public sealed class Ruleset : IDisposable
         _pollTimer ??= _loop.Schedule(0, Poll);
     }
 
-    /// <param name="isDeaf">The tables are whole, but take no commands. Empty ones at least block nothing.</param>
+    /// <param name="isDeaf">
+    /// Whether the tables are intact but do not react to commands. They are then replaced, because empty ones at least
+    /// block nothing.
+    /// </param>
     internal void Reinstall(bool isDeaf)
     {
         Leases.ForEach(static l => l.IsInstalled = false);
@@ -251,7 +261,7 @@ public sealed class Ruleset : IDisposable
             return;
         }
 
-        // Each try of commands that fail holds the loop up, so they wait for the retry.
+        // Each command that fails blocks the event loop, so failed leases wait for the retry.
         leases.FindAll(l => !l.HasFailed || _retryAt == long.MaxValue).ForEach(l => Try(() => l.OnWritten(written)));
         if ((written.Error ?? drains.Error) is not null)
         {

@@ -18,10 +18,13 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
     private (GuardWire? Wire, long AskedAt) _control;
     private bool _isTelling;
 
-    /// <summary>Who answers probes for this node's own address too. That is the network, and no owner.</summary>
+    /// <summary>
+    /// The MAC address that also answers probes for this node's own address. It is an ARP proxy of the network, and not
+    /// an owner.
+    /// </summary>
     public MacAddress? Proxy { get; private set; }
 
-    /// <param name="heard">Packets about the address wait in <see cref="Listener.Packets"/>.</param>
+    /// <param name="heard">Called when packets about the address wait in <see cref="Listener.Packets"/>.</param>
     public Listener Listen(IPAddress address, GuardWire wire, Action heard)
     {
         _socket ??= Open();
@@ -31,7 +34,7 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
         return listener;
     }
 
-    /// <summary>0, or an errno(3).</summary>
+    /// <summary>Sends a packet. Returns 0, or an errno(3).</summary>
     public int Send(byte[] packet, byte[] to) => _socket!.Send(packet, to);
 
     /// <summary>Probes for this node's own address, to find a <see cref="Proxy"/>.</summary>
@@ -44,7 +47,10 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
         }
     }
 
-    /// <summary>Sorts what has arrived. The listeners are called later: one of them may be the caller.</summary>
+    /// <summary>
+    /// Reads the packets that have arrived into their listeners' queues. The listeners are called later, because one of
+    /// them may be the caller.
+    /// </summary>
     public void Read()
     {
         int n;
@@ -75,7 +81,8 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
 
     private void NotifyListeners()
     {
-        // A response can cause the next packet, so those that arrive meanwhile wait for the next turn.
+        // A response can cause the next packet, so packets that arrive meanwhile wait for the next iteration of the
+        // event loop.
         _isTelling = false;
         for (int left = _informed.Count; left > 0; left--)
         {

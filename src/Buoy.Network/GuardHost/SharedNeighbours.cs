@@ -5,8 +5,8 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// One <see cref="NeighbourProbe"/> for all floating IPs of an interface. Each hears every response, so requests of
-/// their own would cost the square of their number, just when a takeover needs the time.
+/// One <see cref="NeighbourProbe"/> for all floating IPs of an interface. Each probe receives every response, so one
+/// for each address would cost the square of their number, just when a takeover needs the time.
 /// </summary>
 public sealed class SharedNeighbours(EventLoop loop, NetworkStack stack, Func<MacAddress, bool> isMember)
 {

@@ -12,10 +12,15 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
 {
     private const int FewAddresses = 4, FewSockets = 2000, SlowMs = 15;
 
-    /// <summary>Unless a move waits, the thread pauses for nine times as long as it has worked, within these.</summary>
+    /// <summary>
+    /// Unless a move is waiting, the thread pauses for nine times as long as it has worked, within these limits.
+    /// </summary>
     private const int PauseFactor = 9, MinPauseMs = 300, MaxPauseMs = 5000;
 
-    /// <summary>The counters miss a connection that this node opens just when another one ends.</summary>
+    /// <summary>
+    /// The maximum age of a cached result. The counters miss a connection that this node opens just when another one
+    /// closes.
+    /// </summary>
     private const int KeepMs = 30_000;
 
     private readonly Dictionary<IPAddress, int> _counts = [];
@@ -31,7 +36,7 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
 
     private sealed record Request(IPAddress Address, Func<SocketFlows, Action> Work, Action<Action> Run);
 
-    /// <summary>The table is not read on the loop.</summary>
+    /// <summary>Whether the table is too large to be read on the event loop.</summary>
     private bool IsLarge => _counts.Count > FewAddresses || _slowReads > 1 || _counts.Values.Sum() > FewSockets;
 
     public void Add(IPAddress address) => _counts[address] = 0;
@@ -39,7 +44,10 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
     public void Remove(IPAddress address) => _ = _counts.Remove(address) | _last.Remove(address);
 
     /// <param name="work">Runs on any thread, with a table that was read after this call.</param>
-    /// <param name="run">Runs its result on the loop, if that is later. It may throw a LinuxException.</param>
+    /// <param name="run">
+    /// Runs the result of <paramref name="work"/> on the event loop, if the table is read later. That result may throw
+    /// a LinuxException.
+    /// </param>
     public void Read(IPAddress address, Func<SocketFlows, Action> work, Action<Action> run, bool isUrgent = false)
     {
         _ = _counts.TryAdd(address, 0);
@@ -59,8 +67,8 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
     }
 
     /// <summary>
-    /// As <see cref="Read"/>, for open connections. A node at rest walks no table: the last result serves while the
-    /// kernel's counters say that no connection has come or gone.
+    /// Like <see cref="Read"/>, for open connections. An idle node does not read the table: the last result is reused
+    /// while the kernel's counters show that no connection has opened or closed.
     /// </summary>
     public void ReadOpen(IPAddress address, Func<SocketFlows, Action> work, Action<Action> run)
     {
@@ -77,8 +85,8 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
     }
 
     /// <summary>
-    /// Clients' connections, as <see cref="ReadOpen"/> found them last. Those of a balancer to its servers can have
-    /// the same address, but no listener's port.
+    /// Returns the number of client connections that <see cref="ReadOpen"/> last found. A balancer's connections to its
+    /// servers can have the same address, but not a listener's port.
     /// </summary>
     public int Clients(IPAddress address)
     {
@@ -131,7 +139,10 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
         });
     }
 
-    /// <summary>Sockets of other addresses and those in TIME-WAIT are not counted, but they take time too.</summary>
+    /// <summary>
+    /// Records the size and duration of a reading. Sockets of other addresses and those in TIME-WAIT are not counted,
+    /// but they take time too.
+    /// </summary>
     private void Note(Dictionary<IPAddress, SocketFlows> found, long ms)
     {
         _slowReads = ms > SlowMs ? _slowReads + 1 : 0;

@@ -7,19 +7,19 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// Hears the SYNs for the floating IPs of a family on any interface. Those that are not read in time stay in the
-/// kernel, which drops the rest: a flood costs the daemon nothing more.
+/// Receives the SYNs for the floating IPs of a family on any interface. SYNs that are not read in time fill the
+/// socket's buffer, and the kernel drops the rest. So a flood costs the daemon nothing more.
 /// </summary>
 /// <remarks>
-/// A report costs one turn of the loop. With few clients the socket stays in the poller. With many it stays out, and
-/// the caller's timer reads it.
+/// A report costs one iteration of the event loop. With few clients the socket stays in the poller. With many it stays
+/// out, and the caller's timer reads it.
 /// </remarks>
 internal sealed class SynListener(EventLoop loop)
 {
     /// <summary>The longest IPv4 header, and the ports.</summary>
     private const int PacketBytes = 64;
 
-    /// <summary>Room for some thousand clients that come at once.</summary>
+    /// <summary>Enough for a few thousand clients that connect at once.</summary>
     private const int BufferBytes = 2 << 20;
 
     private const int IPv6HeaderBytes = 40;
@@ -151,7 +151,7 @@ internal sealed class SynListener(EventLoop loop)
     {
         public Action<IReadOnlyList<FlowKey>>? Received { get; set; }
 
-        /// <summary>Those that are read and not yet reported.</summary>
+        /// <summary>The connections that have been read and not yet reported.</summary>
         public List<FlowKey>? Flows { get; set; }
     }
 }

@@ -5,8 +5,8 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// The SYNs and resets that arrive for some addresses of one family, before the node's firewall sees them. It wakes
-/// nobody: the kernel keeps the first few hundred after each read, and drops the rest.
+/// Samples the SYNs and resets that arrive for some addresses of one family, before the node's firewall sees them. It
+/// never wakes the daemon: the kernel keeps the first few hundred after each read, and drops the rest.
 /// </summary>
 public sealed class SynSample : IDisposable
 {
@@ -27,7 +27,9 @@ public sealed class SynSample : IDisposable
         _socket.SetReceiveBuffer(MaxCount * 256);
     }
 
-    /// <summary>Those since the last call. Addresses between the given ones can be among them.</summary>
+    /// <summary>
+    /// Returns the packets since the last call. They can include addresses that lie between the given ones.
+    /// </summary>
     public IEnumerable<(IPAddress To, FlowKey Flow, bool IsReset)> Read()
     {
         for (int i = 0; i < MaxCount && _socket.Receive(_packet) >= 0; i++)

@@ -14,7 +14,7 @@ namespace Buoy.Network.GuardHost;
 /// </summary>
 public sealed class Tunnel(NetworkStack stack, string resource, IPAddress address)
 {
-    /// <summary>Of the devices' names.</summary>
+    /// <summary>The prefix of the devices' names.</summary>
     internal const string Prefix = "buoy-";
 
     /// <summary>Not VXLAN's usual port, which a container network may have for itself.</summary>
@@ -23,12 +23,14 @@ public sealed class Tunnel(NetworkStack stack, string resource, IPAddress addres
     private readonly Dictionary<MacAddress, IPAddress> _ends = [];
     private (int Index, int Link, MacAddress Mac, AddressFamily Family)? _made;
 
-    /// <summary>The device; null: there is none.</summary>
+    /// <summary>The interface index of the device, or null if there is none.</summary>
     public int? Index => _made?.Index;
 
     private uint Id => IdOf(resource);
 
-    /// <summary>The device of a resource, also of a previous daemon; null: there is none.</summary>
+    /// <summary>
+    /// Returns a resource's tunnel device, even if a previous daemon made it, or null if there is none.
+    /// </summary>
     public static LinkInfo? Find(NetworkStack stack, string resource) => stack.Link(NameOf(resource));
 
     /// <summary>Leaves nothing of a resource's tunnel behind.</summary>
@@ -40,7 +42,10 @@ public sealed class Tunnel(NetworkStack stack, string resource, IPAddress addres
         }
     }
 
-    /// <summary>Makes or repairs it, so that it leads to these nodes. It needs one whose address is known.</summary>
+    /// <summary>
+    /// Creates or repairs the tunnel, so that it leads to these nodes. Does nothing unless an address of one of them is
+    /// known.
+    /// </summary>
     /// <param name="paths">Each node's addresses, the best first.</param>
     internal void Connect(
         LinkInfo link, List<(MacAddress Mac, IReadOnlyList<IPAddress> Paths)> paths, Ruleset rules, KernelLease lease)
@@ -73,7 +78,7 @@ public sealed class Tunnel(NetworkStack stack, string resource, IPAddress addres
             stack.Change(s => TunnelCodec.AddRedirect(s, index, address, link.Index), "the tunnel's filter u32");
             _made = wanted with { Item1 = index };
 
-            // The port opens only behind its filter.
+            // Open the UDP port only after the rules that filter it are installed.
             rules.Change(Open);
         }
 

@@ -7,14 +7,16 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.GuardHost;
 
-/// <summary>The rtnetlink requests of a <see cref="Tunnel"/> (linux/if_link.h, pkt_cls.h, tc_mirred.h). Pure.</summary>
+/// <summary>
+/// Builds the rtnetlink requests of a <see cref="Tunnel"/> (linux/if_link.h, pkt_cls.h, tc_mirred.h).
+/// </summary>
 internal static class TunnelCodec
 {
     private const ushort NewLink = 16, DeleteLink = 17, NewNeighbour = 28, NewQueue = 36, NewFilter = 44;
     private const ushort Ack = 4, Replace = 0x100, Create = 0x400, Nested = 0x8000, Kind = 1, Options = 2;
     private const uint Ingress = 0xFFFF_FFF1, IngressHandle = 0xFFFF_0000;
 
-    /// <summary>Above any client's packet. The outer packets are fragmented where the path needs it.</summary>
+    /// <summary>Larger than any client's packet. The outer packets are fragmented where the path needs it.</summary>
     private const uint Mtu = 16_000;
 
     public static byte[] AddDevice(uint sequence, string name, byte[] mac, uint id, ushort port, AddressFamily family)
@@ -40,7 +42,9 @@ internal static class TunnelCodec
     public static byte[] DeleteDevice(uint sequence, int device) =>
         new NetlinkWriter(DeleteLink, Ack, sequence, Words(0, (uint)device, 0, 0)).Finish();
 
-    /// <summary>Frames for a MAC address go to this IP address.</summary>
+    /// <summary>
+    /// Builds the request that sends frames for a MAC address to the IP address <paramref name="end"/>.
+    /// </summary>
     public static byte[] SetEnd(uint sequence, int device, MacAddress mac, IPAddress end)
     {
         const uint bridge = 7, permanent = 0x80, self = 2 << 16;
@@ -54,7 +58,10 @@ internal static class TunnelCodec
         new NetlinkWriter(NewQueue, Ack | Create, sequence, Words(0, (uint)device, IngressHandle, Ingress, 0))
             .Text(Kind, "ingress").Finish();
 
-    /// <summary>Packets for the address go on as if they had arrived at another interface.</summary>
+    /// <summary>
+    /// Builds the filter that redirects packets for the address, as if they had arrived at the interface
+    /// <paramref name="link"/>.
+    /// </summary>
     public static byte[] AddRedirect(uint sequence, int device, IPAddress address, int link)
     {
         const ushort selector = 5, actions = 7, first = 1, parameters = 2;

@@ -7,22 +7,27 @@ namespace Buoy.Network.Local;
 /// IPv4's accept_local. Without it a node on which a floating IP is local drops what another node sends from that
 /// address. An empty table for each interface tells the next daemon that it may turn it off.
 /// </summary>
-/// <param name="tables">Those that a previous daemon has left.</param>
+/// <param name="tables">The names of the tables that a previous daemon has left.</param>
 internal sealed class AcceptLocal(NetworkStack stack, HashSet<string> tables)
 {
     public const string TablePrefix = RuleWriter.OldPrefix + "accept_local/";
 
-    /// <summary>Where Buoy has turned it on.</summary>
+    /// <summary>The interfaces on which Buoy has turned accept_local on.</summary>
     private readonly HashSet<int> _on = [.. stack.View.Links()
         .Where(l => tables.Contains(TablePrefix + l.Index) && !IsOff(l.Name)).Select(static l => l.Index)];
 
-    /// <summary>Where it will. The tables are made ahead, because a takeover makes no transaction.</summary>
+    /// <summary>
+    /// The interfaces on which Buoy may turn it on. Their tables are made in advance, because a takeover makes no
+    /// nf_tables transaction.
+    /// </summary>
     private readonly HashSet<int> _free = [];
 
     public string[] Marks(bool isNeeded) =>
         [.. _on.Union(isNeeded ? _free : []).Select(static link => TablePrefix + link)];
 
-    /// <summary>False: the administrator has turned it on.</summary>
+    /// <summary>
+    /// Takes control of the setting on an interface. Returns false if the administrator has turned it on.
+    /// </summary>
     public bool Claim(int link, string name, bool turnsOn)
     {
         bool isOff = IsOff(name) && IsOff("all");
@@ -43,11 +48,13 @@ internal sealed class AcceptLocal(NetworkStack stack, HashSet<string> tables)
         links.FindAll(link => stack.Link(link) is not null).ForEach(link => Write(link, 0));
     }
 
-    /// <summary>By netlink, because a container's /proc/sys is read-only.</summary>
+    /// <summary>Writes the setting through netlink, because a container's /proc/sys is read-only.</summary>
     private void Write(int link, uint value) =>
         stack.Change(s => NetlinkCodec.AcceptLocal(s, link, value), "accept_local");
 
-    /// <summary>False also where the interface has just gone, or has no IPv4.</summary>
+    /// <summary>
+    /// Returns whether the setting is off. Returns false if the interface has just gone, or has no IPv4.
+    /// </summary>
     private static bool IsOff(string link)
     {
         try

@@ -8,7 +8,9 @@ namespace Buoy.Network.Local;
 /// </summary>
 public static class AddressOrder
 {
-    /// <summary>Moves the floating IPs behind an own address that has come, and returns them.</summary>
+    /// <summary>
+    /// Moves the floating IPs behind an own address that has just been added, and returns those that it moved.
+    /// </summary>
     public static List<AddressInfo> Restore(NetworkStack stack, AddressInfo own)
     {
         var all = stack.View.Addresses(own.Interface).FindAll(static a => a is { IsIPv4: true, Scope: 0 });
@@ -17,7 +19,8 @@ public static class AddressOrder
             && new IPNetwork(a.Address, a.PrefixLength).Contains(own.Address));
         var moved = before.TrueForAll(IsFloating) ? before : subnet.TrueForAll(IsFloating) ? subnet : [];
 
-        // Those of its subnet go first: until it is their primary, it stands behind all other subnets.
+        // Move those in the own address's subnet first. Until it is that subnet's primary, it stays behind all other
+        // subnets.
         foreach (var address in moved.OrderBy(a => !subnet.Contains(a)))
         {
             // The route keeps the connections while the address is away.

@@ -6,12 +6,15 @@ using Buoy.Network.Rules;
 namespace Buoy.Network.Local;
 
 /// <summary>
-/// Makes a program on this node a client or a server of one floating IP like any other host's: it keeps the
-/// <see cref="LocalRules"/> and the source address. Throws <see cref="LinuxException"/>.
+/// Lets a program on this node be a client or a server of one floating IP, just like a program on any other host. For
+/// that it maintains the <see cref="LocalRules"/> and the source address. Throws <see cref="LinuxException"/>.
 /// </summary>
 internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset, KernelLease lease)
 {
-    /// <summary>Each renewal wakes all programs that watch addresses, so it is much rarer than the lease's.</summary>
+    /// <summary>
+    /// The interval at which the address's lifetime is renewed. Each renewal wakes all programs that watch addresses,
+    /// so it is much rarer than the lease's.
+    /// </summary>
     private const uint RenewMs = 3000;
 
     private readonly NetworkStack _stack = options.Stack;
@@ -36,7 +39,8 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
             return;
         }
 
-        // An address that is cloned while it is served loses its rules, and what they needed goes at its close.
+        // An address that is cloned while it is served loses its local rules. The settings that they needed are undone
+        // in Close.
         _hadRules |= HasRules && lease.IsOpen;
         bool isNeighbour = options.Kind == AnnounceKind.Arp;
         var router = !(isNeighbour && _address.IsIPv4) && _stack.DefaultRoute(own.AddressFamily) is { } r
@@ -65,7 +69,10 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
         KeepSource();
     }
 
-    /// <summary>A local client would connect from the floating IP itself, unless that is secondary.</summary>
+    /// <summary>
+    /// Makes local clients connect from the node's own address. They would otherwise connect from the floating IP
+    /// itself, unless that is a secondary address.
+    /// </summary>
     public void KeepSource()
     {
         // The address may have been added again, and has no lifetime until the next renewal.
@@ -132,7 +139,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
         _renewAt = 0;
     }
 
-    /// <summary>After the lease is closed. An address that stays gets the kernel's own route back.</summary>
+    /// <summary>Called after the lease is closed. An address that stays gets the kernel's own route back.</summary>
     public void Close()
     {
         bool stays = (HasRules || _hadRules || _renewAt > 0) && Present is not null;

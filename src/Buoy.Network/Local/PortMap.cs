@@ -6,15 +6,17 @@ using Buoy.Network.Rules;
 namespace Buoy.Network.Local;
 
 /// <summary>
-/// Gives the clients of a floating IP's port to a listener on another port, because some program has the first one on
-/// all addresses. This is TPROXY and no NAT: accepted sockets keep the clients' port, so they drain and are protected
-/// like any other. Without a transparent listener the other program gets the clients.
+/// Redirects the clients of a floating IP's port to a listener on another port, because some program has bound the
+/// first port on all addresses. This is TPROXY and not NAT: accepted sockets keep the port that the clients used, so
+/// they drain and are protected like any other. Without a transparent listener the other program gets the clients.
 /// </summary>
 public sealed record PortMap(ushort Port, ushort ListenerPort)
 {
     public const string Parameter = "port_map", Expected = "pairs of different ports, as in 6443:6442,9345:9344";
 
-    /// <summary>Empty: the text is no list of PORT:PORT, or has a port twice.</summary>
+    /// <summary>
+    /// Parses a list of PORT:PORT. Returns an empty array if the text is not such a list, or has a port twice.
+    /// </summary>
     public static PortMap[] Parse(string? text)
     {
         ushort[][] pairs = [.. (text ?? "").Split(',').Select(static p => p.Split(':').Select(Number).ToArray())];

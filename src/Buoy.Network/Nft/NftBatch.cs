@@ -3,8 +3,8 @@ using Buoy.Linux;
 namespace Buoy.Network.Nft;
 
 /// <summary>
-/// One transaction of nf_tables as bytes (linux/netfilter/nfnetlink.h, linux/netfilter/nf_tables.h): all of its
-/// commands take effect together, or, where one fails, none. Pure.
+/// Builds one transaction of nf_tables as bytes (linux/netfilter/nfnetlink.h, linux/netfilter/nf_tables.h). All of its
+/// commands take effect together, or none if one fails.
 /// </summary>
 internal sealed class NftBatch
 {
@@ -35,11 +35,13 @@ internal sealed class NftBatch
     /// <summary>Removes a table, whether it is there or not.</summary>
     public NftBatch Remove(TableName table) => Add(NftMessage.NewTable, table).Add(NftMessage.DeleteTable, table);
 
-    /// <summary>A list of elements is an attribute, and so no longer than 64 kB.</summary>
+    /// <summary>
+    /// Adds commands for a set's elements, in chunks: a list of elements is one attribute, and so limited to 64 kB.
+    /// </summary>
     public NftBatch Elements(NftMessage type, TableName table, string set, IEnumerable<byte[]> keys) =>
         keys.Chunk(1000).Aggregate(this, (b, part) => b.Add(type, table, w => w.Elements(set, part)));
 
-    /// <param name="commits">False: the kernel only checks the commands, as for <c>nft -c</c>.</param>
+    /// <param name="commits">If false, the kernel only checks the commands, as for <c>nft -c</c>.</param>
     public byte[] ToBytes(bool commits)
     {
         _writer.AddFlags(_lastCommand, Ack);

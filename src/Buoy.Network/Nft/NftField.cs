@@ -1,7 +1,9 @@
 namespace Buoy.Network.Nft;
 
 /// <summary>Bytes of a packet that a rule reads or writes.</summary>
-/// <param name="Header">Null: <paramref name="Offset"/> is a key of the meta expression.</param>
+/// <param name="Header">
+/// The header that holds the field. If null, <paramref name="Offset"/> is a key of the meta expression.
+/// </param>
 internal readonly record struct NftField(uint? Header, int Offset, int Length)
 {
     public const byte Tcp = 6, Udp = 17, IcmpV6 = 58, Fin = 1, Syn = 2, Rst = 4, Ack = 16;
@@ -27,7 +29,7 @@ internal readonly record struct NftField(uint? Header, int Offset, int Length)
     public static byte[] Bytes(long value, int length) =>
         [.. Enumerable.Range(1, length).Select(i => length - i < 8 ? (byte)(value >> (8 * (length - i))) : default)];
 
-    /// <summary>A number as this field has it. The kernel's own numbers are in the host's order.</summary>
+    /// <summary>Encodes a number for this field. The kernel's own numbers are in host byte order.</summary>
     public byte[] Encode(long value)
     {
         if (Header is null && this != EtherType)

@@ -6,8 +6,8 @@ using static Buoy.Network.Nft.NftField;
 namespace Buoy.Network.Nft;
 
 /// <summary>
-/// The expressions of one rule. Each method appends what one part of a rule in nft(8) does, so that nft can print the
-/// rule and load it again. A condition that fails ends the rule. Pure.
+/// Builds the expressions of one rule. Each method appends what one part of a rule in nft(8) does, so that nft can
+/// print the rule and load it again. A condition that fails ends the rule.
 /// </summary>
 internal sealed class NftRule(string chain)
 {
@@ -43,7 +43,9 @@ internal sealed class NftRule(string chain)
 
     public NftRule IsSyn() => Flags(Syn | Ack, Syn);
 
-    /// <summary>In a netdev table, nft knows the fields of IP only behind this.</summary>
+    /// <summary>
+    /// Matches the EtherType. In a netdev table, nft recognises the fields of IP only after this match.
+    /// </summary>
     public NftRule IsIp(bool v4) => Is(EtherType, v4 ? PacketSocket.ProtocolIPv4 : PacketSocket.ProtocolIPv6);
 
     public NftRule In(string set, params NftField[] key) => Load(key).Add("lookup", w => w.Text(1, set).U32(2, First));
@@ -51,7 +53,9 @@ internal sealed class NftRule(string chain)
     public NftRule NotIn(string set, params NftField[] key) =>
         Load(key).Add("lookup", w => w.Text(1, set).U32(2, First).U32(5, 1));
 
-    /// <summary>The source is an address of this node, and the packet is no copy of the node's own broadcast.</summary>
+    /// <summary>
+    /// Matches if the source is an address of this node, and the packet is not a copy of the node's own broadcast.
+    /// </summary>
     public NftRule ClaimsLocalSource()
     {
         const int link = 1, type = 3, bySource = 1, byLink = 8, local = 2;
@@ -66,28 +70,30 @@ internal sealed class NftRule(string chain)
     public NftRule Delete(string set, NftField key) =>
         Load(key).Add("dynset", w => w.Text(1, set).U32(3, 2).U32(4, First));
 
-    /// <param name="checksumAt">Where the header has a checksum that must follow; 0: none changes.</param>
+    /// <param name="checksumAt">
+    /// The offset of a checksum in the header that must be updated, or 0 if none changes.
+    /// </param>
     public NftRule Set(NftField field, byte[] value, int checksumAt = 0) => Put(value).Store(field, checksumAt);
 
     public NftRule Set(NftField field, long value) => Set(field, field.Encode(value));
 
     public NftRule Set(NftField field, NftField from) => Load(from).Store(field, 0);
 
-    /// <summary>A SYN offers no larger segments than this.</summary>
+    /// <summary>Lowers the MSS option of a SYN to at most this value.</summary>
     public NftRule LowerMss(int mss) => Flags(Syn, Syn).Put(Bytes(mss, 2))
         .Add("exthdr", w => w.Attribute(2, [2]).U32(3, 2).U32(4, 2).U32(6, 1).U32(7, First));
 
-    /// <summary>A copy of the packet is routed to an address in it, as if this node had sent it.</summary>
+    /// <summary>Routes a copy of the packet to the address in the given field, as if this node had sent it.</summary>
     public NftRule Duplicate(NftField to) => Load(to).Add("dup", w => w.U32(1, First));
 
-    /// <summary>A copy of the frame leaves at an interface.</summary>
+    /// <summary>Sends a copy of the frame out of an interface.</summary>
     public NftRule Duplicate(int link) => PutLink(link).Add("dup", w => w.U32(2, First));
 
-    /// <summary>The frame leaves at an interface as it is.</summary>
+    /// <summary>Sends the frame out of an interface unchanged.</summary>
     public void Forward(int link) => PutLink(link).Add("fwd", w => w.U32(1, First));
 
-    /// <summary>The packet leaves with a new link header and a TTL of one less.</summary>
-    /// <param name="neighbour">Null: its destination is one.</param>
+    /// <summary>Sends the packet out of an interface, with a new link header and a TTL of one less.</summary>
+    /// <param name="neighbour">The next hop, or null if the packet's destination is itself a neighbour.</param>
     public void Forward(int link, bool v4, IPAddress? neighbour) =>
         (neighbour is null ? Load(Destination(v4), Second) : Put(neighbour.GetAddressBytes(), Second)).PutLink(link)
         .Add("fwd", w => w.U32(1, First).U32(2, Second).U32(3, (int)NftTable.FamilyOf(v4)));
@@ -95,7 +101,7 @@ internal sealed class NftRule(string chain)
     public void TranslateSource(bool v4, IPAddress to) => Put(to.GetAddressBytes())
         .Add("nat", w => w.U32(1, 0).U32(2, (int)NftTable.FamilyOf(v4)).U32(3, First));
 
-    /// <summary>A transparent socket on another port gets the packet as it is (TPROXY).</summary>
+    /// <summary>Delivers the packet unchanged to a transparent socket on another port (TPROXY).</summary>
     public void GiveToListener(bool v4, ushort port) => Load(Destination(v4)).Put(Bytes(port, 2), Second)
         .Add("tproxy", w => w.U32(1, (int)NftTable.FamilyOf(v4)).U32(2, First).U32(3, Second));
 

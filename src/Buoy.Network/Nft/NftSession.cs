@@ -16,7 +16,7 @@ internal sealed class NftSession : IDisposable
     private readonly byte[] _buffer = new byte[32 * 1024];
     private uint _sequence;
 
-    /// <summary>It changes with each transaction of any program.</summary>
+    /// <summary>The ruleset's generation, which changes with each transaction of any program.</summary>
     public uint Generation
     {
         get
@@ -35,7 +35,10 @@ internal sealed class NftSession : IDisposable
 
     public string[] Sets(TableName table) => [.. Get(NftMessage.GetSet, Dump, table).Select(static b => Text(b, 2))];
 
-    /// <summary>From the rules, because the kernel cannot list the chains of a single table.</summary>
+    /// <summary>
+    /// Returns the chains of a table. They are taken from its rules, because the kernel cannot list the chains of a
+    /// single table.
+    /// </summary>
     public string[] Chains(TableName table) =>
         [.. Get(NftMessage.GetRule, Dump, table).Select(static b => Text(b, 2)).Distinct()];
 
@@ -46,7 +49,9 @@ internal sealed class NftSession : IDisposable
     public bool IsEmpty(TableName table, string set) =>
         Get(NftMessage.GetElement, Dump, table, w => w.Text(2, set)).TrueForAll(static b => Field(b, 3).IsEmpty);
 
-    /// <summary>The ms until an element expires, or 0 if it never does. Null: the set lacks it.</summary>
+    /// <summary>
+    /// Returns the time in ms until an element expires, 0 if it never does, or null if it is not in the set.
+    /// </summary>
     public long? Find(TableName table, string set, byte[] key)
     {
         if (Get(NftMessage.GetElement, 0, table, w => w.Elements(set, key)) is not [var body])
@@ -58,7 +63,9 @@ internal sealed class NftSession : IDisposable
             ? BinaryPrimitives.ReadInt64BigEndian(ms) : 0;
     }
 
-    /// <summary>0, or the errno(3) of the command that failed. Then nothing was done.</summary>
+    /// <summary>
+    /// Runs a transaction. Returns 0, or the errno(3) of the command that failed, in which case nothing was done.
+    /// </summary>
     public int Run(NftBatch batch, bool commits = true) => batch.IsEmpty ? 0 : Exchange(batch.ToBytes(commits), []);
 
     public void Dispose() => _socket.Dispose();

@@ -5,8 +5,8 @@ using Buoy.Linux;
 namespace Buoy.Network.Nft;
 
 /// <summary>
-/// A table as it should be. Each rule carries a stamp that nft(8) does not print. So the rules show whether a table is
-/// current, was written by a previous daemon, or is a copy from a saved ruleset. Pure.
+/// The desired content of a table. Each rule carries a stamp that nft(8) does not print. So the rules show whether a
+/// table is current, was written by a previous daemon, or is a copy from a saved ruleset. The class does no I/O.
 /// </summary>
 internal sealed class NftTable(TableName name)
 {
@@ -60,12 +60,17 @@ internal sealed class NftTable(TableName name)
         }
     }
 
-    /// <summary>"nft flush ruleset" passes over it while its socket is open. Linux 6.9 and later.</summary>
+    /// <summary>
+    /// Whether the table has an owner, so that "nft flush ruleset" skips it while its socket is open. Needs Linux 6.9
+    /// or later.
+    /// </summary>
     public bool IsOwned { get; init; }
 
     public bool HasRules => _rules.Count > 0;
 
-    /// <summary>A type and a length, the number of rules, and a hash of the content.</summary>
+    /// <summary>
+    /// The stamp of this table's rules: a type and a length, the number of rules, and a hash of the content.
+    /// </summary>
     public byte[] Stamp => field ??= [Format, 12, .. BitConverter.GetBytes(_rules.Count),
         .. SHA256.HashData(Write(new(), [], [], []).ToBytes(commits: false))[..8]];
 
@@ -73,7 +78,9 @@ internal sealed class NftTable(TableName name)
 
     public static (int Type, int Bytes) AddressKey(bool v4) => v4 ? (7, 4) : (8, 16);
 
-    /// <summary>The stamp that all rules of a table have. Null: another program has changed them.</summary>
+    /// <summary>
+    /// Returns the stamp that all rules of a table have, or null if another program has changed the rules.
+    /// </summary>
     public static byte[]? StampOf(List<byte[]> all)
     {
         if (all is [[Format, ..] and { Length: 14 } first, ..]
@@ -105,7 +112,9 @@ internal sealed class NftTable(TableName name)
     }
 
     /// <summary>Declares a set that packets change. Its elements stay when the table is written again.</summary>
-    /// <param name="ms">The elements expire after so long, unless a rule says otherwise; 0: never.</param>
+    /// <param name="ms">
+    /// The time after which elements expire, unless a rule sets another. With 0 they never expire.
+    /// </param>
     public void DynamicSet(string set, long ms, params (int Type, int Bytes)[] key)
     {
         // The kernel allocates buckets for the size modulo 65536 at once, and adds more as the set grows.
@@ -123,7 +132,9 @@ internal sealed class NftTable(TableName name)
     }
 
     /// <summary>Adds the commands that turn a table with these chains and sets into this one.</summary>
-    /// <param name="chains">Empty: any table of that name is replaced.</param>
+    /// <param name="chains">
+    /// The chains of the existing table. If there are none, any table of that name is replaced.
+    /// </param>
     public NftBatch Write(NftBatch b, string[] chains, string[] sets) => Write(b, chains, sets, Stamp);
 
     private NftBatch Write(NftBatch b, string[] chains, string[] sets, byte[] stamp)

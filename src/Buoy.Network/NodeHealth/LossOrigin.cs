@@ -3,9 +3,9 @@ using Buoy.Network.Floating;
 namespace Buoy.Network.NodeHealth;
 
 /// <summary>
-/// Tells whether packet loss has followed a floating IP to this node: the address came while another node had loss, and
-/// that has ended since. The clients' own traffic is then the likely cause, and a further move would only take it
-/// along. The loss of a bad cable or of a bad gateway does not end when the address leaves. Pure.
+/// Decides whether packet loss has followed a floating IP to this node: the address came while another node had loss,
+/// and that loss has ended since. The clients' own traffic is then the likely cause, and a further move would only take
+/// it along. The loss of a bad cable or of a bad gateway does not end when the address leaves. The class does no I/O.
 /// </summary>
 internal sealed class LossOrigin
 {
@@ -33,7 +33,7 @@ internal sealed class LossOrigin
         _hadAddress = hasAddress;
     }
 
-    /// <summary>What it means that the loss is heavy now.</summary>
+    /// <summary>Returns how to rate the heavy loss that this node has now.</summary>
     public Certainty Judge(bool isLossyElsewhere, long now)
     {
         if (now >= _rememberedUntil)

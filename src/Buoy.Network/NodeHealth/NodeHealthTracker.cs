@@ -20,24 +20,33 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     /// <summary>A node that has failed the same check within this time needs four times the rounds.</summary>
     private const int UnsteadyMs = 60_000;
 
-    /// <summary>A failure that is not repeated for so long is void: its resource or its backend is gone.</summary>
+    /// <summary>
+    /// A failure that is not reported again for this time is dropped, because its resource or its backend is gone.
+    /// </summary>
     private const int StaleMs = 10_000;
 
-    /// <summary>No floating IP returns for so long after a lack. Each further lack doubles it.</summary>
+    /// <summary>
+    /// For this time after a proved failure, no floating IP returns to this node. Each further failure doubles the
+    /// time.
+    /// </summary>
     private const int RecoveryMs = 10_000, MaxDoublings = 5;
 
-    /// <summary>Lacks that are proved within this time have one cause, and count once.</summary>
+    /// <summary>Failures that are proved within this time are taken to have one cause, and count once.</summary>
     private const int OneCauseMs = 3000;
 
     private readonly Dictionary<HealthRequirement, ImpairmentState> _impairments = [];
 
-    /// <summary>Until when other nodes lacked something.</summary>
+    /// <summary>
+    /// The time until which another node failed a check, or <c>long.MaxValue</c> while it still does.
+    /// </summary>
     private readonly Dictionary<(uint Node, HealthRequirement Need), long> _theirs = [];
     private readonly Dictionary<string, long> _recoveringUntil = [];
     private readonly HashSet<HealthRequirement> _asked = [], _passed = [], _everPassed = [];
     private readonly List<long> _provedAt = [];
 
-    /// <summary>By balancer, the digest of its files: here, and on each other node. Release 0.3.0 tells none.</summary>
+    /// <summary>
+    /// The digest of each balancer's configuration files, here and on each other node. Release 0.3.0 sends none.
+    /// </summary>
     private readonly Dictionary<string, string> _loaded = [];
     private readonly Dictionary<uint, List<HealthRequirement>> _loadedThere = [];
     private bool _asks, _tellsLoaded, _isFlushing;
@@ -48,7 +57,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     /// <summary><see cref="IsAsked"/> or <see cref="AwaitsCheck"/> has changed. A cheap check should run now.</summary>
     public event Action? Asked;
 
-    /// <summary>How often the way to the clients has come back.</summary>
+    /// <summary>How often the network path to the clients has recovered.</summary>
     public int Reconnections { get; private set; }
 
     private long Now => clock().Now;
@@ -56,7 +65,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     private IEnumerable<KeyValuePair<HealthRequirement, ImpairmentState>> Reported =>
         _impairments.Where(static l => l.Value.Certainty >= Certainty.Certain || l.Value.Healthier.Count > 0);
 
-    /// <summary>By floating IP and balancer.</summary>
+    /// <summary>What clients' traffic shows, by the name of a floating IP or a balancer.</summary>
     public Dictionary<string, ClientEvidence> Clients { get; } = [];
 
     /// <summary>The resources for which this node has returned, and is not yet ready to take clients.</summary>
@@ -71,8 +80,8 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     /// <summary>The balancers that have a process on this node.</summary>
     public IEnumerable<string> Running => _loaded.Keys;
 
-    /// <summary>This node has lost something without which a floating IP has no clients.</summary>
-    /// <param name="unlike">What this node lacks too does not count.</param>
+    /// <summary>Returns whether a check fails on this node without which the floating IP can serve no client.</summary>
+    /// <param name="unlike">If not null, checks that this other node fails too do not count.</param>
     public bool ServesNobody(string address, string? balancer, uint? unlike) => _impairments.Any(l =>
         l.Value.Certainty == Certainty.Certain && !(unlike is { } other && HasFailed(other, l.Key, 0))
         && l.Key.Resource.Split(':')[0] is var resource && (resource == address || resource == balancer)
@@ -80,7 +89,10 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
             || (l.Key.Kind == HealthRequirement.Gateway
                 && Clients.GetValueOrDefault(address) is not { AreServed: true })));
 
-    /// <param name="digest">Of the files that a balancer runs. Empty: not known yet. Null: it has no process.</param>
+    /// <param name="digest">
+    /// The digest of the files that the balancer runs with. Empty if it is not known yet, and null if the balancer has
+    /// no process.
+    /// </param>
     public void SetLoaded(string balancer, string? digest)
     {
         if (_loaded.GetValueOrDefault(balancer) != digest)
@@ -91,12 +103,14 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         }
     }
 
-    /// <summary>Another node has passed a check that fails here, and the proof waits for this node's next one.
+    /// <summary>
+    /// Returns whether another node has passed a check that fails here, so that the round waits for this node's next
+    /// check.
     /// </summary>
     public bool AwaitsCheck(HealthRequirement requirement) => _impairments.TryGetValue(requirement, out var impairment)
         && impairment.Proofs.Any(p => p.Value.PassedAt is not null && !impairment.Healthier.Contains(p.Key));
 
-    /// <summary>A check fails here that has passed before.</summary>
+    /// <summary>Returns whether a check that has passed before fails here now.</summary>
     public bool IsFailing(HealthRequirement requirement) =>
         _impairments.ContainsKey(requirement) && _everPassed.Contains(requirement);
 
@@ -129,7 +143,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     public bool FailsAny(uint node, string address, string? balancer) => _theirs.Any(t => t.Value == long.MaxValue
         && t.Key.Node == node && (t.Key.Need.Resource == address || t.Key.Need.Resource == balancer));
 
-    /// <summary>One for each resource and kind.</summary>
+    /// <summary>Returns the failures to report, one for each resource and kind.</summary>
     public IEnumerable<(string Resource, string Kind, string Reason)> Impairments() =>
         from impairment in Reported
         group impairment.Value.Reason by (impairment.Key.Resource, impairment.Key.Kind) into reasons
@@ -138,13 +152,18 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
             string.Join("; ", reasons.Order(StringComparer.Ordinal).Take(MaxNamed))
                 + (more > 0 ? $"; and {more} more" : ""));
 
-    /// <summary>By resource, the nodes that have something which this one lacks. None: it has just recovered.</summary>
+    /// <summary>
+    /// Returns, by resource, the nodes that pass a check which fails here. An empty list means that this node has just
+    /// recovered.
+    /// </summary>
     public IEnumerable<(string Resource, IEnumerable<uint> Nodes)> Healthier() =>
         from resource in _recoveringUntil.Keys
         let worst = Reported.Where(l => l.Key.Resource == resource).GroupBy(IsTotal).MaxBy(static g => g.Key)
         select (resource, worst?.SelectMany(static l => l.Value.Healthier).Distinct() ?? []);
 
-    /// <summary>The lacks with which this node still serves some, and the nodes that are worth a move for each.
+    /// <summary>
+    /// Returns the failures with which this node still serves some clients, each with the nodes to which a move is
+    /// worthwhile.
     /// </summary>
     public IEnumerable<(string Resource, string Kind, IEnumerable<uint> Nodes)> Partial() =>
         from impairment in Reported
@@ -176,8 +195,10 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         }
     }
 
-    /// <summary>A check has failed. Repeat that every few seconds for as long as it is the last one.</summary>
-    /// <param name="ageMs">Since the check began.</param>
+    /// <summary>
+    /// Records a failed check. Call it again every few seconds for as long as that is the latest result.
+    /// </summary>
+    /// <param name="ageMs">The time since the check began.</param>
     /// <param name="servesSome">Other ports or backends pass their checks, or the balancer runs again.</param>
     public void Fail(
         HealthRequirement requirement, string reason, Certainty certainty, long ageMs = 0, bool servesSome = false)
@@ -200,7 +221,8 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         if (requirement.Kind == HealthRequirement.Servers
             && !exceptions.SequenceEqual(impairment.ComparedWithOtherFiles))
         {
-            // A node with other files has responded already, and that counts only from now on, or no longer.
+            // A node with other configuration files has become comparable, or has ceased to be. It has already
+            // responded, so ask again.
             impairment.ComparedWithOtherFiles = exceptions;
             impairment.Proofs.Keys.Where(node => !IsComparable(requirement, node)).ToList().ForEach(impairment.Forget);
             Flush(asks: true);
@@ -235,7 +257,9 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         }
     }
 
-    /// <summary>A check that needs no repetition to be believed; null: it has passed.</summary>
+    /// <summary>
+    /// Records the result of a check that needs no repetition to be certain. A null problem means that it has passed.
+    /// </summary>
     public void Note(HealthRequirement requirement, string? problem)
     {
         if (problem is null)
@@ -248,7 +272,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         }
     }
 
-    /// <summary>About once a second.</summary>
+    /// <summary>Drops outdated entries. Call it about once a second.</summary>
     public void Expire()
     {
         long now = Now;
@@ -261,10 +285,10 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         }
     }
 
-    /// <summary>A new view is ready for messages.</summary>
+    /// <summary>Called when a new view is ready for messages.</summary>
     public void OnMembers(IReadOnlyCollection<uint> nodes)
     {
-        // Each member says again what it lacks. It may be another daemon than the one that said so before.
+        // Each member reports its failed checks again. It may run another daemon than the one that reported before.
         _theirs.Keys.Select(static t => t.Node).Distinct().ToList().ForEach(EndImpairmentsOf);
         _ = RemoveWhere(_loadedThere, l => !nodes.Contains(l.Key));
         if (_loaded.Count > 0)
@@ -280,7 +304,9 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         }
     }
 
-    /// <summary>Another node's message: its kind, then resource, kind and item of each need, each ending in NUL.
+    /// <summary>
+    /// Processes another node's message: its kind, then the resource, kind and item of each requirement, each ending in
+    /// NUL.
     /// </summary>
     public void Receive(uint node, ReadOnlySpan<byte> message)
     {
@@ -339,7 +365,9 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         requirement.Kind != HealthRequirement.Servers || HasSameFiles(node)
         || (IsTotal(new(requirement, _impairments[requirement])) && IsActive(requirement.Resource, node));
 
-    /// <summary>Other files may have other names, so a backend that passes stands in for all that do not fail here.
+    /// <summary>
+    /// Responds to nodes with other configuration files. Their backends may have other names, so one backend that
+    /// passes here stands in for all that do not fail here.
     /// </summary>
     private void RespondForOtherFiles(string balancer)
     {
@@ -380,7 +408,10 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     private bool Hurts(HealthRequirement requirement) =>
         Clients.GetValueOrDefault(requirement.Resource)?.FailAt.Contains(requirement.Item) == true;
 
-    /// <summary>The node serves nobody. One port or backend of many counts so if it is the only one in use.</summary>
+    /// <summary>
+    /// Returns whether the failure keeps the node from serving any client. One port or backend of many counts as that
+    /// if it is the only one in use.
+    /// </summary>
     private bool IsTotal(KeyValuePair<HealthRequirement, ImpairmentState> l) =>
         l.Key.Kind is not (HealthRequirement.Loss or HealthRequirement.Quic or HealthRequirement.Disk
             or HealthRequirement.Tunnel or HealthRequirement.Clients)
@@ -390,7 +421,9 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         _theirs.Where(t => t.Key.Node == node && t.Value == long.MaxValue).ToList()
         .ForEach(t => _theirs[t.Key] = Now);
 
-    /// <summary>One message for all that a turn of the loop has found.</summary>
+    /// <summary>
+    /// Schedules the sending, so that one message covers all that an iteration of the event loop has found.
+    /// </summary>
     private void Flush(bool asks)
     {
         _asks |= asks;
@@ -429,7 +462,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         public long? PassedAt { get; set; }
     }
 
-    /// <param name="earlier">Lacks that were proved in the ten minutes before this one.</param>
+    /// <param name="earlier">The number of failures that were proved in the ten minutes before this one.</param>
     private sealed class ImpairmentState(int earlier)
     {
         public int Earlier => earlier;
@@ -442,7 +475,9 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
 
         public bool ServesSome { get; set; }
 
-        /// <summary>The nodes that counted at its last failure although their files differ.</summary>
+        /// <summary>
+        /// The nodes that were comparable at the last failure although their configuration files differ.
+        /// </summary>
         public List<uint> ComparedWithOtherFiles { get; set; } = [];
 
         public Dictionary<uint, Proof> Proofs { get; } = [];

@@ -2,7 +2,9 @@ using System.Numerics;
 
 namespace Buoy.Network.NodeHealth;
 
-/// <summary>How many of a neighbour's last 64 responses needed more than one request. An outage counts once. Pure.
+/// <summary>
+/// Estimates packet loss by how many of a neighbour's last 64 responses needed more than one request. An outage counts
+/// once.
 /// </summary>
 internal sealed class PacketLoss
 {
@@ -12,7 +14,7 @@ internal sealed class PacketLoss
     private ulong _repeated;
     private int _responses;
 
-    /// <summary>It stays so until the loss is light.</summary>
+    /// <summary>Whether the loss is heavy. Once set, it stays set until the loss is light.</summary>
     public bool IsHeavy { get; private set; }
 
     public bool IsLight => _responses >= 2 * Heavy && BitOperations.PopCount(_repeated) <= Light;

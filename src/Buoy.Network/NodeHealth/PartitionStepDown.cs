@@ -4,13 +4,15 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.NodeHealth;
 
 /// <summary>
-/// One fault can take both the ring and the way to the clients or servers. No planned move is possible then, and the
+/// One fault can break both the ring and the path to the clients or servers. No planned move is possible then, and the
 /// other node's probes for the floating IP are all that arrives. A node that serves nobody has no client to lose, so it
-/// lets its lease end for a moment. The other node takes over if it can. No I/O.
+/// lets its lease expire for a moment. The other node takes over if it can. The class does no I/O.
 /// </summary>
 public sealed class PartitionStepDown(AddressNode node)
 {
-    /// <summary>A lease, and the other node's next two tries. If that did not help, the pause before the next time.
+    /// <summary>
+    /// SilentMs is how long this node stays muted: one lease, and the other node's next two tries. If that did not
+    /// help, PauseMs is the pause before the next time.
     /// </summary>
     private const int SilentMs = 4000, PauseMs = 60_000;
 
@@ -20,12 +22,12 @@ public sealed class PartitionStepDown(AddressNode node)
     private Func<bool> _isCalledFor = static () => false;
 
     /// <summary>
-    /// This node has lost quorum and serves on, so the node that probes may have a majority, and with it etcd. It gets
-    /// one chance: two minorities must not take turns.
+    /// Whether this node has lost quorum and still serves, so that the node that probes may have a majority, and with
+    /// it etcd. That node gets only one chance, because two minorities must not take turns.
     /// </summary>
     public bool MayBeOutvoted { get; set; }
 
-    /// <summary>Why no lease is renewed; null: nothing is against it.</summary>
+    /// <summary>Why no lease is renewed, or null if this class has no objection.</summary>
     public string? Reason
     {
         get
@@ -39,14 +41,19 @@ public sealed class PartitionStepDown(AddressNode node)
         }
     }
 
-    /// <summary>The other node probes all the time, so it takes over as soon as this one is silent.</summary>
+    /// <summary>
+    /// Whether the other node probes continuously, so that it takes over as soon as this one is muted.
+    /// </summary>
     internal bool IsUrgent { get => field && Reason is not null; private set; }
 
     /// <inheritdoc cref="AddressPacket.CannotServe"/>
     internal bool CannotServe(string address) =>
         node.Denied is not null || node.Health.ServesNobody(address, node.PlanOf(address).Balancer, null);
 
-    /// <summary>Leases are denied for the whole node, so none of its addresses may have anything to serve.</summary>
+    /// <summary>
+    /// Called for a probe from another node, and steps down if that helps. Leases are denied for the whole node, so
+    /// none of its addresses may have clients to serve.
+    /// </summary>
     internal void OnProbe(MacAddress from, bool cannotServe)
     {
         long now = node.Clock.Now;

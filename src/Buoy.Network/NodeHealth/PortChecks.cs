@@ -11,10 +11,12 @@ namespace Buoy.Network.NodeHealth;
 /// </summary>
 internal sealed class PortChecks(uint own)
 {
-    /// <summary>Between the checks of a port that is in doubt. It is also their time-out.</summary>
+    /// <summary>The interval between the checks of a port that is in doubt. It is also their timeout.</summary>
     public const int UrgentMs = 200;
 
-    /// <summary>Between checks as a rule, and of a port that is closed here too: firewalls log what they drop.
+    /// <summary>
+    /// The normal interval between checks, and that for a port that is closed here too. The second is long because
+    /// firewalls log what they drop.
     /// </summary>
     public const int CalmMs = 2000, SeldomMs = 30_000;
 
@@ -46,7 +48,7 @@ internal sealed class PortChecks(uint own)
         return ((last.At / every) + 1) * every;
     }
 
-    /// <param name="isOpen">Null: this node could not check it.</param>
+    /// <param name="isOpen">Whether the port is open, or null if this node could not check it.</param>
     public void OnResult(uint node, ushort port, bool? isOpen, long began)
     {
         int misses = _checks.GetValueOrDefault((node, port)).Misses;
@@ -62,7 +64,7 @@ internal sealed class PortChecks(uint own)
         }
     }
 
-    /// <summary>Empty: the other nodes need none.</summary>
+    /// <summary>Returns the pending report and clears it. It is empty if there is nothing to report.</summary>
     public byte[] TakeReport()
     {
         byte[] report = [.. _report];
@@ -83,7 +85,7 @@ internal sealed class PortChecks(uint own)
                 _disputes[port] = (IsDisputed(port, now) ? _disputes[port].Since : now, now);
             }
 
-            // If a third node gets in, the fault is between the two others.
+            // If a third node can connect, the fault is between this node and the sender.
             bool isRefuted = !isOpen && _own.TryGetValue(port, out var last) && last.IsOpen && last.By != from
                 && now - last.At < RecentMs;
             if (BinaryPrimitives.ReadUInt32BigEndian(report) == own && !isRefuted)
@@ -96,7 +98,9 @@ internal sealed class PortChecks(uint own)
         return open;
     }
 
-    /// <summary>A node that has left was not judged by its firewall, and takes its reports with it.</summary>
+    /// <summary>
+    /// Forgets the checks and the reports of nodes that have left. Their checks did not fail because of a firewall.
+    /// </summary>
     public void Keep(IReadOnlyCollection<uint> nodes)
     {
         _checks.Keys.Where(c => !nodes.Contains(c.Node)).ToList().ForEach(c => _checks.Remove(c));

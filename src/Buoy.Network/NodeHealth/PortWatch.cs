@@ -80,7 +80,10 @@ public sealed class PortWatch : IDisposable
             _timeouts.Count > 0 ? () => _timeouts.Values.ToList().ForEach(static end => end()) : Poll);
     }
 
-    /// <summary>By the ports at which clients of these addresses arrive: how many wait to be accepted.</summary>
+    /// <summary>
+    /// Returns the number of connections that wait to be accepted, by the port at which clients of these addresses
+    /// arrive.
+    /// </summary>
     private ILookup<ushort, uint> Listeners(List<AddressHost> hosts) => hosts
         .Select(h => _node.BalancerOf(h.Resource)!).Distinct().SelectMany(b => _node.Balancers?.Sockets(b) ?? [])
         .Select(TcpSequenceState.Listener)
@@ -102,7 +105,7 @@ public sealed class PortWatch : IDisposable
         }
     }
 
-    /// <summary>Null: the node has no address where the clients come in.</summary>
+    /// <summary>Returns the peer's address on the clients' interface, or null if it has none there.</summary>
     private IPAddress? AddressOf(AddressPeer peer)
     {
         try
@@ -130,8 +133,8 @@ public sealed class PortWatch : IDisposable
 
         void End()
         {
-            // A reset shows an open way to a balancer that listens only on the floating IP. A firewall's ICMP error
-            // has the same number, but brings no segment.
+            // A reset shows that the path is open, to a balancer that listens only on the floating IP. A firewall's
+            // ICMP error gives the same errno, but no TCP segment arrives.
             bool isOpen = TcpSequenceState.EndsOf(fd) is not null
                 || (ControlSocket.ConnectError(fd) == Refused && TcpSequenceState.SegmentsIn(fd) > 0);
             Close(fd);
@@ -146,7 +149,10 @@ public sealed class PortWatch : IDisposable
         }
     }
 
-    /// <summary>This node's own firewall may have dropped the SYN. Only a raw socket is told so.</summary>
+    /// <summary>
+    /// Returns whether this node's own firewall lets a SYN to that address out. Only a raw socket gets an error if it
+    /// does not.
+    /// </summary>
     private static bool MayLeave(IPEndPoint to)
     {
         try

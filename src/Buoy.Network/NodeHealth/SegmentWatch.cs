@@ -9,19 +9,24 @@ namespace Buoy.Network.NodeHealth;
 
 /// <summary>
 /// Checks for all floating IPs of one interface and family that this node reaches its gateway and the segment, and has
-/// a route. It also sends their later announcements, because it knows when those would be heard.
+/// a route. It also sends their later announcements, because it knows when those would arrive.
 /// </summary>
 public sealed class SegmentWatch : IDisposable
 {
-    /// <summary>Between requests: as a rule, after one without a response, and where nobody has ever responded.
+    /// <summary>
+    /// The interval between requests: normally, after one without a response, and if no host has ever responded.
     /// </summary>
     private const int CalmMs = 500, UrgentMs = 100, SeldomMs = 2000;
 
-    /// <summary>Requests in a row without a response. The segment gets more, to try the other nodes' neighbours.
+    /// <summary>
+    /// Thresholds for the number of requests in a row without a response. That for the segment is higher than that for
+    /// the gateway, so that the other nodes' neighbours are tried too.
     /// </summary>
     private const int SuspectMisses = 3, GatewayMisses = 8, SegmentMisses = 12, UrgentMisses = 30, GoneMisses = 150;
 
-    /// <summary>A queue that lets none of so many requests in a row pass is no longer just busy.</summary>
+    /// <summary>
+    /// The maximum number of requests in a row that are excused. A queue that drops so many is no longer just busy.
+    /// </summary>
     private const int MaxExcused = 20;
 
     private readonly ILoopClock _loop;
@@ -100,7 +105,7 @@ public sealed class SegmentWatch : IDisposable
         Plan(awaited.Misses < UrgentMisses || IsWanted() ? UrgentMs : awaited.HasResponded ? CalmMs : SeldomMs);
         try
         {
-            // A start brings up an interface that is down, so nothing can be said of one.
+            // An interface that is down is not judged, because starting the resource brings it up.
             if (_addresses is [var (_, first), ..] && first.Link.IsUp)
             {
                 _lossOrigin.Poll(_addresses.Exists(static a => a.Host.AnswersArp), IsLossyElsewhere, _loop.Now);
@@ -118,7 +123,7 @@ public sealed class SegmentWatch : IDisposable
         }
         catch (LinuxException)
         {
-            // The agent reports an interface that is gone, and the daemon its want of descriptors.
+            // The agent reports an interface that is gone, and the daemon reports that it is out of file descriptors.
         }
 
         Plan(CalmMs);
@@ -127,7 +132,9 @@ public sealed class SegmentWatch : IDisposable
     private bool IsLossyElsewhere() =>
         _addresses.Exists(a => _node.Health.FailsElsewhere(new(a.Host.Resource, HealthRequirement.Loss)));
 
-    /// <summary>A request that has not left this node says nothing of its cable. Any node's queue can be full.
+    /// <summary>
+    /// Does not count a request that has not left this node's queue. It shows nothing about the cable, and any node's
+    /// queue can be full.
     /// </summary>
     private void ExcuseOwnQueue(LinkInfo link, Responses awaited)
     {
@@ -145,14 +152,15 @@ public sealed class SegmentWatch : IDisposable
         bool hasRoute = _probe.HasDefaultRoute(_place.Family);
         _hadRoute |= hasRoute;
 
-        // A route that went with the node's own address is as lost as any other.
+        // A route that disappeared with the node's own address counts as lost, like any other.
         _hadAddress |= _probe.HasAddress;
         long age = _loop.Now - _askedAt;
         foreach (var (host, kernel) in _addresses)
         {
             kernel.HasOwnAddress = _probe.HasAddress;
 
-            // Only for the other nodes' agents, so it needs no proof. A port that has its carrier may still block.
+            // This check only informs the other nodes' agents, so it needs no proof. A switch port with a carrier may
+            // still block.
             if (link.HasCarrier)
             {
                 _node.Health.Pass(new(host.Resource, HealthRequirement.Carrier));
@@ -262,7 +270,7 @@ public sealed class SegmentWatch : IDisposable
 
         public bool HasResponded { get; private set; }
 
-        /// <summary>The last request does not count.</summary>
+        /// <summary>Takes the last request out of the count.</summary>
         public void Withdraw() => Misses = Math.Max(0, Misses - 1);
 
         /// <summary>A response has come. Returns how many requests it took.</summary>

@@ -5,10 +5,10 @@ using Buoy.Network.Nft;
 namespace Buoy.Network.Rules;
 
 /// <summary>
-/// What the tables "buoy" know of one floating IP. It is the same in each role, so a takeover needs no transaction.
-/// Floating IPs with equal values share their rules. Pure.
+/// The values of one floating IP that go into the nf_tables tables named "buoy". They are the same in each role, so a
+/// takeover needs no transaction. Floating IPs with equal values share their rules.
 /// </summary>
-/// <param name="Node">This node's id, which its QUIC connection IDs hold.</param>
+/// <param name="Node">This node's id, which is part of its QUIC connection IDs.</param>
 internal sealed record AddressRules(IPAddress Address, uint Node = 0)
 {
     /// <summary>No table hooks an interface but lo, or names one by its index: a saved ruleset must load.</summary>
@@ -20,7 +20,10 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
     /// <summary>The node's own address on the interface.</summary>
     public IPAddress? Own { get; init; }
 
-    /// <summary>The own address is not in its subnet, so neighbours there may ignore ARP requests from it.</summary>
+    /// <summary>
+    /// Whether the own address is outside the floating IP's subnet, so that neighbours there may ignore ARP requests
+    /// from it.
+    /// </summary>
     public bool IsInOtherSubnet { get; init; }
 
     /// <summary>The address may get a lifetime, so that it does not outlast a container.</summary>
@@ -35,7 +38,7 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
     /// <summary>The tables that have a family's lease. The one that lets packets in is the first.</summary>
     public static TableName[] LeaseTables(bool v4) => v4 ? Names[..2] : Names[2..3];
 
-    /// <summary>One for each of <see cref="Names"/>. Those without rules are not needed.</summary>
+    /// <summary>Builds one table for each of <see cref="Names"/>. Tables without rules are not needed.</summary>
     public static NftTable[] Tables(AddressRules[] all, RuleFeatures features)
     {
         var tables = Array.ConvertAll(Names, static name => new NftTable(name));
@@ -68,7 +71,7 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
         where T : class => [.. from a in all from key in keys(a).OfType<T>() group a.Address by key];
 }
 
-/// <summary>What the kernel takes in a rule, beyond the lease.</summary>
+/// <summary>The optional features that the kernel accepts in rules, beyond those that the lease needs.</summary>
 [Flags]
 internal enum RuleFeatures
 {

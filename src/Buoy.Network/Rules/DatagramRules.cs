@@ -5,19 +5,21 @@ namespace Buoy.Network.Rules;
 
 /// <summary>
 /// A draining node keeps the floating IP local, so its UDP services could go on sending from it. A VPN's client would
-/// then hear a server that it cannot reach, and not reconnect. So a port may send only while datagrams still arrive for
-/// it, or if it serves QUIC, whose connections drain. Pure.
+/// then receive from a server that it cannot reach, and not reconnect. So a port may send only while datagrams still
+/// arrive for it, or if it serves QUIC, whose connections drain.
 /// </summary>
 internal static class DatagramRules
 {
     private const string Asked = "udp-asked", Quic = "udp-quic";
 
-    /// <summary>Requests that arrived just before the move get their responses for so long.</summary>
+    /// <summary>For this time, requests that arrived just before the move still get their responses.</summary>
     private const int AskedMs = 2000;
 
     private const long QuicMs = 25 * 3_600_000L;
 
-    /// <summary>For the place in the input chain that only packets for guarded addresses reach.</summary>
+    /// <summary>
+    /// Adds the rules. Call it at the place in the input chain that only packets for guarded addresses reach.
+    /// </summary>
     public static void Add(NftTable t, uint node)
     {
         t.DynamicSet(Asked, AskedMs, NftTable.AddressKey(t.IsV4), NftTable.PortKey);

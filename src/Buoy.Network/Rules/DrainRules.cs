@@ -16,7 +16,9 @@ namespace Buoy.Network.Rules;
 /// </code>
 /// </summary>
 /// <param name="Entrances">The interfaces at which packets for the address come in.</param>
-/// <param name="OwnPorts">SYN-ACKs to these ports are this node's. Null: it connects from any port.</param>
+/// <param name="OwnPorts">
+/// SYN-ACKs to these ports belong to this node's own connections. Null if it connects from any port.
+/// </param>
 /// <param name="Sets">The sets that learn its connections. A new one is filled beside the one in use.</param>
 /// <param name="Nodes">All nodes that may send a probe.</param>
 internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First, int Last)? OwnPorts, string[] Sets,
@@ -27,10 +29,16 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
     private const string Learn = "learn", Connect = "connect";
     private const long OpenMs = 25 * 3_600_000L;
 
-    /// <summary>They leave by an entrance. That beats the division of ports, which NAT ignores.</summary>
+    /// <summary>
+    /// Whether this node's own SYNs leave through one of the <see cref="Entrances"/>. Learning them there is better
+    /// than relying on <see cref="OwnPorts"/>, which NAT ignores.
+    /// </summary>
     public bool SeesOwnSyns { get; init; }
 
-    /// <summary>An address that is taken out of this set passes the table, which is how a successor ends it.</summary>
+    /// <summary>
+    /// Returns the name of the set of addresses that the table handles. A successor process ends the drain of an
+    /// address by taking it out of this set.
+    /// </summary>
     public static string Gate(bool v4) => v4 ? "floating4" : "floating6";
 
     /// <summary>
@@ -136,7 +144,8 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
         Enter(t.Rule(Learn).IsIp(v4).IsSyn());
         if (!atEgress)
         {
-            // Where the port does not tell whose a SYN-ACK is, the active node keeps all: it has the new clients.
+            // If the port does not show which node a SYN-ACK is for, the active node keeps all, because it has the new
+            // clients.
             Enter(SynAcks(ownPorts ?? (0, ushort.MaxValue)));
             return;
         }

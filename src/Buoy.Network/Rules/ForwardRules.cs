@@ -19,9 +19,11 @@ namespace Buoy.Network.Rules;
 /// A packet that no node knows ends where it came in. So the active node's set is only a cache: it may be full, and it
 /// forgets a connection a minute after the client's FIN.
 /// </summary>
-/// <param name="Here">The set of this node's connections. Null: it is not filled yet, so all packets stay.</param>
+/// <param name="Here">
+/// The name of the set of this node's connections. Null if it is not filled yet, so that all packets stay here.
+/// </param>
 /// <param name="Exit">The interface through which the other nodes are reached.</param>
-/// <param name="IsLocal">The node's own packets take part.</param>
+/// <param name="IsLocal">Whether the rules also apply to the packets of this node's own programs.</param>
 internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, MacAddress Mac, int Exit, bool IsLocal)
 {
     /// <summary>Sequence and acknowledgement number of a probe.</summary>
@@ -42,7 +44,10 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, M
     /// <summary>The set of floating IPs and MAC addresses from which a probe has come back.</summary>
     public static string Returned(bool v4) => v4 ? "returned4" : "returned6";
 
-    /// <summary>Where rules may not change a packet, it goes to a neighbour entry, and the kernel does it.</summary>
+    /// <summary>
+    /// Adds the rules to a chain. If rules may not change a packet, they send it to a neighbour entry, and the kernel
+    /// rewrites its headers.
+    /// </summary>
     public void Add(NftTable t, string chain, MacAddress[] nodes, RuleFeatures features)
     {
         bool rewrites = features.HasFlag(RuleFeatures.Rewrites);
@@ -87,7 +92,7 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, M
 
     private void AcceptKnown(Func<NftRule> rule)
     {
-        // What a node without the lease sends itself goes straight to the active node.
+        // Packets that a node without the lease sends itself go straight to the active node.
         (IsLocal ? rule().In(DrainRules.Gate(IsV4), Source(IsV4)) : rule().Is(InLink, LocalRules.LoopbackIndex))
             .Accept();
         var drains = rule().Is(Priority, LocalRules.Draining).Is(Protocol, Tcp);
@@ -107,7 +112,10 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, M
         }
     }
 
-    /// <summary>A SYN, what belongs to no connection, and what may belong to one of any node.</summary>
+    /// <summary>
+    /// Adds the rules that accept SYNs, packets that belong to no connection, and packets that may belong to a
+    /// connection of any node.
+    /// </summary>
     private void AcceptOwn(Func<NftRule> rule, bool copies)
     {
         // "Destination unreachable" has "fragmentation needed"; IPv6 has "packet too big".
@@ -140,7 +148,10 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, M
             Transport(inner, 2)).Accept();
     }
 
-    /// <summary>Rules cannot subtract, so there is one for each TTL.</summary>
+    /// <summary>
+    /// Returns the rules that address a packet to the next node and lower its TTL. Rules cannot subtract, so there is
+    /// one for each TTL.
+    /// </summary>
     private List<NftRule> ToNext(Func<NftRule> rule, int lowest) =>
     [
         .. Enumerable.Range(lowest, MaxHops + 2 - lowest).Select(ttl => (ttl <= MaxHops

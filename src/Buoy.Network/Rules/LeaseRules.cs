@@ -24,29 +24,32 @@ internal static class LeaseRules
     /// <summary>Only a privileged program can set a mark, and no mark crosses the wire.</summary>
     public const uint CommandMark = 0x62750000;
 
-    /// <summary>For experiments (RFC 3692).</summary>
+    /// <summary>The IP protocol number that is reserved for experiments (RFC 3692).</summary>
     public const byte CommandProtocol = 253;
 
-    /// <summary>A rule's time-out is a constant. A lease or a ticket gets the next lower one of these.</summary>
+    /// <summary>
+    /// The possible durations of a lease or a ticket, because a rule's timeout is a constant. Other durations are
+    /// rounded down to one of these.
+    /// </summary>
     public static readonly int[] StepsMs = [20, 30, 40, 60, .. Enumerable.Range(2, 24).Select(static n => 40 * n),
         AddressTimes.TicketMs, AddressTimes.AloneMs];
 
-    /// <summary>Of an address in a container. A node that is alone gives it the long one.</summary>
+    /// <summary>The lifetime of an address in a container. A node that is alone uses the long one.</summary>
     public const int LifetimeMs = 10_000, LongLifetimeMs = 70_000;
 
-    /// <summary>The kernel may remove an expired address so much later.</summary>
+    /// <summary>The kernel may remove an address up to this long after it has expired.</summary>
     private const int ExpiryMs = 1500;
 
     private const string Held = "held", Command = "command", State = "state";
     private const string Expiring = "expiring", Present = "present";
 
-    /// <summary>Before all usual firewalls, and before connection tracking.</summary>
+    /// <summary>Hook priorities before all usual firewalls, and before connection tracking.</summary>
     private const int First = -500, Raw = -310;
 
     private static readonly (LeaseState Bit, string Set)[] Sets = [(LeaseState.Draining, Draining),
         (LeaseState.Held, Held), (LeaseState.Forwards, Forwards)];
 
-    /// <summary>The caller ends <see cref="In"/> with a drop.</summary>
+    /// <summary>Adds the first rules of a table. The caller must end the chain <see cref="In"/> with a drop.</summary>
     public static void Begin(NftTable t, uint node, bool expires)
     {
         const int solicitation = 135, advertisement = 136;
@@ -142,7 +145,8 @@ internal static class LeaseRules
             }
         }
 
-        // In this order no packet on another processor is dropped that both states let in.
+        // With the updates in this order, another processor never drops a packet that both the old and the new state
+        // accept.
         If(LeaseState.Guarded, false).Delete(Guarded, t.To);
         Array.ForEach(sets, s => If(s.Bit, true).Update(s.Set, 0, t.To));
         Array.ForEach(sets, s => If(s.Bit, false).Delete(s.Set, t.To));
@@ -161,7 +165,7 @@ internal static class LeaseRules
 [Flags]
 internal enum LeaseCommand
 {
-    /// <summary>Without a condition, so only for tickets.</summary>
+    /// <summary>Adds the key without any condition, so it is used only for tickets.</summary>
     Place = 0,
     NeedsTicket = 0x100,
     NeedsLease = 0x200,
@@ -169,31 +173,34 @@ internal enum LeaseCommand
     /// <summary>Also renews the long lease.</summary>
     Alone = 0x400,
 
-    /// <summary>The low byte is a <see cref="LeaseState"/>. The source becomes a ticket, as a receipt.</summary>
+    /// <summary>
+    /// The low byte is a <see cref="LeaseState"/>. The frame's source address is entered as a ticket, which confirms
+    /// the command.
+    /// </summary>
     SetState = 0x800,
 }
 
-/// <summary>The sets that have a floating IP.</summary>
+/// <summary>The state of a floating IP in the kernel: which of the lease's sets contain it.</summary>
 [Flags]
 internal enum LeaseState
 {
     None = 0,
     Guarded = 1,
 
-    /// <summary>Its packets come in without a lease.</summary>
+    /// <summary>Packets to the address are accepted without a lease.</summary>
     Draining = 2,
 
     /// <summary>Connections that this node does not know get no reset.</summary>
     Held = 4,
 
-    /// <summary>Another node has connections with it too.</summary>
+    /// <summary>Another node has connections with this address too.</summary>
     Forwards = 8,
 
-    /// <summary>The address has a lifetime, and the guard ends after it.</summary>
+    /// <summary>The address has a lifetime, and the guard expires after it.</summary>
     Expires = 16,
     KeepsLease = 32,
     KeepsAlone = 64,
 
-    /// <summary>That lifetime is the long one.</summary>
+    /// <summary>The address's lifetime is <see cref="LeaseRules.LongLifetimeMs"/>.</summary>
     LivesLong = 128,
 }

@@ -18,12 +18,12 @@ namespace Buoy.Network.Rules;
 internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
 {
     /// <summary>
-    /// The forwarding rule clears Draining for this node's own connections. splice.bpf.c turns it into Foreign for
-    /// protected ones, which that rule may still know.
+    /// The marks for this node's own packets. The forwarding rule clears Draining for connections that this node
+    /// serves. splice.bpf.c turns it into Foreign for protected connections, which that rule may still know.
     /// </summary>
     public const uint Muted = 0x62750001, Draining = 0x62750002, Foreign = 0x62750003;
 
-    /// <summary>The copy of another host's SYN, which this node has accepted.</summary>
+    /// <summary>Marks the copy of another host's SYN, which this node has accepted.</summary>
     public const uint Stays = 0x62750004;
 
     public const string Loopback = "lo", Local = "local";
@@ -32,10 +32,12 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
     private const string Late = "late", Pods = "pods", Spoofed = "own-source";
     private const int SourceNat = 100, AfterNat = 200, AfterForwarding = 1;
 
-    /// <summary>The next hop to the active node. Null: the floating IP is a neighbour.</summary>
+    /// <summary>The next hop to the active node, or null if the floating IP is on the same segment.</summary>
     public IPAddress? Router { get; init; }
 
-    /// <summary>The same while the address is on the interface: IPv6 then ignores its owner's advertisements.</summary>
+    /// <summary>
+    /// The next hop while the address is on the interface but muted. IPv6 then ignores its owner's advertisements.
+    /// </summary>
     public IPAddress? MutedRouter { get; init; }
 
     /// <summary>Buoy sets accept_local, so these rules must drop what the kernel no longer does.</summary>
@@ -72,7 +74,10 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
         DropSpoofed(t, [.. groups.Where(static g => g.Key.DropsSpoofed).Select(static g => g.Key.Name).Distinct()]);
     }
 
-    /// <summary>Conntrack forgets a connection whose SYN is dropped. As a RST it passes, and TCP ignores it.</summary>
+    /// <summary>
+    /// Discards a SYN by turning it into a RST. Conntrack would forget a connection whose SYN is dropped. The RST
+    /// passes, and TCP ignores it.
+    /// </summary>
     public static void DiscardSyn(NftRule rule) => rule.Set(TcpFlags, Rst).Accept();
 
     private static void DropSpoofed(NftTable t, List<string> links)
@@ -80,7 +85,8 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
         links.ForEach(name => t.Rule(LeaseRules.Early).Is(InName, name).ClaimsLocalSource().Goto(Spoofed));
         if (links.Count > 0)
         {
-            // The active node's responses, a draining node's, and own segments that have been round the circle.
+            // Accept the active node's responses, a draining node's, and this node's own segments that the other nodes
+            // have forwarded back.
             t.Rule(Spoofed).LacksLease(t.From).Accept();
             t.Rule(Spoofed).In(LeaseRules.Forwards, t.From).Accept();
             t.Rule(Spoofed).In(LeaseRules.Forwards, t.To).Flags(Syn | Ack, Syn, equal: false).Accept();
@@ -96,7 +102,8 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
             t.Rule(Local).In(set, end).LowerMss(Math.Min(Mtu, ushort.MaxValue) - (t.IsV4 ? 40 : 60));
         }
 
-        // No response to a floating IP would find its way back from another node.
+        // Packets from a floating IP are left out, because no response to them would find its way back from another
+        // node.
         t.Rule(Local).In(set, t.To).NotIn(set, t.From).LacksLease(t.To).Set(Priority, Muted)
             .In(LeaseRules.Draining, t.To).Set(Priority, Draining);
         foreach (uint mark in (uint[])[Muted, Draining, Foreign])

@@ -5,14 +5,14 @@ namespace Buoy.Network.Rules;
 
 /// <summary>
 /// Finds QUIC packets of another node's connections. A balancer's connection IDs begin with two fixed bytes and its
-/// node's id, so the rules need no ports and no list. Another datagram that happens to look alike goes round the
-/// circle, and ends where it came in. Pure.
+/// node's id, so the rules need no ports and no list. Another datagram that happens to look alike is forwarded from
+/// node to node, and is delivered on the node where it came in.
 /// </summary>
 internal static class QuicRules
 {
     private const byte UdpBytes = 8, LongHeader = 0x80, IdBytes = 18;
 
-    /// <summary>Begins a rule for each form of header.</summary>
+    /// <summary>Begins a rule for each form of QUIC header, long and short.</summary>
     public static List<NftRule> OfOthers(Func<NftRule> rule, uint node) => Of(rule, (r, id) => r.IsNot(id, node));
 
     /// <inheritdoc cref="OfOthers"/>

@@ -4,9 +4,11 @@ using static Buoy.Network.Nft.NftField;
 
 namespace Buoy.Network.Rules;
 
-/// <summary>Makes a floating IP's segments fit its tunnel, and keeps other hosts out of that. Pure.</summary>
-/// <param name="Mtu">Of the floating IP's interface.</param>
-/// <param name="Senders">The other nodes' addresses; null: there is no tunnel yet.</param>
+/// <summary>
+/// The rules that make a floating IP's TCP segments fit its tunnel, and keep other hosts out of the tunnel.
+/// </summary>
+/// <param name="Mtu">The MTU of the floating IP's interface.</param>
+/// <param name="Senders">The other nodes' addresses, or null if there is no tunnel yet.</param>
 internal sealed record TunnelRules(int Mtu, HashSet<IPAddress>? Senders = null)
 {
     public static void Add(NftTable inet, IPAddress[] senders)
@@ -17,7 +19,8 @@ internal sealed record TunnelRules(int Mtu, HashSet<IPAddress>? Senders = null)
             return;
         }
 
-        // What is for the floating IP has left the device before, by tc.
+        // Drop whatever comes out of the tunnel here. A tc filter has already redirected the packets for the floating
+        // IP.
         inet.Hook(LeaseRules.Early, NftTable.Prerouting, -500);
         inet.Rule(LeaseRules.Early).Is(InName, GuardHost.Tunnel.Prefix + "*").Is(InKind, "vxlan").Drop();
         inet.Hook(LeaseRules.In, NftTable.Input, 0);

@@ -3,17 +3,18 @@ using System.Globalization;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Makes actions and decides, on every request anew, whether they could be executed (scheduler.md, "Actions").
+/// Creates actions and decides, again on every request, whether they are runnable (scheduler.md, "Actions").
 /// </summary>
 internal sealed class ActionFactory(Cluster cluster)
 {
     private readonly Dictionary<string, PlannedAction> _singles = new(StringComparer.Ordinal);
 
-    /// <summary>Set once: fencing needs actions and actions need fencing.</summary>
+    /// <summary>Set once after construction, because this class and fencing need each other.</summary>
     public Fencing Fencing { get; set; } = null!;
 
     /// <summary>
-    /// The resource's action with this key and node; a request with optional=false makes it required.
+    /// Returns the resource's action with this task and node, and creates it if needed. A request with
+    /// <paramref name="optional"/> false makes it required.
     /// </summary>
     public PlannedAction Plan(Resource resource, string task, Node? node, bool optional, long intervalMs = 0)
     {
@@ -47,7 +48,7 @@ internal sealed class ActionFactory(Cluster cluster)
         return action;
     }
 
-    /// <summary>A collection's event that nobody executes.</summary>
+    /// <summary>Plans a pseudo action of a group, clone or bundle, which nobody executes.</summary>
     public PlannedAction PlanPseudo(Resource resource, string task, bool optional, bool runnable)
     {
         PlannedAction? known = Find(resource, task, null, 0, exact: false);
@@ -67,7 +68,8 @@ internal sealed class ActionFactory(Cluster cluster)
     }
 
     /// <summary>
-    /// A notification: an event of a clone, or a leaf's operation on a node; the key tells them apart.
+    /// Plans a notification: a pseudo action of a clone, or a primitive's operation on a node. The key distinguishes
+    /// them.
     /// </summary>
     public PlannedAction PlanNotify(Resource resource, string task, string key, Node? node) =>
         Create(resource, task, key, 0, node);
@@ -102,7 +104,7 @@ internal sealed class ActionFactory(Cluster cluster)
             action.Meta["call-id"] = id.ToString(CultureInfo.InvariantCulture);
         }
 
-        // The guest of a healthy machine stays in reach while its connection is left as it is.
+        // A guest node on a healthy virtual machine stays reachable while its connection is unmanaged and active.
         if (!node.Online && node is not
             { Container: { Failed: false, ActiveOn.Count: > 0 }, Connection: { Managed: false, ActiveOn.Count: > 0 } })
         {
@@ -122,7 +124,10 @@ internal sealed class ActionFactory(Cluster cluster)
         return action;
     }
 
-    /// <summary>An existing action; exact = the node must be the action's, null counting as such.</summary>
+    /// <summary>
+    /// Returns the newest matching action, or null. With <paramref name="exact"/>, a null node matches only actions
+    /// without a node. Otherwise it matches any node.
+    /// </summary>
     public static PlannedAction? Find(
         Resource resource, string task, Node? node, long intervalMs = 0, bool exact = true)
     {
@@ -172,8 +177,8 @@ internal sealed class ActionFactory(Cluster cluster)
 
         if (node.Kind == NodeKind.Guest)
         {
-            // What is on a lost guest went with the machine: there is nothing to be stopped, nor to be fenced for that.
-            // Nor does anything start there while no node is left to reach it from.
+            // The resources of a lost guest node died with its virtual machine, so nothing is stopped there, and
+            // nothing is fenced for that. Nor does anything start there while no node is left to run its connection.
             if (node.NeedsReset && (action.Task is "stop" or "demote"
                 || node is { Online: false, Connection: { IsAssigned: true, Assigned: null } }))
             {
@@ -226,7 +231,7 @@ internal sealed class ActionFactory(Cluster cluster)
                 action.GiveReason("quorum freeze", overwrite: true);
                 break;
             case QuorumPolicy.Demote when resource.IsPromotable && resource.Role >= ResourceRole.Unpromoted:
-                // Roles were chosen as with quorum; what runs may go on, but not as promoted.
+                // Roles were chosen as if there were quorum. A running instance may continue, but not as promoted.
                 if (resource.NextRole > ResourceRole.Unpromoted)
                 {
                     resource.NextRole = ResourceRole.Unpromoted;

@@ -1,6 +1,9 @@
 namespace Buoy.Scheduler;
 
-/// <summary>Actions of groups and clones: their parts', then their own events (scheduler.md, "Collections").</summary>
+/// <summary>
+/// Creates the actions of groups and clones: those of their children, then their own pseudo actions (scheduler.md,
+/// "Collections").
+/// </summary>
 internal sealed class CollectionActions(
     Cluster cluster, ActionFactory actions, OrderingTable orders, Unfencing unfencing)
 {
@@ -48,7 +51,7 @@ internal sealed class CollectionActions(
             actions.PlanPseudo(group, task, optional: true, runnable: true);
         }
 
-        // A recovery on a node in maintenance is begun, though nobody carries it out.
+        // The recovery of a member on a node in maintenance shows the group's start, although nobody carries it out.
         if (group.Children.Exists(m => m is { Failed: true, Blocked: false, Assigned.Maintenance: true }
             && m.Role <= m.NextRole && ActionFactory.Find(m, "start", m.Assigned) is { Runnable: true }))
         {

@@ -13,8 +13,8 @@ internal enum DigestVerdict
 internal static class DigestComparer
 {
     /// <summary>
-    /// Where secrets do not count, what was recorded without them is enough: a CIB that people pass on has asterisks
-    /// instead.
+    /// Returns what a change of the operation's definition requires. If secrets do not count, a matching secure digest
+    /// is enough, because a sanitized CIB has asterisks in their place.
     /// </summary>
     public static DigestVerdict Compare(
         Cluster cluster, Resource leaf, Node node, HistoryEntry entry, bool secretsCount = false)
@@ -27,8 +27,8 @@ internal static class DigestComparer
             parameters, own, interval, leaf.Operations.TimeoutMs(task, interval), entry.ForceRestart,
             entry.SecretParameters);
 
-        // Nodes record the restart digest without an operation's own parameters, so it never matches where there are
-        // some (trace_ra). Only the whole digest tells then whether anything has changed.
+        // Nodes record the restart digest without an operation's own parameters, so it never matches if there are some
+        // (trace_ra). Then only the full digest shows whether anything has changed.
         if (entry.RestartDigest is not null && now.Restart is not null && now.Restart != entry.RestartDigest
             && (own.Count == 0 || entry.Digest != now.All))
         {

@@ -7,7 +7,9 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
 {
     public void Check() => Check(late: false);
 
-    /// <summary>What the first look left out, because a value of it followed from the placement.</summary>
+    /// <summary>
+    /// Compares the resources that the first check left out, because one of their parameters depends on the placement.
+    /// </summary>
     public void CheckLate() => Check(late: true);
 
     private void Check(bool late)
@@ -25,7 +27,7 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
             {
                 if (!leaf.IsInClone || leaf.IsLeafOfUnique)
                 {
-                    // A guest whose machine nobody knows may still be up: its connection's history stays.
+                    // A guest node whose virtual machine is unknown may still be up, so its connection's history stays.
                     if (leaf is { Managed: true, Connects: not { IsMachineUnknown: true } })
                     {
                         CleanUp(leaf, node, optional: false);
@@ -34,7 +36,7 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
                 else if (cluster.Find(history.Id) is { IsLeaf: true, Removed: false } named
                     && AgentChanged(history, named))
                 {
-                    // One of too many, by the name of one that is of another kind now.
+                    // This surplus clone instance has the id of a configured resource that uses another agent.
                     CleanUp(named, node, optional: false);
                 }
 
@@ -63,7 +65,9 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
 
     private readonly FailCounts _failCounts = new(cluster);
 
-    /// <summary>Most histories of a large cluster only say that something does not run on a node.</summary>
+    /// <summary>
+    /// Filters out most histories of a large cluster, which only record that a resource does not run on a node.
+    /// </summary>
     private static bool NeedsCheck(History history, bool late) => late == history.Resource.Parameters.DependsOnHost
         && (history.Resource.Removed || history.Resource.ActiveOn.Contains(history.Node)
             || AgentChanged(history, history.Resource));
@@ -92,7 +96,8 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
     private void CheckOperations(History history)
     {
         Resource leaf = history.Resource;
-        // An instance may have taken a second history of the node, which says that nothing ran under another number.
+        // A clone instance may have a second history on the node, which records that nothing ran under another instance
+        // number.
         if ((history.StopIndex > history.StartIndex && (leaf.Managed || leaf.Blocked))
             || (leaf.IsInClone && history.Entries is [{ IsProbe: true, Rc: 7 }]))
         {
@@ -178,15 +183,16 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
     }
 
     /// <summary>
-    /// The original renews an expired monitor also on a node that the leaf leaves, where it then finds nothing. That is
-    /// followed only where such a failure costs a restart at most.
+    /// Returns whether a failure of the operation costs a restart at most. Pacemaker reschedules an expired monitor
+    /// even on a node that the resource leaves, where the monitor then finds nothing. Buoy does the same only in this
+    /// case.
     /// </summary>
     private bool FailsMildly(Resource leaf, HistoryEntry entry) =>
         leaf.MultipleActive is MultipleActive.StopStart or MultipleActive.StopUnexpected
         && OnFailPolicy.Of(cluster, leaf, entry.Task, entry.IntervalMs)
             is OnFail.Ignore or OnFail.Demote or OnFail.Restart;
 
-    /// <summary>What failed was another definition.</summary>
+    /// <summary>Clears the fail count, because the failures belong to the previous definition.</summary>
     private void ForgetFailures(Resource leaf, Node node)
     {
         if (_failCounts.Own(leaf, node, effective: true).Count > 0)
@@ -195,7 +201,7 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
         }
     }
 
-    /// <summary>What a changed device did to let the node in has to be done again.</summary>
+    /// <summary>Plans to unfence the node again, because its fence device has changed.</summary>
     private void UnfenceAgain(Resource leaf, Node node, string reason)
     {
         if (cluster.NeedsUnfencing && cluster.FencingOn && leaf.IsFenceDevice)

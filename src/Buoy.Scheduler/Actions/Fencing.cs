@@ -16,7 +16,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
 
         if (node.Connection is { Removed: true })
         {
-            // It is no node of this cluster any more.
+            // The connection resource was removed, so the node no longer belongs to this cluster.
             return;
         }
 
@@ -34,7 +34,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
         }
     }
 
-    /// <summary>Says why a node would be fenced, if it comes to that.</summary>
+    /// <summary>Records why a node would be fenced, if it comes to that.</summary>
     public void Explain(Node node, string reason)
     {
         if (cluster.FencingOn)
@@ -43,7 +43,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
         }
     }
 
-    /// <summary>A guest is fenced by starting the machine that it is again.</summary>
+    /// <summary>Fences a guest node by restarting its virtual machine.</summary>
     private static void ResetGuest(Node guest)
     {
         if (guest.Container is { Failed: false, Managed: true } container)
@@ -54,14 +54,16 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     }
 
     /// <summary>
-    /// Without quorum only what is surely alone with us may be fenced: an online node; a remote one only while all
-    /// nodes that its connection may use are here; a guest if the lost hosts of its machine can be.
+    /// Returns whether a node can be fenced. Without quorum, only a node that is surely in this partition may be: an
+    /// online node, and a remote node only while all nodes that its connection may use are online. A guest node can be
+    /// fenced if the lost hosts of its virtual machine can be.
     /// </summary>
     public bool CanFence(Node node) => CanFence(node, inside: null);
 
     /// <param name="node">The node in question.</param>
     /// <param name="inside">
-    /// The guests on the way to it: a history may say that a machine runs on its own guest, and then nobody can.
+    /// The guest nodes that the recursion has passed. A history may claim that a virtual machine runs on its own guest
+    /// node, and then that cannot be fenced.
     /// </param>
     private bool CanFence(Node node, List<Node>? inside)
     {
@@ -102,7 +104,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
         return fence;
     }
 
-    /// <summary>Remote nodes hear when their maintenance begins or ends.</summary>
+    /// <summary>Plans the action that notifies remote nodes when their maintenance begins or ends.</summary>
     private void NotifyOfMaintenance()
     {
         Node[] changed = [.. cluster.Nodes.Where(
@@ -118,7 +120,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     /// <summary>Step 11: fencing and shutdown actions, with their orderings.</summary>
     public void PlanForNodes(OrderingTable orders)
     {
-        // A managed clone counts as that, whatever is inside.
+        // Only top-level resources count, so a managed clone is enough even if its instances are unmanaged.
         bool anyManaged = cluster.Resources.Any(r => r.Managed);
         PlannedAction? dcDown = null;
         PlannedAction? previous = null;
@@ -185,7 +187,8 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
             return;
         }
 
-        // A DC that is fenced waits for nobody's shutdown: what stops on the others may wait for the fencing.
+        // The fencing of the DC waits for no other node's shutdown, because the stops on those nodes may wait for the
+        // fencing.
         foreach (PlannedAction down in shutdowns.Where(_ => dcDown.Task == "do_shutdown"))
         {
             orders.Relate(down, dcDown, OrderKinds.Sequence);
@@ -205,7 +208,8 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     }
 
     /// <summary>
-    /// Nothing to be done for itself: a guest is reset when its machine has stopped, or that one's host is fenced.
+    /// Plans the fencing of a guest node as a pseudo action. The guest counts as fenced when its virtual machine has
+    /// stopped, or that machine's host is fenced.
     /// </summary>
     private void PlanGuestReset(Node guest, OrderingTable orders)
     {
@@ -215,7 +219,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
         PlannedAction reset = Plan(guest, optional: false, "guest is unclean", startsAgain ? "reboot" : "off");
         reset.Pseudo = true;
 
-        // A machine that cannot be stopped is not started anew.
+        // An unmanaged virtual machine cannot be stopped, and so is not restarted.
         reset.Runnable = container.Managed;
         if (stop is { Pseudo: true, Node: { } host }
             && cluster.Actions.Find(a => a.IsFencing && a.Node == host) is { } hostReset)
@@ -304,7 +308,10 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
         }
     }
 
-    /// <summary>Of an anonymous clone one instance tells for all.</summary>
+    /// <summary>
+    /// Returns whether the resource's state on a node is known. For an anonymous clone, one instance's result counts
+    /// for all.
+    /// </summary>
     private static bool IsKnown(Resource leaf, Node node) => leaf.KnownOn.Contains(node)
         || (leaf.IsInstance && !leaf.IsLeafOfUnique && leaf.Top.KnownOn.Contains(node));
 
@@ -350,8 +357,8 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     }
 
     /// <summary>
-    /// What asks for notifications without being one of several: there is nobody to be told, the events come all the
-    /// same.
+    /// Plans the notification pseudo actions for a resource that has <c>notify=true</c> but is not in a clone. There is
+    /// no instance to notify, but the pseudo actions are created all the same.
     /// </summary>
     private void NotifyOfFencing(Resource leaf, PlannedAction fence, OrderingTable orders)
     {

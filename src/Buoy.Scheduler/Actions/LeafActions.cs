@@ -1,6 +1,8 @@
 namespace Buoy.Scheduler;
 
-/// <summary>Turns a leaf's placement into start, stop, promote, demote (scheduler.md, "Role ladder").</summary>
+/// <summary>
+/// Turns a primitive's placement into start, stop, promote and demote actions (scheduler.md, "Role ladder").
+/// </summary>
 internal sealed class LeafActions(Cluster cluster, ActionFactory actions, OrderingTable orders, Unfencing unfencing)
 {
     private readonly RecurringActions _recurring = new(cluster, actions, orders);
@@ -91,7 +93,7 @@ internal sealed class LeafActions(Cluster cluster, ActionFactory actions, Orderi
         return leaf.ActiveOn.Count;
     }
 
-    /// <summary>Failed by nothing but a demote.</summary>
+    /// <summary>Returns whether the failed resource is recovered by a demote alone, without a stop.</summary>
     private static bool DemoteOnly(Resource leaf) =>
         leaf.Actions.Any(a => a is { Task: "demote", Optional: false })
         && !leaf.Actions.Any(a => a is { Task: "stop", Optional: false });

@@ -1,9 +1,12 @@
 namespace Buoy.Scheduler;
 
-/// <summary>Live migration of a leaf (scheduler.md, "Migration").</summary>
+/// <summary>Live migration of a primitive (scheduler.md, "Migration").</summary>
 internal sealed class Migration(ActionFactory actions, OrderingTable orders)
 {
-    /// <summary>The connection to a guest is made anew wherever its machine goes.</summary>
+    /// <summary>
+    /// Returns whether the resource can migrate. The connection to a guest node cannot: it is made again wherever its
+    /// virtual machine moves.
+    /// </summary>
     public bool IsPossible(Resource leaf, Node current, Node target) =>
         leaf.Connects is not { Kind: NodeKind.Guest }
         && leaf is { AllowMigrate: true, Managed: true, Failed: false, StartPending: false } && !current.Unclean

@@ -1,6 +1,8 @@
 namespace Buoy.Scheduler;
 
-/// <summary>The four events around one task of a notifying clone (scheduler.md, "Notifications").</summary>
+/// <summary>
+/// The four pseudo actions around one task of a clone with notifications (scheduler.md, "Notifications").
+/// </summary>
 internal sealed record NotifyEvents(
     string Task, PlannedAction Pre, PlannedAction ConfirmedPre, PlannedAction Post, PlannedAction ConfirmedPost)
 {
@@ -8,13 +10,17 @@ internal sealed record NotifyEvents(
 }
 
 /// <summary>
-/// Notifications of clones: the events when actions are made, the leafs' operations once all is decided.
+/// Plans the notifications of clones. The pseudo actions are created with the other actions, and the instances' notify
+/// operations once everything is decided.
 /// </summary>
 internal sealed class Notifications(Cluster cluster, ActionFactory actions, OrderingTable orders)
 {
     private static readonly string[] Tasks = ["start", "stop", "promote", "demote"];
 
-    /// <summary>Makes the events around a clone's action and its closing event.</summary>
+    /// <summary>
+    /// Creates the notification pseudo actions around a clone's action, such as start, and its completion, such as
+    /// running.
+    /// </summary>
     public void AddEvents(Resource clone, PlannedAction action, PlannedAction done)
     {
         PlannedAction Event(string when, string task, PlannedAction like, int priority)
@@ -65,7 +71,10 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
         Order("demote", "stop");
     }
 
-    /// <summary>Once all flags are final: which events are needed, and each leaf's operations between them.</summary>
+    /// <summary>
+    /// Decides which notifications are needed, and adds each instance's notify operations. Called once the flags of all
+    /// actions are final.
+    /// </summary>
     public void Complete(Resource clone)
     {
         if (clone.Notifications.Count == 0)
@@ -118,8 +127,8 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
     }
 
     /// <summary>
-    /// Whom a fencing stopped cannot tell that it stopped: an event of its own stands for it, and the others hear of
-    /// that.
+    /// An instance that is stopped by fencing cannot report its stop. A pseudo action stands in for it, and the other
+    /// instances are notified of that.
     /// </summary>
     private void FollowFencing(Resource clone)
     {
@@ -158,7 +167,7 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
             }
         }
 
-        // One that restarts hears of no other stop, but it does hear of a fencing.
+        // An instance that restarts is not notified of other stops, but it is notified of a fencing.
         PlannedAction Told(Resource leaf) => leaf.Actions.Find(a => a.Key == $"{leaf.Id}_post_notify_stop_0")
             ?? Notify(leaf, leaf.CurrentNode!, "stop", events.Post);
 
@@ -255,7 +264,10 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
     }
 }
 
-/// <summary>What agents are told with a notification: who is what, who will do what (the variables notify_*).</summary>
+/// <summary>
+/// The variables notify_* that agents get with a notification: which instances have which role, and which will start,
+/// stop, be promoted or be demoted.
+/// </summary>
 internal sealed class NotifyFacts
 {
     private readonly SortedDictionary<string, string> _values = new(StringComparer.Ordinal);
@@ -301,7 +313,7 @@ internal sealed class NotifyFacts
         Set("all_uname", cluster.Nodes.Select(n => n.Name));
     }
 
-    /// <summary>Some leaf has this task to do and can.</summary>
+    /// <summary>Returns whether some instance is going to carry out this task.</summary>
     public bool Happens(string task) => _tasks.Contains(task);
 
     public void AddTo(PlannedAction action)

@@ -1,7 +1,8 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// All orderings of a run: those between keys wait until the actions exist, those between actions bind at once.
+/// All orderings of a run. Those between operation keys wait until the actions exist, and those between actions apply
+/// at once.
 /// </summary>
 internal sealed class OrderingTable(Cluster cluster)
 {
@@ -19,7 +20,7 @@ internal sealed class OrderingTable(Cluster cluster)
     }
 
     /// <summary>
-    /// What holds for a stop or start of a resource that may migrate holds for its migration too (scheduler.md,
+    /// Extends an ordering of the stop or start of a resource that may migrate to its migration actions (scheduler.md,
     /// "Migration").
     /// </summary>
     private void Double(Resource a, string? firstTask, Resource b, string? thenTask)

@@ -80,7 +80,7 @@ internal sealed class Probes(
         }
     }
 
-    /// <summary>Whether the resource could never be there, or nothing can be asked there.</summary>
+    /// <summary>Returns whether the resource could never run on the node, or cannot be probed there.</summary>
     private static bool IsOutOfReach(Resource leaf, Node node)
     {
         if (leaf.Container is not null && leaf.Connects is null)
@@ -102,8 +102,8 @@ internal sealed class Probes(
     }
 
     /// <summary>
-    /// A guest that is down or about to go is not asked. What it may hold goes with the machine, so starts wait for
-    /// that.
+    /// Returns true if a guest node is not probed, because it is down or about to stop. Any resource on it stops with
+    /// the virtual machine, so starts are ordered after the machine's probe or stop.
     /// </summary>
     private bool WaitsForMachine(Resource leaf, Resource machine)
     {
@@ -183,7 +183,7 @@ internal sealed class Probes(
         Resource first = leaf.IsInClone ? leaf.Top : leaf;
         if (isFirst)
         {
-            // By name, these hold for the probes on all nodes.
+            // These orderings are by operation key, so they cover the probes on all nodes.
             orders.Add(leaf, "monitor", first, "start", OrderKinds.Sequence);
             orders.Add(leaf, "monitor", leaf, "reload-agent", OrderKinds.Sequence);
         }
@@ -200,7 +200,8 @@ internal sealed class Probes(
     }
 
     /// <summary>
-    /// A node may hold one container of the bundle that nobody knows of yet: another one waits for the answer.
+    /// A node may already run a container of the bundle without the cluster knowing. So the start of another container
+    /// there waits for the probe.
     /// </summary>
     private void OrderInBundle(BundleOptions bundle, Resource container, PlannedAction probe)
     {

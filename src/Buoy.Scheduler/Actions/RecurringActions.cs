@@ -15,8 +15,8 @@ internal sealed class RecurringActions(Cluster cluster, ActionFactory actions, O
         bool active = leaf.Assigned is not null && (leaf.NextRole != ResourceRole.Stopped || !leaf.Managed);
         if (active)
         {
-            // Recurring operations hang on the start, which nothing else plans where a moving resource steps down a
-            // role.
+            // Recurring operations are ordered after the start. Nothing else plans that start if a resource moves and
+            // gets a lower role.
             actions.Plan(leaf, "start", leaf.Assigned, optional: true);
         }
 

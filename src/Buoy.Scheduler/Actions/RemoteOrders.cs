@@ -1,7 +1,7 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// What happens on a remote or guest node happens while its connection is up (scheduler.md, "Fencing").
+/// Orders the actions on a remote or guest node so that they run while its connection is up (scheduler.md, "Fencing").
 /// </summary>
 internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderingTable orders)
 {
@@ -128,7 +128,8 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderingTab
     }
 
     /// <summary>
-    /// A guest's connection goes with the machine: nothing is to be waited for there once that failed.
+    /// Orders an action on a guest node. The connection dies with the virtual machine, so stops there are not waited
+    /// for once the machine has failed.
     /// </summary>
     private void OrderOnGuest(PlannedAction action, Resource connection)
     {
@@ -144,7 +145,7 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderingTab
             case "stop" or "demote" or "migrate_to" or "migrate_from":
                 if (!container.Failed)
                 {
-                    // More than a sequence: it holds for the stop that ends a migration too.
+                    // With GuestAllowed the ordering also applies to the stop that ends a migration.
                     Before(action, connection, OrderKinds.Sequence | OrderKinds.GuestAllowed);
                 }
 
@@ -158,7 +159,10 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderingTab
         }
     }
 
-    /// <summary>What moves to a remote node leaves its old one only when the new one is reached.</summary>
+    /// <summary>
+    /// Makes a resource that moves to a remote node stop on its old node only after the new node's connection has
+    /// started.
+    /// </summary>
     private void MoveAfter(Resource connection, PlannedAction start)
     {
         if (start.Task == "start")

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Nodes that must be let in by a fence device (meta attribute <c>provides=unfencing</c>) before anything that requires
-/// it is asked for or started there (scheduler.md, "Fencing").
+/// Plans the unfencing of a node by a fence device (meta attribute <c>provides=unfencing</c>), before any resource that
+/// requires it is probed or started there (scheduler.md, "Fencing").
 /// </summary>
 internal sealed class Unfencing(Cluster cluster, Fencing fencing, OrderingTable orders)
 {
@@ -24,7 +24,10 @@ internal sealed class Unfencing(Cluster cluster, Fencing fencing, OrderingTable 
         }
     }
 
-    /// <summary>The unfencing of the action's node; needed where that was never done.</summary>
+    /// <summary>
+    /// Returns the unfencing of the action's node, or null if the action needs none. It becomes required if the node
+    /// has never been unfenced.
+    /// </summary>
     private PlannedAction? Let(PlannedAction action, bool required)
     {
         if (!cluster.NeedsUnfencing || !cluster.FencingOn || action.Node is not { Online: true, Unclean: false } node

@@ -5,7 +5,9 @@ namespace Buoy.Scheduler;
 /// <summary>Says why a resource is where it is, and what blocks it.</summary>
 public static class Explain
 {
-    /// <summary>The attribute of a location constraint that is printed in place of its id. No stored one has it.
+    /// <summary>
+    /// The attribute of a location constraint that is printed in place of its id. No constraint in the stored CIB has
+    /// it.
     /// </summary>
     public const string ExplanationAttribute = "explanation";
 
@@ -19,7 +21,9 @@ public static class Explain
         return string.Join('\n', all.Select(e => e.ToText())).TrimEnd('\n');
     }
 
-    /// <summary>One explanation for each part of the resource; null when the CIB knows none of that id.</summary>
+    /// <summary>
+    /// Returns one explanation for each primitive in the resource, or null if the CIB has no resource with that id.
+    /// </summary>
     public static IReadOnlyList<Explanation>? Of(XElement cib, DateTimeOffset now, PatternMatcher patterns, string id)
     {
         Cluster cluster = Run.Unpack(cib, now, new SchedulerOptions { KeepNotes = true }).Decide(patterns).Cluster;
@@ -35,7 +39,7 @@ public static class Explain
             bool idle = leaf.IsInClone && leaf.Assigned is null && leaf.ActiveOn.Count == 0;
             if (idle && resource.Leafs().Any(l => l.XmlId == leaf.XmlId && l.Assigned is not null))
             {
-                // Instances that are not needed say nothing that the others do not say.
+                // A surplus clone instance would only repeat the explanations of the others.
                 continue;
             }
 

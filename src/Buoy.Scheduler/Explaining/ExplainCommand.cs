@@ -16,8 +16,8 @@ public static class ExplainCommand
     /// <param name="write">Takes what is printed.</param>
     /// <param name="suggest">Gives a hint for an unknown name, from the known ones.</param>
     /// <returns>
-    /// 0; 65 for a CIB that is none; 66 for one that cannot be read; 105 for a resource or node
-    /// that is not there.
+    /// The exit code: 0 on success, 65 for input that is not a CIB, 66 for input that cannot be read, and 105 for an
+    /// unknown resource or node.
     /// </returns>
     public static int Run(
         ExplainRequest request, Func<XElement, string, IReadOnlyList<Explanation>?> explain,

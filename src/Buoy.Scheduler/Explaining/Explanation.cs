@@ -3,10 +3,10 @@ using System.Text.Json;
 
 namespace Buoy.Scheduler;
 
-/// <summary>What a node is for a resource.</summary>
+/// <summary>How suitable a node is for a resource, and why.</summary>
 /// <param name="Verdict">here, possible, less wanted, impossible.</param>
 /// <param name="Reasons">Sentences without full stop.</param>
-/// <param name="Score">As the scheduler weighed it; null = not weighed.</param>
+/// <param name="Score">The score that the scheduler gave the node, or null if it gave none.</param>
 public sealed record NodeVerdict(string Node, string Verdict, IReadOnlyList<string> Reasons, string? Score);
 
 /// <summary>Why one resource is where it is, for people.</summary>
@@ -17,7 +17,7 @@ public sealed record Explanation
     /// <summary>One sentence: where it is, and what is about to happen.</summary>
     public required string Headline { get; init; }
 
-    /// <summary>Where it runs now and where it is to be; null = nowhere.</summary>
+    /// <summary>The node where the resource runs now, and (Next) where it is to run. Null means nowhere.</summary>
     public string? Current { get; init; }
     public string? Next { get; init; }
     public string Role { get; init; } = "";
@@ -27,10 +27,13 @@ public sealed record Explanation
     public bool IsInClone { get; init; }
     public bool CanMove { get; init; }
 
-    /// <summary>A move that leaves a constraint. Only the JSON has it, because scripts may read it there.</summary>
+    /// <summary>
+    /// Advice on a move that leaves a location constraint behind. Only the JSON has it, because scripts may read it
+    /// there.
+    /// </summary>
     public string? PinAdvice { get; init; }
 
-    /// <summary>What decided.</summary>
+    /// <summary>The reasons that decided the placement.</summary>
     public IReadOnlyList<string> Why { get; init; } = [];
 
     /// <summary>What keeps the cluster from doing anything with it, or from running it.</summary>
@@ -41,7 +44,7 @@ public sealed record Explanation
     public IReadOnlyList<NodeVerdict> Nodes { get; init; } = [];
 
     /// <summary>Text for a terminal.</summary>
-    /// <param name="node">Tell of this node only; null = of all.</param>
+    /// <param name="node">The only node to describe, or null for all nodes.</param>
     public string ToText(string? node = null)
     {
         var text = new StringBuilder(Headline).Append('\n');

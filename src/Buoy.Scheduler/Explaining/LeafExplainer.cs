@@ -1,13 +1,15 @@
 namespace Buoy.Scheduler;
 
-/// <summary>Turns a decision about one leaf into sentences.</summary>
+/// <summary>Turns the scheduler's decision about one primitive into sentences.</summary>
 internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
 {
     private string Name => leaf.DisplayId;
     private string Command => leaf.Top.XmlId;
     private Node? Current => leaf.ActiveOn.Count > 0 ? leaf.CurrentNode : null;
 
-    /// <summary>Where it will be: a start that cannot be done leads nowhere.</summary>
+    /// <summary>
+    /// The node where the resource will run, or null if it has none or its start there is unrunnable.
+    /// </summary>
     private Node? Next
     {
         get
@@ -23,7 +25,9 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
 
     private bool Stops => leaf.Actions.Exists(a => a is { Task: "stop", Optional: false, Runnable: true });
 
-    /// <summary>What runs in a bundle's containers can be in its own container, and nowhere else.</summary>
+    /// <summary>
+    /// Whether the resource runs inside a bundle. It can then be in its own container, and nowhere else.
+    /// </summary>
     private bool IsInContainer => leaf.InBundle?.Bundle?.Inner == leaf.Top;
 
     private PlannedAction? BlockedStart =>
@@ -68,7 +72,9 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
         };
     }
 
-    /// <summary>A guest's name tells nobody where it is.</summary>
+    /// <summary>
+    /// Returns a node's name. For a guest node it adds the host, because the name alone does not show where that is.
+    /// </summary>
     private static string Place(Node node)
     {
         if ((node.Container?.CurrentNode ?? node.Container?.Assigned) is { } host)
@@ -138,7 +144,7 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
         var leader = ColocationLists.With(leaf).FirstOrDefault(c => c.Score >= Score.Infinity && c.Primary.IsLeaf);
         if (others == 0 && leader is not null)
         {
-            // The other nodes are ruled out only for as long as the leader stays.
+            // The other nodes are ruled out only for as long as the colocation's primary stays where it is.
             yield return $"to see why {Display(leader.Primary)} is there: buoy explain {leader.Primary.XmlId}";
         }
         else if (others == 0)
@@ -302,7 +308,8 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
     private static string? Reason(PlannedAction action) => DescribeReason(action.Reason!);
 
     /// <summary>
-    /// The reasons of the transition summary in whole words; null for those that the placement tells better.
+    /// Turns a reason of the transition summary into a sentence. Returns null for reasons that the placement explains
+    /// better.
     /// </summary>
     private static string? DescribeReason(string reason)
     {

@@ -1,8 +1,8 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Sees to it that a transition ends (scheduler.md, "Circles"). Some circles open when an action waits for less. Others
-/// need another plan: it remembers what the next run must avoid.
+/// Removes cycles from a transition, so that it can finish (scheduler.md, "Circles"). Some cycles are broken by
+/// dropping an input of an action. Others need another plan, and this class remembers what the next run must avoid.
 /// </summary>
 internal sealed class CycleBreaker
 {
@@ -10,7 +10,7 @@ internal sealed class CycleBreaker
     private readonly HashSet<string> _notMigrating = new(StringComparer.Ordinal);
     private readonly HashSet<(string Resource, string Node)> _keptOff = [];
 
-    /// <summary>Tells a run what led the earlier ones into a circle.</summary>
+    /// <summary>Makes a new run avoid what led the earlier runs into a cycle.</summary>
     public void Prepare(Cluster cluster)
     {
         foreach (string id in _notMigrating)
@@ -27,7 +27,7 @@ internal sealed class CycleBreaker
         }
     }
 
-    /// <summary>Leaves a graph without circles; false where that takes another run.</summary>
+    /// <summary>Removes the cycles from a graph. Returns false if that takes another run.</summary>
     public bool Open(Cluster cluster, List<Synapse> synapses)
     {
         var circles = new CycleDetector(cluster, synapses);
@@ -71,7 +71,7 @@ internal sealed class CycleBreaker
     {
         Locations.AddTo(resource, node, -Score.Infinity);
         cluster.Notes?.Add(resource, node, -Score.Infinity, $"{node.Name} is ordered after it");
-        // A new connection would renew the monitors of what has left by then.
+        // A new connection would restart the monitors of resources that have left the node by then.
         foreach (PlannedAction monitor in
             resource.Leafs().SelectMany(l => l.Actions).Where(a => a.IntervalMs > 0 && a.Node == node))
         {
@@ -79,7 +79,7 @@ internal sealed class CycleBreaker
         }
     }
 
-    /// <summary>Whether anything was new.</summary>
+    /// <summary>Adds the found items to the known ones. Returns whether any was new.</summary>
     private static bool Learn<T>(HashSet<T> known, IEnumerable<T> found)
     {
         int before = known.Count;
@@ -87,7 +87,10 @@ internal sealed class CycleBreaker
         return known.Count > before;
     }
 
-    /// <summary>A remote node is asked first, and reached before something leaves for it, where that can be.</summary>
+    /// <summary>
+    /// Returns whether an input only serves to probe a remote node first, or to connect to it before a resource stops
+    /// elsewhere. Such an input is dropped in a cycle.
+    /// </summary>
     private static bool IsForRemote(PlannedAction first, PlannedAction then) =>
         first is { Task: "monitor", IntervalMs: 0, Node.IsRemote: true }
         || (first is { Task: "start", Resource.Connects: { } remote } && then.Task == "stop" && then.Node != remote);
@@ -95,7 +98,10 @@ internal sealed class CycleBreaker
     private static IEnumerable<string> Migrating(PlannedAction[] circle) =>
         circle.Where(a => a.Task == "migrate_from").Select(a => a.Resource!.Id);
 
-    /// <summary>What is on a remote node that comes up only after it, or goes down before it.</summary>
+    /// <summary>
+    /// Returns the resources, each with its remote node, that are ordered to start before that node comes up, or to
+    /// stop after it goes down.
+    /// </summary>
     private static IEnumerable<(string, string)> TooEarly(PlannedAction[] circle)
     {
         HashSet<(string, Node?)> held = [.. circle.Select(a => (a.Task, NodeHeldBy(a)))];
@@ -105,8 +111,9 @@ internal sealed class CycleBreaker
     }
 
     /// <summary>
-    /// Whatever the orders say, a remote node is emptied before it is given up, and what was on a guest that is fenced
-    /// has stopped only when the machine has.
+    /// Returns a test for the inputs that contradict the shutdown of a remote node. Whatever the constraints say, a
+    /// remote node's resources stop before its connection does, and the resources of a fenced guest node count as
+    /// stopped only when its virtual machine has stopped.
     /// </summary>
     private static Func<PlannedAction, PlannedAction, bool> AgainstTheWayDown(PlannedAction[] circle)
     {
@@ -121,7 +128,10 @@ internal sealed class CycleBreaker
     /// <summary>The remote node whose connection or machine the action is about.</summary>
     private static Node? NodeHeldBy(PlannedAction action) => action.Resource?.Connects ?? action.Resource?.Guest;
 
-    /// <summary>Orders that contradict each other all hold: so nothing that they are about can be done.</summary>
+    /// <summary>
+    /// Removes the actions of the remaining cycles, and all that wait for them. Constraints that contradict each other
+    /// all stay in force, so none of these actions can run.
+    /// </summary>
     private static void LeaveOut(Cluster cluster, CycleDetector circles, List<Synapse> synapses)
     {
         foreach (PlannedAction[] circle in circles.All)

@@ -1,8 +1,8 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Finds the actions of a graph that wait for themselves, so that the transition would never end (scheduler.md,
-/// "Circles"). One walk along the inputs does it, as Tarjan's for strongly connected components.
+/// Finds the actions of a graph that wait for themselves, so that the transition would never finish (scheduler.md,
+/// "Circles"). It takes one walk along the inputs, as in Tarjan's algorithm for strongly connected components.
 /// </summary>
 internal sealed class CycleDetector
 {
@@ -31,10 +31,10 @@ internal sealed class CycleDetector
         }
     }
 
-    /// <summary>In each, every action waits for every other one.</summary>
+    /// <summary>The cycles. In each, every action waits for every other one.</summary>
     public List<PlannedAction[]> All { get; } = [];
 
-    /// <summary>The actions in circles, and those that wait for one.</summary>
+    /// <summary>The actions in cycles, and those that wait for one.</summary>
     public HashSet<PlannedAction> Stuck { get; } = [];
 
     /// <summary>The action that an input names.</summary>

@@ -27,7 +27,8 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
     }
 
     /// <summary>
-    /// Migrations that wait for each other's room: the newest waits no longer, whatever enters the graph first.
+    /// Breaks cycles of migrations that wait for each other to free capacity. The newest one stops waiting, whichever
+    /// action enters the graph first.
     /// </summary>
     private void BreakCircles()
     {
@@ -136,7 +137,7 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
         return action.Node is { Online: true, Unclean: false };
     }
 
-    /// <summary>One relation is left from each action before it.</summary>
+    /// <summary>Merges an action's inputs, so that one relation is left from each action before it.</summary>
     private void MergeInputs(PlannedAction action)
     {
         _merged.Clear();
@@ -164,14 +165,17 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
         }
     }
 
-    /// <summary>Anti and Load: only on one node (of a migration: where it goes), only if F is required.</summary>
+    /// <summary>
+    /// Returns whether an Anti or Load relation applies. It does only if the first action is required and both are on
+    /// the same node. For a migration, that is the target node.
+    /// </summary>
     private static bool HoldsOnNode(Relation relation)
     {
         PlannedAction first = relation.First, then = relation.Then;
         Node? node = then.Task == "migrate_to" ? then.Resource?.Assigned : then.Node;
         if (relation.Has(OrderKinds.Anti) && !relation.Has(OrderKinds.Load) && (first.Node is null || node is null))
         {
-            // The event of a collection stands for all its nodes.
+            // The pseudo action of a group or clone stands for all its nodes.
             return !first.Optional;
         }
 
@@ -194,7 +198,8 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
             return false;
         }
 
-        // A machine never waits for what is on its guest: that could not be stopped once the guest hangs.
+        // A virtual machine never waits for actions on its guest node. Otherwise it could not be stopped once the guest
+        // hangs.
         if (first is { Resource: not null, Node.Container: { } machine } && then.Resource == machine)
         {
             return false;
@@ -223,7 +228,7 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
 
         if (relation.Has(OrderKinds.Load) && then.Task == "migrate_to" && WaitsFor(first, then, []))
         {
-            // Migrations in a circle: one of them goes first, whether there is room yet or not.
+            // In a cycle of migrations one goes first, whether or not its target has the capacity yet.
             relation.Kinds = OrderKinds.None;
             return false;
         }
@@ -269,7 +274,7 @@ internal static class GraphActions
         {
             internalKey = key;
 
-            // By the name of the history a fencing is told of as the stop that it is.
+            // Under the history's id, the notification of a fencing is named like that of a stop.
             key = history + key[resource.Id.Length..] switch
             {
                 "_post_notify_stonith_0" => "_post_notify_stop_0",
@@ -305,7 +310,8 @@ internal static class GraphActions
     }
 
     /// <summary>
-    /// The nodes that the action takes down: with a host the guests on it, with a connection its node.
+    /// Returns the nodes that the action takes down: a fenced or shut down node with the guest nodes on it, or the
+    /// remote node of a stopped connection.
     /// </summary>
     private static IReadOnlyList<string> Downed(Cluster cluster, PlannedAction action)
     {
@@ -326,7 +332,8 @@ internal static class GraphActions
     }
 
     /// <summary>
-    /// The cluster node through which an action reaches its remote node: where the connection is by then.
+    /// Returns the cluster node through which an action reaches its remote node, which is where the connection runs by
+    /// then.
     /// </summary>
     private static string? Router(PlannedAction action)
     {
@@ -340,7 +347,10 @@ internal static class GraphActions
         return (now is null || later is null ? now ?? later : now == later || !before ? later : now)?.Name;
     }
 
-    /// <summary>How the execution list calls the resource: its XML id where history or resources use that.</summary>
+    /// <summary>
+    /// Returns the resource's name in the list of executed actions. An anonymous clone's instance goes by its XML id if
+    /// a history or another resource uses that.
+    /// </summary>
     private static string DisplayName(Cluster cluster, Resource resource)
     {
         if (resource.XmlId == resource.Id)

@@ -8,7 +8,7 @@ internal sealed class NeedlessRestarts
 {
     private readonly HashSet<string> _clones = new(StringComparer.Ordinal);
 
-    /// <summary>Tells a run what the earlier ones found.</summary>
+    /// <summary>Applies the findings of the earlier runs to a new run.</summary>
     public void Prepare(Cluster cluster)
     {
         foreach (string id in _clones)
@@ -17,7 +17,7 @@ internal sealed class NeedlessRestarts
         }
     }
 
-    /// <summary>Whether the plan has such restarts, which another run leaves out.</summary>
+    /// <summary>Returns whether the plan has new needless restarts, which another run will leave out.</summary>
     public bool Find(Cluster cluster)
     {
         int known = _clones.Count;

@@ -1,17 +1,18 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Finds guests that were switched off and stay off, but whose histories still name what has been recovered elsewhere
-/// (scheduler.md, "Coming to rest"). Nothing could correct such a history, so the recovery would be repeated for ever.
+/// Finds guest nodes that were stopped and stay stopped, but whose histories still list resources that have been
+/// recovered elsewhere (scheduler.md, "Coming to rest"). Nothing could correct such a history, so the recovery would be
+/// repeated for ever.
 /// </summary>
 internal sealed class StoppedGuests
 {
     private readonly HashSet<string> _names = new(StringComparer.Ordinal);
 
-    /// <summary>The guests whose histories another run does not read.</summary>
+    /// <summary>The guest nodes whose histories the next run ignores.</summary>
     public IReadOnlySet<string> Names => _names;
 
-    /// <summary>Whether the plan rests on such a history.</summary>
+    /// <summary>Returns whether the plan relies on the history of such a guest node that was not known yet.</summary>
     public bool Find(Cluster cluster)
     {
         int known = _names.Count;
@@ -22,7 +23,9 @@ internal sealed class StoppedGuests
         return _names.Count > known;
     }
 
-    /// <summary>That nobody has seen it run is not enough: a node must have stopped it.</summary>
+    /// <summary>
+    /// Returns whether a node has recorded a stop of the virtual machine. That nobody has seen it run is not enough.
+    /// </summary>
     private static bool WasStopped(Cluster cluster, Resource machine) =>
         cluster.Histories.Exists(h => h.Resource == machine && h.StopIndex > h.StartIndex);
 }

@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// An action's meta table: what the operation's configuration gives, shared by all actions of that operation, and what
-/// is said of this one alone.
+/// An action's meta attributes: those of the operation's configuration, which all its actions share, and those set for
+/// this action alone.
 /// </summary>
 internal sealed class ActionMeta(
     IReadOnlyDictionary<string, string>? shared) : IEnumerable<KeyValuePair<string, string>>

@@ -15,14 +15,14 @@ internal sealed class Cluster(ClusterOptions options, DateTimeOffset now)
     /// <summary>The CIB is a copy whose secrets may be hidden.</summary>
     public bool Sanitized { get; init; }
 
-    /// <summary>Why nodes have their scores; null where nobody asked.</summary>
+    /// <summary>Why nodes have their scores. Null unless an explanation was requested.</summary>
     public PlacementNotes? Notes { get; init; }
     public string FeatureSet { get; init; } = "";
 
-    /// <summary>In list order (by name).</summary>
+    /// <summary>The nodes, sorted by name.</summary>
     public List<Node> Nodes { get; } = [];
 
-    /// <summary>Top-level resources in list order (by priority).</summary>
+    /// <summary>The top-level resources, sorted by priority.</summary>
     public List<Resource> Resources { get; } = [];
 
     /// <summary>Tags and templates: id → ids of the resources they stand for.</summary>
@@ -77,7 +77,10 @@ internal sealed class Cluster(ClusterOptions options, DateTimeOffset now)
 
     public Resource? Find(string? id) => id is null ? null : _byId.GetValueOrDefault(id);
 
-    /// <summary>The resource that a constraint's id means: itself, or the top of an instance or history id.</summary>
+    /// <summary>
+    /// Returns the resource that an id in a constraint refers to. For a clone instance or a history id, that is the
+    /// outermost resource.
+    /// </summary>
     public Resource? FindForConstraint(string id)
     {
         if (Find(id) is { } exact)
@@ -102,7 +105,7 @@ internal sealed class Cluster(ClusterOptions options, DateTimeOffset now)
 
     public IEnumerable<Resource> AllLeafs() => AllResources().Where(r => r.IsLeaf);
 
-    /// <summary>Each resource before its parts.</summary>
+    /// <summary>Returns all resources, each before its children.</summary>
     public List<Resource> AllResources()
     {
         var all = new List<Resource>(_byId.Count);

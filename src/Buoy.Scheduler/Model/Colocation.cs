@@ -8,21 +8,24 @@ internal sealed class Colocation
     public required Resource Primary { get; init; }
     public required int Score { get; init; }
 
-    /// <summary>Of two members of a group.</summary>
+    /// <summary>Whether the colocation is between two members of one group.</summary>
     public bool IsWithinGroup => Dependent.InGroup && Dependent.Parent == Primary.Parent;
     public ResourceRole DependentRole { get; init; }
     public ResourceRole PrimaryRole { get; init; }
     public string NodeAttribute { get; init; } = "#uname";
 
-    /// <summary>Configured influence; null = the dependent's <c>critical</c>.</summary>
+    /// <summary>The configured <c>influence</c>. If null, the dependent's <c>critical</c> applies.</summary>
     public bool? Influence { get; init; }
 
-    /// <summary>Whether the dependent's wishes count for the primary, given their state now.</summary>
+    /// <summary>
+    /// Returns whether the dependent's location preferences count for the primary, given their current state.
+    /// </summary>
     public bool HasInfluence(Resource dependent) => !IsConnectionOfHealthy
         && ((Influence ?? dependent.Critical) || !Primary.ActiveNodes().Any());
 
     /// <summary>
-    /// A bundle's connection cannot be on a remote node; its container may stay there all the same.
+    /// Whether this ties a bundle's connection to its healthy container. The connection cannot run on a remote node,
+    /// but the container may stay there all the same.
     /// </summary>
     private bool IsConnectionOfHealthy =>
         Dependent.Connects is { InBundle: true } && Dependent.Container == Primary

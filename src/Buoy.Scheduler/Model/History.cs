@@ -47,11 +47,15 @@ internal sealed class HistoryEntry
     public string? MigrateSource { get; init; }
     public string? MigrateTarget { get; init; }
 
-    /// <summary>The failure expired: its definition counts as changed, so that it runs again.</summary>
+    /// <summary>
+    /// Whether the operation's failure has expired. Its definition then counts as changed, so that it runs again.
+    /// </summary>
     public bool DigestSpoilt { get; set; }
     public bool IsProbe => Task == "monitor" && IntervalMs == 0;
 
-    /// <summary>Reads an entry; null for what does not count (unknown operation, bad return code).</summary>
+    /// <summary>
+    /// Reads an entry. Returns null for one that is ignored, because of an unknown operation or a bad return code.
+    /// </summary>
     public static HistoryEntry? Read(XElement e, string resource)
     {
         var fields = default(RecordedFields);
@@ -90,7 +94,7 @@ internal sealed class HistoryEntry
     }
 }
 
-/// <summary>What one node recorded about one leaf.</summary>
+/// <summary>The operations that one node has recorded for one primitive.</summary>
 internal sealed class History
 {
     public required Resource Resource { get; init; }
@@ -100,16 +104,20 @@ internal sealed class History
     /// <summary>Oldest first.</summary>
     public required IReadOnlyList<HistoryEntry> Entries { get; init; }
 
-    /// <summary>As written, for those questions that ask about the agent.</summary>
+    /// <summary>The agent's class, provider and type as recorded, for detecting a changed agent.</summary>
     public string Class { get; init; } = "";
     public string Provider { get; init; } = "";
     public string Type { get; init; } = "";
 
-    /// <summary>Index of the first entry that tells about the present activity (scheduler.md, "Activity").</summary>
+    /// <summary>
+    /// The index of the first entry that belongs to the resource's current activity (scheduler.md, "Activity").
+    /// </summary>
     public int StartIndex { get; set; } = -1;
     public int StopIndex { get; set; } = -1;
 
-    /// <summary>Oldest first; of equal ones the later written first.</summary>
+    /// <summary>
+    /// Sorts entries with the oldest first. Of equal ones, the one that comes later in the CIB is put first.
+    /// </summary>
     public static IReadOnlyList<HistoryEntry> Sort(IReadOnlyList<HistoryEntry> entries)
     {
         if (entries.Count < 2)

@@ -13,7 +13,9 @@ internal sealed class Node(string id, string name, NodeKind kind)
     public string Id { get; } = id;
     public string Name { get; } = name;
 
-    /// <summary>A configured remote node becomes a guest once a resource turns out to hold it.</summary>
+    /// <summary>
+    /// A configured remote node becomes a guest node once a resource turns out to be its virtual machine or container.
+    /// </summary>
     public NodeKind Kind { get; set; } = kind;
 
     /// <summary>
@@ -21,13 +23,19 @@ internal sealed class Node(string id, string name, NodeKind kind)
     /// </summary>
     public bool InBundle { get; set; }
 
-    /// <summary>The configuration's list of nodes has it: only a bundle's guest may be missing there.</summary>
+    /// <summary>
+    /// Whether the node is in the configuration's list of nodes. Only a bundle's guest node may be missing there.
+    /// </summary>
     public bool IsListed { get; init; }
 
-    /// <summary>Its connection is no longer configured.</summary>
+    /// <summary>
+    /// Whether only the status section knows the node, because its connection is no longer configured.
+    /// </summary>
     public bool OnlyInStatus { get; set; }
 
-    /// <summary>It was a guest, and neither the configuration nor a history knows its machine.</summary>
+    /// <summary>
+    /// Whether the node was a guest node, and neither the configuration nor a history knows its virtual machine.
+    /// </summary>
     public bool IsMachineUnknown { get; set; }
 
     /// <summary>Place in the node list (by name, digit runs as numbers); set once all nodes are known.</summary>
@@ -44,11 +52,11 @@ internal sealed class Node(string id, string name, NodeKind kind)
     public bool StandbyOnFail { get; set; }
     public bool Maintenance { get; set; }
 
-    /// <summary>Remote and guest nodes: what the node was last told about maintenance.</summary>
+    /// <summary>For remote and guest nodes: the maintenance state of which the node was last notified.</summary>
     public bool WasInMaintenance { get; set; }
     public bool ShuttingDown { get; set; }
 
-    /// <summary>Whether this run has seen that the node must be fenced, and why.</summary>
+    /// <summary>Why the node must be fenced, or null if this run has found no reason.</summary>
     public string? FenceReason { get; set; }
 
     /// <summary>The fencing takes priority-fencing-delay.</summary>
@@ -57,26 +65,26 @@ internal sealed class Node(string id, string name, NodeKind kind)
     /// <summary>Configured attributes overwritten by transient ones, and those that rules see.</summary>
     public Dictionary<string, string> Attributes { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Transient attributes alone (fail counts stand there).</summary>
+    /// <summary>The transient attributes alone, which include the fail counts.</summary>
     public Dictionary<string, string> Transient { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Fail counts in <see cref="Transient"/>, by resource; made when somebody asks.</summary>
+    /// <summary>The fail counts in <see cref="Transient"/>, by resource. The index is built on first use.</summary>
     public FailureIndex? Failures { get; set; }
     public Dictionary<string, int> Capacity { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Leafs this run has assigned here.</summary>
+    /// <summary>The number of primitives that this run has assigned to the node.</summary>
     public int AssignedCount { get; set; }
 
-    /// <summary>Its number in the order in which histories were read.</summary>
+    /// <summary>The node's position in the order in which histories were read.</summary>
     public int ReadAs { get; set; }
 
-    /// <summary>Leafs that are active here by history.</summary>
+    /// <summary>The primitives that are active here according to the history.</summary>
     public List<Resource> Active { get; } = [];
 
-    /// <summary>Remote and guest nodes: the resource that keeps the connection; null = none is configured.</summary>
+    /// <summary>For remote and guest nodes: the connection resource, or null if none is configured.</summary>
     public Resource? Connection { get; set; }
 
-    /// <summary>Guest nodes: the resource that is the machine.</summary>
+    /// <summary>For guest nodes: the resource of the virtual machine or container.</summary>
     public Resource? Container => Kind == NodeKind.Guest ? Connection?.Container : null;
 
     /// <summary>
@@ -88,7 +96,9 @@ internal sealed class Node(string id, string name, NodeKind kind)
     public bool WasFenced { get; set; }
     public bool IsRemote => Kind != NodeKind.Cluster;
 
-    /// <summary>Where it stands for colocations: a bundle's guest is where its container is.</summary>
+    /// <summary>
+    /// The node that counts for colocations. For a bundle's guest node that is the host of its container.
+    /// </summary>
     public Node Place
     {
         get

@@ -1,6 +1,6 @@
 namespace Buoy.Scheduler;
 
-/// <summary>Some of a cluster's nodes, a bit for each: every resource has such a set.</summary>
+/// <summary>A set of a cluster's nodes. It uses one bit for each, because every resource has such a set.</summary>
 internal sealed class NodeSet
 {
     private const int Bits = 64;

@@ -1,10 +1,12 @@
 namespace Buoy.Scheduler;
 
-/// <summary>Something that speaks for or against a node, with the words for people.</summary>
-/// <param name="Resource">The resource it was said of: the one asked about, or what that is part of.</param>
-/// <param name="Node">Null: for every node.</param>
-/// <param name="Score">Positive = for the node; -INFINITY = the node is impossible.</param>
-/// <param name="Remedy">A command that takes it away, where there is one.</param>
+/// <summary>A reason for or against a node, with its text for people.</summary>
+/// <param name="Resource">
+/// The resource that the note is about: the explained one, or a group or clone that contains it.
+/// </param>
+/// <param name="Node">The node, or null if the note applies to every node.</param>
+/// <param name="Score">A positive score favours the node, and -INFINITY rules it out.</param>
+/// <param name="Remedy">A command that removes the reason, if there is one.</param>
 internal sealed record PlacementNote(Resource Resource, Node? Node, int Score, string Text, string? Remedy = null);
 
 /// <summary>Why nodes have the scores that they have; kept only in runs that somebody wants explained.</summary>
@@ -20,7 +22,7 @@ internal sealed class PlacementNotes
         }
     }
 
-    /// <summary>What was said of a leaf, or of what it is a part of, and a node.</summary>
+    /// <summary>Returns the notes about a node for a primitive, or for a group or clone that contains it.</summary>
     public IEnumerable<PlacementNote> For(Resource leaf, Node node) =>
         _notes.Where(n => (n.Node is null || n.Node == node) && leaf.HasAncestor(n.Resource)).DistinctBy(n => n.Text);
 }

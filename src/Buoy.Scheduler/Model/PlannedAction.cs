@@ -13,7 +13,10 @@ internal sealed class PlannedAction(
     public Resource? Resource { get; } = resource;
     public string Task { get; private set; } = task;
 
-    /// <summary>The task it is found by: what it was planned as, before a cancel took it over.</summary>
+    /// <summary>
+    /// The task by which the action is found. It stays the same when <see cref="TurnIntoCancel"/> changes
+    /// <see cref="Task"/>.
+    /// </summary>
     public string PlannedTask { get; } = task;
     public string Key { get; } = key;
     public long IntervalMs { get; } = intervalMs;
@@ -23,29 +26,34 @@ internal sealed class PlannedAction(
     public bool Pseudo { get; set; }
     public bool Migratable { get; set; }
 
-    /// <summary>In the graph even if optional.</summary>
+    /// <summary>Whether the action enters the graph even if it is optional.</summary>
     public bool Shown { get; set; }
 
     /// <summary>A running recurring operation whose definition changed.</summary>
     public bool Reschedule { get; set; }
 
-    /// <summary>A running recurring operation whose failure counts no longer, so that it is scheduled anew.</summary>
+    /// <summary>
+    /// Whether this is a running recurring operation whose failure has expired, so that it is scheduled again.
+    /// </summary>
     public bool Expired { get; set; }
     public bool MigrationAbort { get; set; }
 
     /// <summary>
-    /// Of the cluster itself, not of an agent, although it names a resource (clear_failcount, lrm_delete).
+    /// Whether the cluster itself carries the action out and not an agent, although it names a resource
+    /// (clear_failcount, lrm_delete).
     /// </summary>
     public bool ByCluster { get; set; }
     public int Priority { get; set; }
     public string? Reason { get; set; }
     public ActionMeta Meta => field ??= new(meta);
 
-    /// <summary>As configured, in milliseconds.</summary>
+    /// <summary>The configured timeout, in milliseconds.</summary>
     public string? Timeout => meta?.GetValueOrDefault("timeout");
     public int? ExpectedRc { get; set; }
 
-    /// <summary>Of the event that tells remote nodes of their maintenance: those for which it changes.</summary>
+    /// <summary>
+    /// For the pseudo action that notifies remote nodes of their maintenance: the nodes for which it begins or ends.
+    /// </summary>
     public IReadOnlyList<Node> Maintenance { get; set; } = [];
 
     public List<Relation> Inputs { get; } = [];
@@ -62,10 +70,12 @@ internal sealed class PlannedAction(
 
     public bool IsFencing => Task == "stonith";
 
-    /// <summary>The event of its clone that this notification tells of ("start", "running", ...).</summary>
+    /// <summary>
+    /// For a notification's pseudo action: the clone's task that it is about ("start", "running", ...).
+    /// </summary>
     public string? Confirms { get; set; }
 
-    /// <summary>How reasons call it.</summary>
+    /// <summary>The action's name in the reasons of the transition summary.</summary>
     public string Name
     {
         get
@@ -84,7 +94,7 @@ internal sealed class PlannedAction(
         }
     }
 
-    /// <summary>A known recurring operation ends instead of going on.</summary>
+    /// <summary>Turns the action into the cancellation of its recurring operation.</summary>
     public void TurnIntoCancel() => Task = "cancel";
 
     public void GiveReason(string reason, bool overwrite = false)

@@ -1,6 +1,6 @@
 namespace Buoy.Scheduler;
 
-/// <summary>Kinds of a relation "first F, then T" (scheduler.md, "Relations", which tells what each means).</summary>
+/// <summary>The kinds of a relation "first F, then T". Each is explained in scheduler.md, "Relations".</summary>
 [Flags]
 internal enum OrderKinds
 {

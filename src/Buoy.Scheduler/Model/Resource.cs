@@ -30,14 +30,14 @@ internal enum MultipleActive
 internal sealed record BundleReplica(
     int Number, Resource Container, Resource? Address, Resource? Connection, string? Ip)
 {
-    /// <summary>The resource inside; null where the bundle holds none.</summary>
+    /// <summary>The resource inside the container, or null if the bundle has none.</summary>
     public Resource? Child { get; set; }
 
     /// <summary>The parts in the order in which people read them.</summary>
     public IEnumerable<Resource> Parts => new[] { Address, Container, Connection, Child }.OfType<Resource>();
 }
 
-/// <summary>What makes a resource a bundle.</summary>
+/// <summary>The settings and replicas of a bundle.</summary>
 internal sealed class BundleOptions
 {
     public required string Image { get; init; }
@@ -95,21 +95,22 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public CloneOptions? Clone { get; init; }
     public BundleOptions? Bundle { get; init; }
 
-    /// <summary>An ocf:pacemaker:remote: the node that it makes reachable.</summary>
+    /// <summary>For an ocf:pacemaker:remote resource: the node that it connects to.</summary>
     public Node? Connects { get; set; }
 
-    /// <summary>What it lives in: it starts after that, and stops with it.</summary>
+    /// <summary>The resource in which this one runs. This one starts after it, and stops with it.</summary>
     public Resource? Container { get; set; }
     public List<Resource> Contents => field ??= [];
 
-    /// <summary>The guest node that it is the machine of.</summary>
+    /// <summary>The guest node whose virtual machine or container this resource is.</summary>
     public Node? Guest => Contents.Find(c => c.Connects is not null)?.Connects;
 
     // Options
     public int ConfiguredPriority { get; set; }
 
     /// <summary>
-    /// Who chooses first: as configured, and for the roles of a promotable clone's instances their promotion score.
+    /// Decides which resource is assigned first. It is the configured priority, or the promotion score while the roles
+    /// of a promotable clone's instances are decided.
     /// </summary>
     public int Priority { get; set; }
     public int Stickiness { get; init; }
@@ -123,17 +124,19 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public bool AllowMigrate { get; set; }
     public bool AllowUnhealthy { get; init; }
     public Requirement Requires { get; init; }
-    /// <summary>As configured; null where none is.</summary>
+    /// <summary>The configured target-role, or null if none is set.</summary>
     public ResourceRole? TargetRole { get; set; }
     public int MigrationThreshold { get; init; } = Score.Infinity;
 
-    /// <summary>Seconds after which failures count no longer; 0 = never.</summary>
+    /// <summary>The seconds after which failures expire. With 0 they never do.</summary>
     public long FailureTimeout { get; init; }
 
-    /// <summary>Of a connection: after a failure it is tried again only after a time.</summary>
+    /// <summary>
+    /// For a remote connection: whether it is retried after a failure only when its reconnect interval has passed.
+    /// </summary>
     public bool ReconnectInterval { get; init; }
 
-    /// <summary>Its connection failed, and the time is not over.</summary>
+    /// <summary>Whether the connection has failed and its reconnect interval has not passed yet.</summary>
     public bool WaitsToReconnect { get; set; }
     public MultipleActive MultipleActive { get; init; }
     public Dictionary<string, int> Utilization { get => field ??= []; set; }
@@ -147,7 +150,7 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public bool Removed { get; set; }
     public bool StartPending { get; set; }
 
-    /// <summary>It failed, and all that is asked for is a demotion.</summary>
+    /// <summary>Whether the resource has failed and the recovery is only a demotion.</summary>
     public bool FailedByDemote { get; set; }
     public ResourceRole Role { get; set; } = ResourceRole.Stopped;
     public ResourceRole NextRole { get; set; } = ResourceRole.Unknown;
@@ -159,7 +162,8 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public Node? PartialTarget { get; set; }
 
     /// <summary>
-    /// The node that it must wait for, since that was shut down cleanly under it; and since when (epoch seconds).
+    /// The node to which a shutdown lock ties the resource, because that node was shut down cleanly while the resource
+    /// ran there. <see cref="LockTime"/> is the time of that, in epoch seconds.
     /// </summary>
     public Node? LockedTo { get; set; }
     public long LockTime { get; set; }
@@ -177,9 +181,9 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public bool IsAssigning { get; set; }
     public bool IsMerging { get; set; }
 
-    /// <summary>Of a promotable clone: the nodes are chosen, the roles are not.</summary>
+    /// <summary>For a promotable clone: whether the nodes are chosen, but the roles are not yet.</summary>
     public bool IsDecidingRoles { get; set; }
-    /// <summary>Of a clone: an earlier run found that none of the starts that it plans can happen.</summary>
+    /// <summary>For a clone: whether an earlier run found that none of its planned starts can happen.</summary>
     public bool StartsNothing { get; set; }
 
     public int AssignmentValue { get; set; }
@@ -187,10 +191,10 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     // Actions, in the order of creation
     public List<PlannedAction> Actions { get; } = [];
 
-    /// <summary>How its actions name it in the graph.</summary>
+    /// <summary>The resource's identity in the graph, which all its actions share.</summary>
     public GraphResource? InGraph { get; set; }
 
-    /// <summary>Of a notifying clone: the events around its tasks.</summary>
+    /// <summary>For a clone with notifications: the pseudo actions around its tasks.</summary>
     public List<NotifyEvents> Notifications => field ??= [];
 
     public NotifyEvents? Notified(string task) => Notifications.Find(n => n.Task == task);
@@ -220,7 +224,7 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     /// <summary>The name in fail counts, history and output.</summary>
     public string HistoryName => HistoryId ?? Id;
 
-    /// <summary>Id for people: without number unless the copies differ.</summary>
+    /// <summary>The id that people see. It has no instance number unless the clone is globally unique.</summary>
     public string DisplayId
     {
         get
@@ -244,7 +248,7 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     /// <summary>The bundle that it is a part of.</summary>
     public Resource? InBundle => Top.Parent;
 
-    /// <summary>Of a clone or bundle: what is spread over the nodes.</summary>
+    /// <summary>For a clone or bundle: the instances or containers that are spread over the nodes.</summary>
     public IEnumerable<Resource> Instances
     {
         get
@@ -263,7 +267,7 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
 
     public bool IsLeafOfUnique => Top is { Kind: ResourceKind.Clone, Unique: true };
 
-    /// <summary>All leafs below, or itself.</summary>
+    /// <summary>Returns all primitives below this resource, or the resource itself if it is one.</summary>
     public IEnumerable<Resource> Leafs() => IsLeaf ? [this] : Children.SelectMany(c => c.Leafs());
 
     public bool HasAncestor(Resource other)

@@ -3,8 +3,8 @@ using System.Collections;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Scores in the order in which they were weighed. A large cluster has very many, and few are read: text comes on
-/// demand.
+/// The scores in the order in which they were computed. A large cluster has very many and few are read, so their text
+/// is made on demand.
 /// </summary>
 internal sealed class ScoreLog : IReadOnlyList<ScoreLine>
 {
@@ -21,7 +21,7 @@ internal sealed class ScoreLog : IReadOnlyList<ScoreLine>
     public void Add(string function, Resource resource, Node? node, int score) =>
         _entries.Add((function, resource, null, node, score));
 
-    /// <summary>The resource's whole table as it is now.</summary>
+    /// <summary>Records a copy of the resource's whole score table.</summary>
     public void Add(string function, Resource resource) =>
         _entries.Add((function, resource, resource.Scores.Copy(), null, 0));
 

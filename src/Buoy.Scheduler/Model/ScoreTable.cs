@@ -3,7 +3,7 @@ namespace Buoy.Scheduler;
 /// <summary>Node → score of one resource, kept and walked in node list order. A node may be missing.</summary>
 internal sealed class ScoreTable(List<Node> nodes)
 {
-    // A score and its presence in one number: half the room of a nullable one, and 0 means none.
+    // Scores are stored with this offset, so that 0 means that the node is missing. That takes half the memory of int?.
     private const int Offset = 1 << 30;
     private readonly int[] _scores = new int[nodes.Count];
 
@@ -46,7 +46,7 @@ internal sealed class ScoreTable(List<Node> nodes)
     }
 
     /// <summary>The highest score among the available nodes whose place has this value of an attribute.</summary>
-    /// <param name="byHost">Whether a bundle's guest stands for its host.</param>
+    /// <param name="byHost">Whether a bundle's guest node is judged by its host's attributes.</param>
     public int Best(string attribute, string value, bool byHost)
     {
         int best = -Score.Infinity;

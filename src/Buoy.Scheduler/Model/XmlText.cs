@@ -4,7 +4,7 @@ namespace Buoy.Scheduler;
 
 internal static class XmlText
 {
-    /// <summary>An attribute value, escaped as the original's XML library writes it.</summary>
+    /// <summary>Escapes an attribute value as Pacemaker's XML library does.</summary>
     public static string Escape(string value)
     {
         if (value.AsSpan().IndexOfAny("&<>\"\n\t\r") < 0)

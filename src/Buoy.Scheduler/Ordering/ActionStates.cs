@@ -1,13 +1,16 @@
 namespace Buoy.Scheduler;
 
-/// <summary>What an action's state looks like to an ordering; a collection's is a summary of its parts.</summary>
+/// <summary>
+/// An action's flags as an ordering sees them. Those of a group's or clone's action summarise its children's actions.
+/// </summary>
 internal readonly record struct ActionState(bool Optional, bool Runnable);
 
 /// <summary>Sums up the actions of a collection's parts.</summary>
 internal static class ActionStates
 {
     /// <summary>
-    /// An action's own flags, or a collection's summary, which it then keeps (scheduler.md, "Collections").
+    /// Returns an action's own flags. For a group, clone or bundle it returns the summary of the children's actions,
+    /// and updates the action's flags from it (scheduler.md, "Collections").
     /// </summary>
     public static ActionState StateOf(PlannedAction action, Node? node)
     {
@@ -77,7 +80,8 @@ internal static class ActionStates
                 : StateOf(part, instance.IsLeaf ? null : node);
             if (!state.Optional)
             {
-                // A bundle tells of roles only where a change of one was planned, not of one that a restart brings.
+                // A bundle's promote or demote is required only if a role change was planned, and not if a restart
+                // causes one.
                 optional = false;
                 action.Optional &= clone.Bundle is not null && task is "promote" or "demote";
             }

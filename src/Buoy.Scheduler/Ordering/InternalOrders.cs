@@ -30,7 +30,7 @@ internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, Ord
         }
     }
 
-    /// <summary>What lives in a container starts after that and stops before it.</summary>
+    /// <summary>Makes a resource that runs in a container start after the container and stop before it.</summary>
     private void AddToContainer(Resource leaf, Resource container)
     {
         orders.Add(container, "start", leaf, "start", OrderKinds.NeedThen | OrderKinds.Gate);
@@ -62,7 +62,7 @@ internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, Ord
 
             if (replica.Connection is { } connection)
             {
-                // A connection is not even asked for while what it leads to cannot come up.
+                // The connection is not even probed while its container cannot start.
                 orders.Add(
                     replica.Container, "start", connection, "monitor",
                     replica.Container.ActiveOn.Count == 0
@@ -136,7 +136,7 @@ internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, Ord
         }
     }
 
-    /// <summary>A node is let in again while nothing that needs that runs there.</summary>
+    /// <summary>Orders the unfencing of a node after the resource's stop there, and before its start.</summary>
     private void AddUnfencing(Resource leaf)
     {
         foreach ((Node node, _) in leaf.Scores.Entries.ToArray())
@@ -152,7 +152,7 @@ internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, Ord
         }
     }
 
-    /// <summary>What a node carries leaves it before something new comes.</summary>
+    /// <summary>Orders the stops on a node before the starts and migrations that need its capacity.</summary>
     private void AddLoad(Resource leaf)
     {
         PlannedAction Load(Node node)

@@ -38,7 +38,7 @@ internal sealed class OrderBinder(Cluster cluster, ActionFactory actions, Orderi
 
         if (side.Task is "reload-agent" or "delete" or "lrm_delete" or "migrate_to" or "migrate_from")
         {
-            // What the configuration check, or the placement, has not planned never comes.
+            // These actions exist only if the check of the definitions or the placement has planned them.
             return [];
         }
 
@@ -76,7 +76,10 @@ internal sealed class OrderBinder(Cluster cluster, ActionFactory actions, Orderi
         }
     }
 
-    /// <summary>Newest first. There are orderings by the hundred thousand, and mostly one action or none.</summary>
+    /// <summary>
+    /// Returns the resource's non-recurring actions with this task, newest first. It counts them first, because there
+    /// can be hundreds of thousands of orderings, and most match one action or none.
+    /// </summary>
     private static PlannedAction[] Matching(Resource resource, string task)
     {
         int count = 0;

@@ -8,13 +8,14 @@ namespace Buoy.Scheduler;
 internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
 {
     /// <summary>
-    /// Events of collections whose parts hear of a change just now, one from the other: meanwhile nobody else tells
-    /// them.
+    /// The pseudo actions of groups and clones whose change is being propagated to their children. <see cref="Update"/>
+    /// skips them meanwhile.
     /// </summary>
     private readonly HashSet<PlannedAction> _spreading = [];
 
     /// <summary>
-    /// Actions of parts that changed with their collection's, whose own consequences come after that one's.
+    /// The actions of children that changed together with their group's or clone's. Their own consequences are applied
+    /// after those of the parent.
     /// </summary>
     private readonly List<PlannedAction> _changedParts = [];
 
@@ -37,13 +38,14 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             Update(action);
             if (action is { IsFencing: true, Pseudo: true, Runnable: false })
             {
-                // That a guest cannot be reset is the first reason for all that waits for it.
+                // Propagate this at once, so that the guest node's impossible reset is the first reason given to all
+                // that wait for it.
                 UpdateOutputs(action);
             }
         }
 
-        // An inner clone's start sums up what came after it was looked at: where other collections come before the
-        // bundle's own start, that hears of it once more.
+        // The start of a bundle's inner clone summarises actions that were updated after it. So if other groups or
+        // clones are ordered before the bundle's start, update the inner start once more.
         foreach (Resource bundle in cluster.Resources.Where(r => r.Bundle?.Inner is not null))
         {
             if (ActionFactory.Find(bundle, "start", null) is { } start
@@ -56,7 +58,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             }
         }
 
-        // Nothing may go ahead without what it needs: it would start alone, and again in every transition.
+        // An action must not run without the blocked action that it needs. It would start alone, and again in every
+        // transition.
         for (int i = 0; i < _blocked.Count; i++)
         {
             foreach (Relation output in _blocked[i].Outputs.ToArray())
@@ -69,7 +72,10 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         }
     }
 
-    /// <summary>Whether it will be executed; of a collection's event, whether that of a part will.</summary>
+    /// <summary>
+    /// Returns whether an action will be executed. For a group's or clone's pseudo action, returns whether a child's
+    /// will.
+    /// </summary>
     private static bool GoesAhead(PlannedAction action)
     {
         if (action.Resource is { IsLeaf: false } collection)
@@ -121,7 +127,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             PlannedAction done = DoneEvent(first, then);
             if (done != first)
             {
-                // It is now the newest input, and has its turn after those that name an action directly.
+                // The relation has become the newest input, and is applied after those that name an action directly.
                 Move(relation, done);
                 moved = true;
                 continue;
@@ -169,7 +175,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         UpdateOutputs(then);
     }
 
-    /// <summary>What comes after an action hears of its change, the latest added first.</summary>
+    /// <summary>Updates the actions that are ordered after an action, the most recently added first.</summary>
     private void UpdateOutputs(PlannedAction action)
     {
         foreach (Relation output in Enumerable.Reverse(action.Outputs).ToArray())
@@ -188,12 +194,17 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         return r.First.Node is { } a && Place(r.Then) is { } b && a != b;
     }
 
-    /// <summary>A group starts where its members do, though the event itself has no node.</summary>
+    /// <summary>
+    /// Returns an action's node. A group starts where its members do, although its pseudo action has no node.
+    /// </summary>
     private static Node? Place(PlannedAction action) =>
         action.Node
         ?? (action is { Task: "start", Resource: { Kind: ResourceKind.Group } group } ? group.Assigned : null);
 
-    /// <summary>For others, a collection's action is done when its closing event has come.</summary>
+    /// <summary>
+    /// Returns the action that stands for the completion of <paramref name="first"/>. For resources outside a group or
+    /// clone, its start is done with "running", its stop with "stopped", and so on.
+    /// </summary>
     private static PlannedAction DoneEvent(PlannedAction first, PlannedAction then)
     {
         if (first.Resource is not { IsLeaf: false } collection || then.Resource is null
@@ -221,7 +232,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
 
     private static void Move(Relation relation, PlannedAction to)
     {
-        // It stays an output of the opening event too: a part that restarts for that one changes no flag of the other.
+        // The relation also stays an output of the original pseudo action. A child that restarts because of that one
+        // changes no flag of the completion.
         relation.First = to;
         to.Outputs.Add(relation);
         relation.Then.Inputs.Remove(relation);
@@ -396,8 +408,9 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
     }
 
     /// <summary>
-    /// Of a bundle's replica: up is done when what is inside is up, and begins with the container; down the other way
-    /// round: in a bundle without a primitive, nothing begins.
+    /// Returns the part of a bundle's replica to which an ordering applies. A start begins with the container, and is
+    /// done when the resource inside has started. A stop goes the other way round, so in a bundle without a primitive
+    /// nothing begins it, and the result is null.
     /// </summary>
     private static Resource? PartInBundle(Resource collection, Resource instance, string task, bool first)
     {
@@ -431,7 +444,10 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         return child;
     }
 
-    /// <summary>A part has changed with its collection, whose own change blocks what depends on it.</summary>
+    /// <summary>
+    /// Propagates the change of a child's action. Dependent resources are blocked by the change of its group or clone,
+    /// and not here.
+    /// </summary>
     private void AfterChange(PlannedAction action)
     {
         Update(action);
@@ -449,8 +465,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             || (then is { Task: "running", Resource: { Bundle: not null } bundle }
                 && (!bundle.Managed || cluster is { FencingOn: true, HasFenceDevice: false })))
         {
-            // That the inner clone learns of a stop only now is no news to its bundle, and what an unmanaged bundle
-            // could not start is none to what follows it.
+            // Two changes that StateOf has just made do not count as changes: a late stop of the inner clone does not
+            // affect its bundle, and an unmanaged bundle that cannot start does not affect what follows it.
             t = new ActionFlags(then);
         }
 
@@ -472,7 +488,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
 
         if (Has(OrderKinds.NeedFirst) && then is { Optional: false, Resource.Clone: not null })
         {
-            // Whichever node the instance is on.
+            // This applies whichever node the clone's instance is on.
             Unmigrate(first, then);
         }
 
@@ -555,7 +571,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         bool thenChanged = !t.Equals(new ActionFlags(then));
         if (thenChanged && then.Resource?.Parent is not null)
         {
-            // A part's own stop and start must agree before the next part hears of it.
+            // A child's own stop and start must be consistent before the change reaches the next child.
             Update(then);
         }
 
@@ -624,7 +640,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
     }
 
     /// <summary>
-    /// What cannot migrate past <paramref name="then"/>, which does not migrate itself, is stopped and started.
+    /// Turns the migration of <paramref name="first"/> into a stop and a start if <paramref name="then"/> does not
+    /// migrate too.
     /// </summary>
     private static void Unmigrate(PlannedAction first, PlannedAction then)
     {
@@ -632,7 +649,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         {
             first.Migratable = false;
 
-            // That a connection goes where its machine goes needs no words.
+            // A connection that moves with its virtual machine needs no reason in the summary.
             if (first.Resource?.Container != then.Resource)
             {
                 Explain(first, then, "unmigrateable");
@@ -641,8 +658,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
     }
 
     /// <summary>
-    /// Whether it belongs to a clone none of whose instances starts again: what migrates finds another one where it
-    /// goes, so it need not stop for this one (scheduler.md, "Collections").
+    /// Returns whether the action belongs to a clone none of whose instances restarts. A resource that migrates then
+    /// finds another instance on its target, so it need not stop for this one (scheduler.md, "Collections").
     /// </summary>
     private static bool GoesWithoutRestart(PlannedAction action)
     {
@@ -676,7 +693,10 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         }
     }
 
-    /// <summary>What must go with a resource that cannot start cannot start either (scheduler.md, "Reasons").</summary>
+    /// <summary>
+    /// Blocks the resources that have a mandatory colocation with a resource that cannot start (scheduler.md,
+    /// "Reasons").
+    /// </summary>
     private void BlockDependents(PlannedAction action)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
@@ -729,13 +749,13 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             action.Runnable = false;
             action.GiveReason($"colocation with {because.Resource!.Id}");
 
-            // What comes after it hears of this last, when all other reasons are given.
+            // The actions after this one are updated last, when all other reasons have been given.
             _blocked.Add(action);
             BlockDependents(action);
             Update(action);
         }
 
-        // Where a collection's own inputs had something to say, its parts have heard it already.
+        // Block the children too. Any reasons from the inputs of the group or clone have already reached them.
         foreach (Resource part in dependent.Children)
         {
             BlockStart(part, c, because);
@@ -744,7 +764,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         if (!dependent.IsLeaf
             && ActionFactory.Find(dependent, task == "start" ? "running" : "promoted", null) is { } done)
         {
-            // What does not happen is not told as done.
+            // Update the completion and the notifications, so that they do not report what will not happen.
             StateOf(done, null);
             foreach (PlannedAction told in dependent.Notified(task)?.All ?? [])
             {

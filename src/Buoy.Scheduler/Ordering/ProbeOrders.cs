@@ -2,9 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Buoy.Scheduler;
 
-/// <summary>
-/// Probes come before what stops as a consequence of what they may find (scheduler.md, "Probe orders").
-/// </summary>
+/// <summary>Orders probes before the stops that depend on their results (scheduler.md, "Probe orders").</summary>
 internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
 {
     private readonly List<PlannedAction> _stops = [];
@@ -24,7 +22,8 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
     }
 
     /// <summary>
-    /// A start that a probe makes needless restarts nothing: so nothing stops for it before the answer.
+    /// Orders a resource's probes before the restarts that its start would cause. A probe may show that the start is
+    /// needless, so nothing stops for it before the result.
     /// </summary>
     private void BeforeRestarts(Resource leaf)
     {
@@ -50,7 +49,8 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
     }
 
     /// <summary>
-    /// A node that cannot be asked may have an instance: no further one starts, and those that run go on.
+    /// Keeps further instances of a clone from starting, because a node that cannot be probed may already run one.
+    /// Running instances continue.
     /// </summary>
     private void BeforeNewInstances(PlannedAction probe, Resource clone)
     {
@@ -94,7 +94,9 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
         }
     }
 
-    /// <summary>Collects what stops because other leafs start as a required consequence of an action.</summary>
+    /// <summary>
+    /// Collects the stops and demotes of other primitives that restart as a required consequence of an action.
+    /// </summary>
     private void Follow(Resource probed, PlannedAction after)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
@@ -115,7 +117,7 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
             }
         }
 
-        // An interleaved instance depends on its neighbour alone.
+        // An interleaved instance depends only on its partner in the other clone.
         bool interleaved = after.Resource?.Clone is { Interleave: true };
         Resource? neighbour = interleaved ? NodeChoice.Partner(cluster, probed, after.Resource!) : null;
         foreach (Relation relation in after.Outputs)

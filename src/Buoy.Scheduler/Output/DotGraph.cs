@@ -8,8 +8,8 @@ namespace Buoy.Scheduler;
 /// </summary>
 internal static class DotGraph
 {
-    /// <param name="cluster">Decided, its graph built.</param>
-    /// <param name="all">Also what need not be done.</param>
+    /// <param name="cluster">A cluster whose transition graph has been built.</param>
+    /// <param name="all">Whether to include optional actions.</param>
     public static string Write(Cluster cluster, bool all)
     {
         var text = new StringBuilder(" digraph \"g\" {\n");
@@ -45,7 +45,7 @@ internal static class DotGraph
         return text.Append("}\n").ToString();
     }
 
-    /// <summary>Null: not drawn.</summary>
+    /// <summary>Returns an action's colour, or null if it is not drawn.</summary>
     private static string? ColorOf(PlannedAction action, bool all)
     {
         if (action.InGraph)

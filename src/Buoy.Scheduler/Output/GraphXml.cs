@@ -99,7 +99,7 @@ public static class GraphXml
         text.Append(indent).Append("  <attributes");
         foreach ((string name, string value) in action.Attributes)
         {
-            // A parameter whose name cannot be an XML attribute's cannot stand here.
+            // Leave out a parameter whose name is not valid for an XML attribute.
             if (System.Xml.XmlReader.IsName(name))
             {
                 Attribute(text, name, value);

@@ -8,7 +8,7 @@ namespace Buoy.Scheduler;
 /// </summary>
 public sealed record Injections
 {
-    /// <summary>Text of the new value; null = as it is.</summary>
+    /// <summary>The new value of have-quorum as text, or null to leave it unchanged.</summary>
     public string? Quorum { get; init; }
     public string? Watchdog { get; init; }
     public IReadOnlyList<string> NodesUp { get; init; } = [];

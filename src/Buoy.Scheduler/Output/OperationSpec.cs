@@ -8,7 +8,10 @@ namespace Buoy.Scheduler;
 /// <param name="Text">As the user wrote it.</param>
 public sealed record OperationSpec(string Text, string Resource, string Task, long IntervalMs, string Node, int Rc)
 {
-    /// <summary>Null for text of another form; <paramref name="error"/> says what is wrong then.</summary>
+    /// <summary>
+    /// Parses an operation. Returns null for text of another form, and <paramref name="error"/> then says what is
+    /// wrong.
+    /// </summary>
     public static OperationSpec? Parse(string text, out string error)
     {
         int at = text.IndexOf('@'), equals = text.LastIndexOf('=');

@@ -4,13 +4,13 @@ using System.Xml.Linq;
 
 namespace Buoy.Scheduler;
 
-/// <summary>The parts of a report beside the status before.</summary>
+/// <summary>Selects what a report contains, in addition to the current cluster status.</summary>
 public sealed record SimulateParts
 {
     /// <summary>Status, summary, execution and the status after it (<c>-S</c>).</summary>
     public static readonly SimulateParts All = new() { Summary = true, Simulate = true };
 
-    /// <summary>What would be done (<c>-R</c>).</summary>
+    /// <summary>Whether to show the transition summary (<c>-R</c>).</summary>
     public bool Summary { get; init; }
 
     /// <summary>Execute the transition and show the result (<c>-S</c>).</summary>
@@ -22,16 +22,19 @@ public sealed record SimulateParts
     /// <summary>Capacities of the nodes before and after the assignment (<c>-U</c>).</summary>
     public bool Utilization { get; init; }
 
-    /// <summary>What happens before the cluster decides.</summary>
+    /// <summary>The events that are injected before the scheduler runs.</summary>
     public Injections Events { get; init; } = new();
 
     /// <summary>Operations that are to fail when they come (<c>-F</c>).</summary>
     public IReadOnlyList<OperationSpec> Failures { get; init; } = [];
 
-    /// <summary>The CIB given may be changed: nobody needs it as it was.</summary>
+    /// <summary>Whether the given CIB may be modified, because the caller no longer needs it as it was.</summary>
     public bool InPlace { get; init; }
 
-    /// <summary>The CIB after the execution is for the status below it only.</summary>
+    /// <summary>
+    /// Whether the CIB after the execution is needed only for the revised cluster status, so that details can be left
+    /// out.
+    /// </summary>
     public bool Brief { get; init; }
 }
 
@@ -114,7 +117,9 @@ public sealed class SimulateReport
     /// <summary>The whole output of <c>-S</c>.</summary>
     public string Text => _text.ToString();
 
-    /// <summary>The same in pieces: that of a large cluster has many megabytes.</summary>
+    /// <summary>
+    /// The same output as <see cref="Text"/>, without a copy. That of a large cluster has many megabytes.
+    /// </summary>
     internal StringBuilder Pieces => _text;
 
     /// <summary>The score lines of <c>-s</c>.</summary>
@@ -127,13 +132,13 @@ public sealed class SimulateReport
     public XElement CibAfter { get; }
 
     /// <summary>The transition for Graphviz (<c>-D</c>).</summary>
-    /// <param name="all">Also what need not be done (<c>-a</c>).</param>
+    /// <param name="all">Whether to include optional actions (<c>-a</c>).</param>
     public string Dot(bool all = false) => DotGraph.Write(_run.Cluster, all);
 
     /// <summary>Runs the scheduler and, if asked, its transition.</summary>
     /// <param name="cib">The input; only read, unless <see cref="SimulateParts.InPlace"/>.</param>
     /// <param name="now">The time, unless the CIB has an execution-date and <paramref name="setTime"/> is null.</param>
-    /// <param name="parts">What the report holds; null = what <c>-S</c> prints.</param>
+    /// <param name="parts">What the report contains, or null for what <c>-S</c> prints.</param>
     /// <param name="setTime">The text of an explicit time, as the user gave it.</param>
     public static SimulateReport Create(
         XElement cib, DateTimeOffset now, PatternMatcher patterns, SimulateParts? parts = null, string? setTime = null)
@@ -159,7 +164,9 @@ public sealed class SimulateReport
         return report;
     }
 
-    /// <summary>The state afterwards; what was under way before has ended.</summary>
+    /// <summary>
+    /// Returns the cluster's state after the transition. Operations that were pending before count as finished.
+    /// </summary>
     private static Cluster After(XElement after, DateTimeOffset now)
     {
         Cluster cluster = Run.Unpack(after, now, Saved).Cluster;

@@ -5,8 +5,8 @@ using System.Xml.Linq;
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Executes a transition on a CIB: all is done at once, and all that nobody wants to fail succeeds (scheduler.md,
-/// "Simulation").
+/// Executes a transition on a CIB. Each action finishes at once, and succeeds unless a failure was requested for it
+/// (scheduler.md, "Simulation").
 /// </summary>
 public static class Simulation
 {
@@ -64,16 +64,16 @@ public static class Simulation
     }
 
     /// <summary>
-    /// A first probe of what runs nowhere, as most actions of a new cluster are. A clone's list does show who was
-    /// asked.
+    /// Returns whether the action is a first probe of a resource that runs nowhere, as most actions of a new cluster
+    /// are. Clones are left out, because their status shows which nodes were probed.
     /// </summary>
     private static bool ChangesNoStatus(StatusWriter writer, GraphAction action) =>
         action is { Task: "monitor", IntervalMs: 0, Planned.Resource: { ActiveOn.Count: 0, IsInClone: false } leaf }
         && !writer.HasHistory(writer.NodeState(action.Node!, action.NodeId), leaf.Id);
 
     /// <summary>
-    /// Passes over the graph, in each of which an action may follow one that stands before it; what waits for itself is
-    /// left out.
+    /// Returns the synapses in the order of execution. That is the order of repeated passes over the list, each of
+    /// which fires every synapse whose inputs are done. Synapses in a cycle are left out.
     /// </summary>
     private static List<Synapse> Order(IReadOnlyList<Synapse> synapses)
     {
@@ -85,7 +85,7 @@ public static class Simulation
             places[synapses[i].Action.Id] = i;
         }
 
-        // Who follows i stands in followers from begin[i] to begin[i + 1].
+        // The synapses that wait for synapse i are in followers, from begin[i] to begin[i + 1].
         int[] begin = new int[count + 1], waiting = new int[count], pass = new int[count], order = new int[count];
         void Each(Action<int, int> pair)
         {

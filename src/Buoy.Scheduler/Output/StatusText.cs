@@ -2,11 +2,11 @@ using System.Text;
 
 namespace Buoy.Scheduler;
 
-/// <summary>What of the resources is told.</summary>
-/// <param name="Inactive">Also what is not active anywhere.</param>
-/// <param name="Detail">Each instance of a clone on a line of its own.</param>
-/// <param name="Node">Only what is active on this node; null: on any.</param>
-/// <param name="Only">Ids of resources to tell with all below them; null: all.</param>
+/// <summary>Selects the resources that a status shows.</summary>
+/// <param name="Inactive">Whether to include resources that are not active anywhere.</param>
+/// <param name="Detail">Whether each instance of a clone gets a line of its own.</param>
+/// <param name="Node">If not null, only resources that are active on this node are shown.</param>
+/// <param name="Only">If not null, only the resources with these ids are shown, with their children.</param>
 public sealed record ResourceSelection(
     bool Inactive = true, bool Detail = false, string? Node = null, IReadOnlySet<string>? Only = null);
 
@@ -94,7 +94,9 @@ public static class StatusText
     private static bool IsActive(Resource resource, ResourceSelection selection) =>
         resource.ActiveNodes().Any(n => selection.Node is null || n.Name == selection.Node);
 
-    /// <summary>Whether a resource, one around it or one below it is asked for.</summary>
+    /// <summary>
+    /// Returns whether the selection names a resource, one of its ancestors or one of its descendants.
+    /// </summary>
     private static bool IsSelected(Resource resource, ResourceSelection selection)
     {
         if (selection.Only is not { } only)
@@ -202,7 +204,9 @@ public static class StatusText
         }
     }
 
-    /// <summary>One line for each replica: what is inside, at the node of its container.</summary>
+    /// <summary>
+    /// Adds one line for each replica, which shows the resource inside with the node of its container.
+    /// </summary>
     private static void AddBundle(List<string> lines, Resource bundle, string indent, bool inactive)
     {
         BundleOptions options = bundle.Bundle!;
@@ -224,9 +228,9 @@ public static class StatusText
         }
     }
 
-    /// <summary>A leaf's line without bullet.</summary>
-    /// <param name="name">Another name than its own.</param>
-    /// <param name="at">The resource whose place is shown; null = itself.</param>
+    /// <summary>Returns a primitive's status line, without the bullet.</summary>
+    /// <param name="name">A name to show instead of the primitive's own.</param>
+    /// <param name="at">The resource whose node is shown, or null for the primitive itself.</param>
     internal static string Leaf(Resource leaf, string? name = null, Resource? at = null)
     {
         at ??= leaf;
@@ -285,7 +289,7 @@ public static class StatusText
         return text.ToString();
     }
 
-    /// <summary>What an operation under way is about to make of the leaf.</summary>
+    /// <summary>Returns the label for a primitive's pending operation, or null if it has none.</summary>
     private static string? PendingLabel(Resource leaf) => leaf.PendingTask switch
     {
         "start" => "Starting",
@@ -408,12 +412,13 @@ public static class StatusText
         int active = 0;
         foreach (Resource instance in clone.Children)
         {
-            // Nobody vouches for what is unmanaged on a node that is away.
+            // An unmanaged instance on an offline cluster node is not counted as active there, because nothing confirms
+            // it.
             activeNodes.UnionWith(
                 instance.ActiveNodes().Where(n => n.Online || n.Unclean || n.IsRemote
                     || instance.Leafs().All(l => l.Managed)));
 
-            // What ran on a guest that is gone is neither here nor there.
+            // An instance that ran on a remote or guest node which is gone does not count as active.
             bool isActive = instance.ActiveNodes()
                 .Any(n => !n.IsRemote || n.Online || n.Unclean || !instance.Managed
                     || instance.Leafs().Any(l => l.Blocked));
@@ -437,7 +442,7 @@ public static class StatusText
                 continue;
             }
 
-            // What has a line of its own does not count.
+            // Instances that have a line of their own are not counted here.
             active++;
             if (instance.ActiveNodes().First() is not { Online: true, Name: string name })
             {
@@ -509,7 +514,7 @@ public static class StatusText
         Resource[] leafs = [.. instance.Leafs()];
         if (!active)
         {
-            // It is just being stopped, say.
+            // An inactive instance gets its own line only while an operation is pending, such as a stop.
             return instance.PendingTask is not null;
         }
 

@@ -16,7 +16,7 @@ internal sealed record StatusResult(
 /// Writes into the status section what a simulated cluster would: node states, results, fail counts (scheduler.md,
 /// "Simulation").
 /// </summary>
-/// <param name="brief">Leave out what only people read: nobody will see this CIB.</param>
+/// <param name="brief">Whether to leave out what only people read, because nobody will see this CIB.</param>
 internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief = false)
 {
     private const string Origin = "crm_simulate";
@@ -36,9 +36,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
 
     private XElement Status => Child(cib, "status");
 
-    /// <summary>
-    /// The state of a node, made where there is none; a node that the configuration lacks is added to it.
-    /// </summary>
+    /// <summary>Returns a node's <c>node_state</c> element, and creates it if there is none.</summary>
     public XElement NodeState(string name, string? id = null)
     {
         if (_states.TryGetValue(name, out XElement? known))
@@ -82,7 +80,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         state.SetAttributeValue("crm-debug-origin", Origin);
     }
 
-    /// <summary>The node is gone, and with it all that it told.</summary>
+    /// <summary>Marks a node as down, and removes its operation history and transient attributes.</summary>
     public void TakeDown(XElement state)
     {
         SetMembership(state, "false", "offline", "down", "down");
@@ -91,7 +89,10 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         _histories.Remove(state);
     }
 
-    /// <summary>The history of a resource on a node: by its long id, else by its id; a new one takes the id.</summary>
+    /// <summary>
+    /// Returns the history of a resource on a node, found by its long id or else by its id. If there is none, one is
+    /// created with the id.
+    /// </summary>
     public XElement History(XElement state, GraphResource resource)
     {
         Dictionary<string, XElement?> known = Histories(state);
@@ -129,7 +130,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         return known;
     }
 
-    /// <summary>Records a result; failures also stand by themselves.</summary>
+    /// <summary>Records a result. A failure is also recorded as the resource's <c>last_failure</c> entry.</summary>
     public void Record(XElement history, StatusResult result)
     {
         (string task, long intervalMs, int rc, int expected, string node, string digest, int action) = result;
@@ -203,7 +204,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         }
     }
 
-    /// <summary>Counts a failure. Returns the lines that tell of it.</summary>
+    /// <summary>Raises the fail count. Returns the lines that report that.</summary>
     public IReadOnlyList<string> CountFailure(XElement state, string resource, string task, long intervalMs, bool fatal)
     {
         string id = state.Id ?? "";

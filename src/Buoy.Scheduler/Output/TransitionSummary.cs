@@ -101,7 +101,7 @@ internal static class TransitionSummary
                 }
                 else if (start is { Runnable: false })
                 {
-                    // Nothing is asked of it; it only could not be done.
+                    // The start is unrunnable but not required, so only a required stop is reported.
                     if (stop is { Optional: false })
                     {
                         Add("Stop", stop, stop.Reason is null ? start : stop, currentOnly: true);

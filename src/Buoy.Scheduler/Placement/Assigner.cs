@@ -26,7 +26,7 @@ internal sealed class Assigner
             SortByScores();
         }
 
-        // Whether a remote node can be used shows once its connection has a place.
+        // Assign the connections first, because a remote node can be used only if its connection has a node.
         foreach (Resource connection in _cluster.Resources.Where(r => r.Connects is not null).ToArray())
         {
             Assign(connection, connection.PartialTarget);
@@ -36,7 +36,7 @@ internal sealed class Assigner
         {
             if (resource is { Kind: ResourceKind.Bundle, IsAssigned: true })
             {
-                // Something that goes with it had it assigned: the original lists its scores once more.
+                // The bundle was already assigned for a colocated resource. Pacemaker then lists its scores once more.
                 _clones.LogBundle(resource);
             }
 
@@ -45,13 +45,14 @@ internal sealed class Assigner
     }
 
     /// <summary>
-    /// Who has the higher priority, then the stronger wish where it is and for the first nodes, chooses first.
+    /// Sorts the resources into the order of assignment: by priority, then by the score on their current node, then by
+    /// their scores on each node in turn.
     /// </summary>
     private void SortByScores()
     {
         Dictionary<Resource, ScoreTable> wishes = _cluster.Resources.ToDictionary(r => r, _merger.WithPrimaries);
 
-        // Nodes that cannot be had now count too, after the others.
+        // Unavailable nodes count too, after the others.
         bool balanced = _cluster.Options.Placement == "balanced";
         Node[] nodes = [.. _cluster.Nodes.OrderBy(n => !n.Available)
             .ThenBy(n => n, Comparer<Node>.Create((a, b) => balanced ? Utilization.CompareCapacity(b, a) : 0))];
@@ -77,7 +78,9 @@ internal sealed class Assigner
         _cluster.Resources.AddRange(sorted);
     }
 
-    /// <summary>Where it is; of several nodes the one whose history was read first.</summary>
+    /// <summary>
+    /// Returns the node where a resource is active. For a clone, that is the node whose history was read first.
+    /// </summary>
     private static Node? FirstNode(Resource resource)
     {
         if (resource.Kind != ResourceKind.Clone)
@@ -89,7 +92,8 @@ internal sealed class Assigner
     }
 
     /// <summary>
-    /// Assigns a resource and, first, what it depends on; returns its node (of a collection: its first part's).
+    /// Assigns a resource, after the resources that it depends on. Returns its node, which for a group is that of its
+    /// first assigned member. Returns null for a clone or bundle.
     /// </summary>
     public Node? Assign(Resource resource, Node? prefer) => resource.Kind switch
     {
@@ -99,7 +103,9 @@ internal sealed class Assigner
         _ => _clones.Assign(resource),
     };
 
-    /// <summary>Assigns an instance for a trial: finding no node changes neither its role nor its actions.</summary>
+    /// <summary>
+    /// Assigns an instance tentatively. If no node is found, neither its role nor its actions change.
+    /// </summary>
     public Node? Try(Resource instance, Node prefer)
     {
         Resource? outer = _tried;
@@ -109,7 +115,7 @@ internal sealed class Assigner
         return node;
     }
 
-    /// <summary>Gives a leaf its node, with all that follows from having none.</summary>
+    /// <summary>Assigns a primitive to a node. Without a usable node, the primitive is planned to stop.</summary>
     public void Settle(Resource leaf, Node? node, bool force = false)
     {
         if (leaf.IsAssigned)
@@ -118,7 +124,7 @@ internal sealed class Assigner
         }
 
         leaf.IsAssigned = true;
-        // A guest counts even while it is away: what is to run there then waits for its connection.
+        // A guest node can be chosen even while it is offline. Its resources then wait for its connection.
         if (node is not null && !force
             && (leaf.Scores[node] is < 0 or null || node is { Available: false, Kind: not NodeKind.Guest }))
         {
@@ -150,7 +156,9 @@ internal sealed class Assigner
         Utilization.Take(node, leaf);
     }
 
-    /// <summary>A remote node can be used as soon as its connection has a place, and not without.</summary>
+    /// <summary>
+    /// Marks a remote node as online if its connection has been assigned a node, and otherwise as shutting down.
+    /// </summary>
     private static void Connect(Node remote, bool up)
     {
         if (!up)
@@ -267,7 +275,7 @@ internal sealed class Assigner
         MergeDependents(leaf, withThis.Where(c => !c.IsMandatory));
         if (leaf.NextRole == ResourceRole.Stopped)
         {
-            // On nodes too that it had no score for, guests and those of an asymmetric cluster.
+            // Also ban it from nodes for which it had no score: guest nodes, and those of an asymmetric cluster.
             foreach (Node node in _cluster.Nodes)
             {
                 leaf.Scores[node] = -Score.Infinity;
@@ -288,7 +296,7 @@ internal sealed class Assigner
     {
         if (!leaf.Managed || (_cluster.FencingOn && !_cluster.HasFenceDevice))
         {
-            // Without a device for the fencing that is asked for, nothing is started, stopped or moved.
+            // If fencing is enabled but there is no fence device, nothing is started, stopped or moved.
             Node? keep = leaf.CurrentNode;
             leaf.Managed = false;
             leaf.NextRole = leaf.Role;
@@ -332,17 +340,23 @@ internal sealed class Assigner
             }
             else if (c is { Score: >= Score.Infinity, Dependent.Guest: { } guest } && !HasInstanceOnHost(leaf))
             {
-                // Even a machine that has no say cannot follow it onto its own guest.
+                // Even without influence, a dependent virtual machine cannot follow the resource onto its own guest
+                // node.
                 leaf.Scores[guest] = -Score.Infinity;
             }
         }
     }
 
-    /// <summary>Whether another instance of the leaf's clone has a cluster node, where a machine can join it.</summary>
+    /// <summary>
+    /// Returns whether another instance of the primitive's clone is assigned to a cluster node, where a virtual machine
+    /// can join it.
+    /// </summary>
     private static bool HasInstanceOnHost(Resource leaf) => leaf.Top.Kind == ResourceKind.Clone
         && leaf.Top.Children.Exists(i => i.Leafs().All(l => l.Assigned is { IsRemote: false }));
 
-    /// <summary>Without a node it stops wherever it is, and neither starts nor is watched.</summary>
+    /// <summary>
+    /// Makes the stops of a primitive without a node required, and its starts and recurring monitors unrunnable.
+    /// </summary>
     public static void MarkActionsOfUnassigned(Resource leaf)
     {
         foreach (PlannedAction action in leaf.Actions)

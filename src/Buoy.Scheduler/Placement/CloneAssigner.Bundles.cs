@@ -33,7 +33,7 @@ internal sealed partial class CloneAssigner
             {
                 if (host is { IsRemote: true, Connection: { } below })
                 {
-                    // The guest's connection is kept by the cluster node that keeps the host's.
+                    // The guest node's connection runs on the cluster node that runs its host's connection.
                     Follow(connection, below);
                 }
 

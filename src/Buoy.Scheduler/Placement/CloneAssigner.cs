@@ -60,7 +60,7 @@ internal sealed partial class CloneAssigner(
         }
     }
 
-    /// <summary>The order in which instances choose.</summary>
+    /// <summary>Returns the instances in the order in which they are assigned.</summary>
     private List<Resource> Sort(Resource clone, IReadOnlyList<Resource> all)
     {
         var sorted = new List<Resource>();
@@ -131,7 +131,10 @@ internal sealed partial class CloneAssigner(
     private static bool MayStay(Resource instance) => instance.CurrentNode is not { } node
         || (instance.Scores[node] is >= 0 && instance is not { InBundle: not null, TargetRole: ResourceRole.Stopped });
 
-    /// <summary>A group whose first member would take another node, though a later one cannot be stopped.</summary>
+    /// <summary>
+    /// Returns whether the instance is a group whose first member would take another node, although a later member
+    /// cannot be stopped.
+    /// </summary>
     private static bool IsHeldBack(Resource instance) =>
         instance.Children is [{ Blocked: false }, ..] && instance.Children.Exists(m => m.Blocked);
 
@@ -156,7 +159,7 @@ internal sealed partial class CloneAssigner(
                 continue;
             }
 
-            // Nodes that it likes better are left to the instances that have no place yet, one to each.
+            // Nodes that this instance would prefer are left to the instances that are not assigned yet, one to each.
             if (Keep(clone, instance, current, placed, options.Max - count - 1))
             {
                 placed[current] = placed.GetValueOrDefault(current) + 1;
@@ -173,7 +176,7 @@ internal sealed partial class CloneAssigner(
 
             if (count >= options.Max && instance.Removed)
             {
-                // One too many has no place, and weighs on no node, even where it cannot be stopped.
+                // A surplus instance gets no node and counts towards no node's load, even if it cannot be stopped.
                 foreach (Resource leaf in instance.Leafs())
                 {
                     assigner.Settle(leaf, null);
@@ -204,8 +207,9 @@ internal sealed partial class CloneAssigner(
     }
 
     /// <summary>
-    /// Tries to leave an instance where it is. False: it goes elsewhere, and chooses when the others have their places.
-    /// So many places that it likes better are left to others, one after the other.
+    /// Tries to keep an instance on its current node, by leaving up to <paramref name="spare"/> better nodes to other
+    /// instances, one after the other. Returns false if it must move. It is then assigned after the instances that
+    /// stay.
     /// </summary>
     private bool Keep(
         Resource clone, Resource instance, Node current, Dictionary<Node, int> placed, int spare)
@@ -229,7 +233,7 @@ internal sealed partial class CloneAssigner(
 
             if (got is null && instance.Kind == ResourceKind.Group)
             {
-                // Its members have been told that there is no place for them, and are not asked again.
+                // The group's members stay assigned to no node, and are not tried again.
                 instance.IsAssigned = false;
             }
             else
