@@ -27,7 +27,9 @@ public sealed class BalancerRoster
 
     public BalancerRoster(ReplicaHub hub, string resource)
     {
-        (_hub, _resource, _scope) = (hub, resource, Journal.KeyOf(resource, "roster"));
+        _hub = hub;
+        _resource = resource;
+        _scope = Journal.KeyOf(resource, "roster");
         hub.Received += OnReceived;
         hub.Changed += OnHubChanged;
         Publish(AskEvent, 0);
@@ -95,12 +97,14 @@ public sealed class BalancerRoster
 
     public void SetActive(bool isActive)
     {
-        if (isActive == _own.Ticket > 0)
+        bool wasActive = _own.Ticket > 0;
+        if (isActive == wasActive)
         {
             return;
         }
 
-        long ticket = _own.Ticket = isActive ? Members.Max(static m => m.Value.Ticket) + 1 : 0;
+        long ticket = isActive ? Members.Max(static m => m.Value.Ticket) + 1 : 0;
+        _own.Ticket = ticket;
         _isConfirmed = false;
         Publish(TicketEvent, ticket);
         Changed?.Invoke();
@@ -207,7 +211,8 @@ public sealed class BalancerRoster
             return;
         }
 
-        var member = _others[node] = _others.GetValueOrDefault(node) ?? new Member();
+        var member = _others.GetValueOrDefault(node) ?? new Member();
+        _others[node] = member;
         switch (frame.Key)
         {
             case AskEvent:
@@ -254,7 +259,10 @@ public sealed class BalancerRoster
             foreach (var part in PartDigest.Read(digests))
             {
                 Parts?[part.Key] = part;
-                _ = part is { Basis: 0, Value: 0 } && Parts?.Remove(part.Key) == true;
+                if (part is { Basis: 0, Value: 0 })
+                {
+                    Parts?.Remove(part.Key);
+                }
             }
         }
     }

@@ -18,7 +18,8 @@ public sealed class DaemonListener : IDisposable
         // at once.
         string first = Path.ChangeExtension(path, ".new");
         File.Delete(first);
-        (_loop, _fd) = (loop, ControlSocket.ListenUnix(first, Backlog));
+        _fd = ControlSocket.ListenUnix(first, Backlog);
+        _loop = loop;
         if (_fd < 0)
         {
             Problem = $"{first}: {ControlSocket.ErrorText(-_fd)}";
@@ -34,7 +35,8 @@ public sealed class DaemonListener : IDisposable
         File.Move(first, path, overwrite: true);
         loop.Add(_fd, PollEvents.Readable, _ =>
         {
-            if (loop.Accept(_fd) is >= 0 and var fd)
+            int fd = loop.Accept(_fd);
+            if (fd >= 0)
             {
                 accepted(fd);
             }

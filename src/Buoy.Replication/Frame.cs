@@ -111,7 +111,9 @@ public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, Read
         using var w = new BinaryWriter(bytes, Encoding.UTF8);
         w.Write(0);
         w.Write((byte)Kind);
-        w.Write((byte)((IsSecret ? SecretBit : 0) | (IsLocal ? LocalBit : 0)));
+        int bits = IsSecret ? SecretBit : 0;
+        bits |= IsLocal ? LocalBit : 0;
+        w.Write((byte)bits);
         w.Write(Stamp);
         w.Write(Scope);
         w.Write(Key);

@@ -73,7 +73,8 @@ public sealed class FrameReader
             _filled = 0;
             if (_frame is null)
             {
-                if (BinaryPrimitives.ReadInt32LittleEndian(_length) is not (> 0 and <= Frame.MaxLength and var length))
+                int length = BinaryPrimitives.ReadInt32LittleEndian(_length);
+                if (length is <= 0 or > Frame.MaxLength)
                 {
                     return false;
                 }

@@ -129,7 +129,11 @@ public sealed class Journal(int origin)
             return above.Until.Length == 0 || string.CompareOrdinal(below.Key, above.Until) < 0;
         }
 
-        _horizon = _horizon.Text == above.Until ? _horizon : (above.Until, VersionVector.Of(above));
+        if (_horizon.Text != above.Until)
+        {
+            _horizon = (above.Until, VersionVector.Of(above));
+        }
+
         return below.Key == above.Key || _horizon.Value.Covers(below.Stamp);
     }
 

@@ -11,7 +11,12 @@ public readonly record struct PortSettings(int Port, bool IsTls, bool NeedsProxy
     private const string Tls = "tls", ProxyHeader = "proxy", Backend = "backend";
 
     public static string Line(IEnumerable<PortSettings> ports) => Prefix + string.Concat(ports.Select(static p =>
-        $" {p.Port},{(p.IsTls ? Tls : "")},{(p.NeedsProxyHeader ? ProxyHeader : "")},{(p.HasBackend ? Backend : "")}"));
+    {
+        string tls = p.IsTls ? Tls : "";
+        string proxyHeader = p.NeedsProxyHeader ? ProxyHeader : "";
+        string backend = p.HasBackend ? Backend : "";
+        return $" {p.Port},{tls},{proxyHeader},{backend}";
+    }));
 
     public static List<PortSettings> Read(string line) =>
     [

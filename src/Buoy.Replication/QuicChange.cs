@@ -63,7 +63,17 @@ public readonly record struct QuicChange(QuicClient Client, bool IsOpen)
         return changes;
     }
 
-    public void ApplyTo(HashSet<QuicClient> clients) => _ = IsOpen ? clients.Add(Client) : clients.Remove(Client);
+    public void ApplyTo(HashSet<QuicClient> clients)
+    {
+        if (IsOpen)
+        {
+            clients.Add(Client);
+        }
+        else
+        {
+            clients.Remove(Client);
+        }
+    }
 
     private static void WriteEnd(Span<byte> into, IPEndPoint end)
     {

@@ -2,9 +2,9 @@ namespace Buoy.Replication;
 
 /// <summary>
 /// A node's journals, and their exchange with the other nodes. Each daemon sends one stream of frames through the ring,
-/// a chunk at a time, so the cluster's own messages never wait behind more than one chunk. Pure.
+/// a chunk at a time, so the cluster's own messages never wait behind more than one chunk. The class does no I/O.
 /// <code>
-/// a view --> Hello --another Hello--> all entries, Complete --> news as they come
+/// a view --> Hello --another Hello--> all entries, Complete --> new frames as they come
 /// </code>
 /// A node of an earlier release sends no Hello, so nobody waits for it.
 /// </summary>
@@ -125,7 +125,8 @@ public sealed class ReplicaHub(int salt)
             return 0;
         }
 
-        (into[0], _begins) = (_begins ? Begins : Continues, false);
+        into[0] = _begins ? Begins : Continues;
+        _begins = false;
         return 1 + _writer.Fill(into[1..]);
     }
 
@@ -153,7 +154,11 @@ public sealed class ReplicaHub(int salt)
                 Received?.Invoke(sender, frame);
                 break;
             case FrameKind.Hello:
-                _ = _peers.Add(sender) && _incomplete.Add(sender);
+                if (_peers.Add(sender))
+                {
+                    _incomplete.Add(sender);
+                }
+
                 if (!_hasSentAll)
                 {
                     SendAll();

@@ -44,8 +44,16 @@ public sealed record TlsOffer(IReadOnlyList<int> Ports, IReadOnlyList<OfferedCer
     }
 
     /// <summary>Returns whether a name is in a set, either itself or through a wildcard for one label.</summary>
-    public static bool Covers(IReadOnlySet<string> names, string name) =>
-        names.Contains(name) || (name.IndexOf('.') is > 0 and var dot && names.Contains($"*{name[dot..]}"));
+    public static bool Covers(IReadOnlySet<string> names, string name)
+    {
+        if (names.Contains(name))
+        {
+            return true;
+        }
+
+        int dot = name.IndexOf('.');
+        return dot > 0 && names.Contains($"*{name[dot..]}");
+    }
 
     public static List<TlsOffer> Read(byte[] bytes)
     {

@@ -151,7 +151,8 @@ internal static class CibLoader
         {
             if (!_names.TryGetValue(name, out XName? known))
             {
-                _names[name] = known = XName.Get(name);
+                known = XName.Get(name);
+                _names[name] = known;
             }
 
             return known;
@@ -191,7 +192,8 @@ internal static class CibLoader
                 return known;
             }
 
-            return known = value.ToString();
+            known = value.ToString();
+            return known;
         }
     }
 }

@@ -100,20 +100,28 @@ public sealed class ClusterStatus
         Attributes = n.Attributes,
     };
 
-    private static ResourceStatus ResourceOf(Resource r) => new(
-        r.IsLeaf ? r.DisplayId : r.Id, r.Kind.ToString().ToLowerInvariant(),
-        r.CurrentRole() is ResourceRole.Unknown ? ResourceRole.Stopped : r.CurrentRole(),
-        [.. r.ActiveNodes().Select(n => n.Name)], r.Managed, r.Maintenance, r.Blocked, r.Failed, r.FailureIgnored,
-        r.Removed)
+    private static ResourceStatus ResourceOf(Resource r)
     {
-        Agent = r.IsLeaf
-            ? string.Join(':', new[] { r.Class, r.Class == "ocf" ? r.Provider : null, r.Type }.OfType<string>()) : null,
-        TargetRole = r.Meta.GetValueOrDefault("target-role"),
-        Pending = r.PendingTask,
-        Promotable = r.Clone?.Promotable ?? false,
-        Unique = r.Kind == ResourceKind.Clone && r.Unique,
-        Children = [.. r.Children.Select(ResourceOf)],
-    };
+        string id = r.IsLeaf ? r.DisplayId : r.Id;
+        ResourceRole role = r.CurrentRole() is ResourceRole.Unknown ? ResourceRole.Stopped : r.CurrentRole();
+        return new(
+            id, r.Kind.ToString().ToLowerInvariant(), role, [.. r.ActiveNodes().Select(n => n.Name)], r.Managed,
+            r.Maintenance, r.Blocked, r.Failed, r.FailureIgnored, r.Removed)
+        {
+            Agent = r.IsLeaf ? AgentOf(r) : null,
+            TargetRole = r.Meta.GetValueOrDefault("target-role"),
+            Pending = r.PendingTask,
+            Promotable = r.Clone?.Promotable ?? false,
+            Unique = r.Kind == ResourceKind.Clone && r.Unique,
+            Children = [.. r.Children.Select(ResourceOf)],
+        };
+    }
+
+    private static string AgentOf(Resource leaf)
+    {
+        string? provider = leaf.Class == "ocf" ? leaf.Provider : null;
+        return string.Join(':', new[] { leaf.Class, provider, leaf.Type }.OfType<string>());
+    }
 
     private static FailedAction FailureOf(FailureRecord f) => new(
         f.Entry.Key, f.Resource.DisplayId, f.Entry.Task, f.Entry.IntervalMs, f.Node.Name, f.Entry.Rc,

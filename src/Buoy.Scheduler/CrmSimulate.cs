@@ -153,7 +153,8 @@ public static class CrmSimulate
     {
         cib = null;
         string? file = options.Value('x') ?? (options.Has('p') ? "-" : null);
-        if (file is null == !options.Has('L'))
+        bool hasFile = file is not null;
+        if (hasFile == options.Has('L'))
         {
             write("crm_simulate: give one of --xml-file (-x), --xml-pipe (-p) and --live-check (-L)\n");
             return UsageError;

@@ -86,8 +86,13 @@ public readonly record struct AddressStatus
     {
         BinaryPrimitives.WriteUInt64BigEndian(b, Mac.Value);
         b[0] = (byte)Role;
-        b[1] = (byte)((AnswersArp ? 1 : 0) | (IsStarted ? 2 : 0) | (IsStopped ? 4 : 0) | (Drains ? 8 : 0)
-            | (ReachesActive ? 16 : 0) | (IsUnannounced ? 32 : 0));
+        int flags = AnswersArp ? 1 : 0;
+        flags |= IsStarted ? 2 : 0;
+        flags |= IsStopped ? 4 : 0;
+        flags |= Drains ? 8 : 0;
+        flags |= ReachesActive ? 16 : 0;
+        flags |= IsUnannounced ? 32 : 0;
+        b[1] = (byte)flags;
         BinaryPrimitives.WriteUInt64BigEndian(b[8..], Epoch);
         BinaryPrimitives.WriteUInt32BigEndian(b[16..], Request);
         BinaryPrimitives.WriteUInt32BigEndian(b[20..], Released.Node);
@@ -187,7 +192,8 @@ public sealed record StatusMessage(string Resource, ulong Number, AddressStatus 
 
         byte[] Next(int count)
         {
-            if (r.ReadBytes(count) is var b && b.Length == count)
+            byte[] b = r.ReadBytes(count);
+            if (b.Length == count)
             {
                 return b;
             }

@@ -95,9 +95,20 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
     /// probes, and is trusted until its drain limit. One of several active nodes is probed only while it is out of
     /// contact, because its kernel may keep serving without its daemon.
     /// </summary>
-    internal static bool IsProbed(AddressMachine machine, AddressPeer peer, long now) =>
-        !peer.IsLegacy && peer.Misses < HopelessMisses && (machine.Role != AddressRole.Passive || machine.Drains)
-        && (Drains(peer, now) || (Serves(machine, peer) && peer.IsSuspect(now)));
+    internal static bool IsProbed(AddressMachine machine, AddressPeer peer, long now)
+    {
+        if (peer.IsLegacy || peer.Misses >= HopelessMisses)
+        {
+            return false;
+        }
+
+        if (machine.Role == AddressRole.Passive && !machine.Drains)
+        {
+            return false;
+        }
+
+        return Drains(peer, now) || (Serves(machine, peer) && peer.IsSuspect(now));
+    }
 
     /// <summary>
     /// Returns whether the peer is one of several active nodes and has stopped responding, but is not given up yet. Its
@@ -113,9 +124,13 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
             return peer.Misses < MaxMisses;
         }
 
-        return (machine.Role == AddressRole.Requesting && peer == machine.Giver) || now < peer.ForwardUntil
-            || (machine.Drains && !peer.IsLegacy && peer.IsInContact(now)
-                && peer.Status.Role != AddressRole.Passive);
+        bool isAskedForAddress = machine.Role == AddressRole.Requesting && peer == machine.Giver;
+        if (isAskedForAddress || now < peer.ForwardUntil)
+        {
+            return true;
+        }
+
+        return machine.Drains && !peer.IsLegacy && peer.IsInContact(now) && peer.Status.Role != AddressRole.Passive;
     }
 
     /// <summary>

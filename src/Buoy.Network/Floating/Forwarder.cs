@@ -20,8 +20,12 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
     /// <param name="isLocal">Whether a local route keeps the address on this node.</param>
     public void Route(AddressMachine m, IAddressKernel kernel, bool isLocal)
     {
-        var plan = host.IsOpen && kernel.CanBeMuted
-            ? ForwardPlan.Of(m, node.Node, host.Peers, isLocal, Now)?.After(node.Handovers, Now) : null;
+        ForwardPlan? plan = null;
+        if (host.IsOpen && kernel.CanBeMuted)
+        {
+            plan = ForwardPlan.Of(m, node.Node, host.Peers, isLocal, Now)?.After(node.Handovers, Now);
+        }
+
         bool holdsResets = plan is { IsShared: true } && IsAnyInDoubt();
         if (holdsResets != _holdsResets)
         {
@@ -29,7 +33,8 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
             host.Try("reset delay", () => host.Kernel!.HoldResets(_holdsResets ? AddressTimes.ResetDelayMs : 0));
         }
 
-        if (plan is null ? Plan is not null : !plan.IsSame(Plan))
+        bool hasChanged = plan is null ? Plan is not null : !plan.IsSame(Plan);
+        if (hasChanged)
         {
             Plan = plan;
             host.Try("forwarding", () => host.Kernel!.Forward(Plan));

@@ -11,18 +11,25 @@ internal static class GuardSteps
     /// <summary>
     /// Carries out an effect whose result the guard may need. Returns null if there is no result to report.
     /// </summary>
-    public static GuardEvent? ResultOf(GuardEffect effect, IAddressKernel kernel, ulong epoch, int leaseMs, long now) =>
-        effect switch
+    public static GuardEvent? ResultOf(GuardEffect effect, IAddressKernel kernel, ulong epoch, int leaseMs, long now)
+    {
+        switch (effect)
         {
-            SendProbe probe =>
-                kernel.Send(
-                    probe.Claiming ? AddressPacketKind.Probe : AddressPacketKind.Watch, epoch, probe.To) is { } error
-                    ? new ProbeFailed(error) : null,
-            PlaceTicket ticket => Place(kernel, ticket) is var placed && ticket.Confirm ? placed : null,
-            Activate a => Activate(kernel, Math.Clamp(a.Until - now, 1, leaseMs)),
-            RenewLease r => new LeaseRenewed(kernel.Renew(leaseMs, r.Until)),
-            _ => null,
-        };
+            case SendProbe probe:
+                var kind = probe.Claiming ? AddressPacketKind.Probe : AddressPacketKind.Watch;
+                string? error = kernel.Send(kind, epoch, probe.To);
+                return error is null ? null : new ProbeFailed(error);
+            case PlaceTicket ticket:
+                var placed = Place(kernel, ticket);
+                return ticket.Confirm ? placed : null;
+            case Activate activation:
+                return Activate(kernel, Math.Clamp(activation.Until - now, 1, leaseMs));
+            case RenewLease renewal:
+                return new LeaseRenewed(kernel.Renew(leaseMs, renewal.Until));
+            default:
+                return null;
+        }
+    }
 
     private static TicketPlaced Place(IAddressKernel kernel, PlaceTicket ticket)
     {

@@ -92,7 +92,11 @@ public static class HandoverCodec
         int key = FlowKey.Bytes(v4);
         byte[] b = new byte[FixedBytes + name.Length + 2 + (word.Ports.Count * 2) + 4 + (word.Flows.Count * key)];
         b[0] = (byte)word.Kind;
-        b[1] = (byte)((v4 ? 1 : 0) | (word.Last ? 2 : 0) | (word.WasMuted ? 4 : 0) | (word.IsFullList ? 8 : 0));
+        int flags = v4 ? 1 : 0;
+        flags |= word.Last ? 2 : 0;
+        flags |= word.WasMuted ? 4 : 0;
+        flags |= word.IsFullList ? 8 : 0;
+        b[1] = (byte)flags;
         BinaryPrimitives.WriteUInt64BigEndian(b.AsSpan(2), word.Mac.Value);
         BinaryPrimitives.WriteUInt32BigEndian(b.AsSpan(10), word.To);
         BinaryPrimitives.WriteInt32BigEndian(b.AsSpan(14), word.Alive);

@@ -54,13 +54,13 @@ public sealed class PeerContact
 }
 
 /// <summary>
-/// The datagrams that nodes send each other past the ring. Each repeats the send time of the last one heard, so a node
-/// knows whether it is heard too. Pure.
+/// Writes and reads the heartbeats, which nodes send each other outside the ring. Each echoes the send time of the last
+/// one received, so a node knows whether its own heartbeats arrive too. The class does no I/O.
 /// <code>
 /// "BUOYS" | node 4 | number 8 | sent at 8 | promise 1 | count 1 | count x (node 4, sent at 8, consent 1)
-///         | any number of (resource 4, status) | one byte if it rests | HMAC-SHA256, first 16
+///         | any number of (resource 4, status) | one byte if the node is idle | HMAC-SHA256, first 16
 /// </code>
-/// Each daemon makes a key when it starts and sends it in the ring. The number grows, so a recording is ignored.
+/// Each daemon makes a key when it starts and sends it through the ring. The number grows, so a replay is ignored.
 /// </summary>
 /// <param name="key">This daemon's HMAC key.</param>
 public sealed class Heartbeats(byte[] key)
@@ -149,7 +149,8 @@ public sealed class Heartbeats(byte[] key)
         BinaryPrimitives.WriteUInt32BigEndian(to[5..], node);
         BinaryPrimitives.WriteUInt64BigEndian(to[9..], number);
         BinaryPrimitives.WriteInt64BigEndian(to[17..], now);
-        (to[25], to[26]) = (promises ? (byte)1 : (byte)0, 0);
+        to[25] = promises ? (byte)1 : (byte)0;
+        to[26] = 0;
         int at = HeaderBytes;
         foreach (var (id, peer) in _peers)
         {
@@ -211,15 +212,19 @@ public sealed class Heartbeats(byte[] key)
             return false;
         }
 
-        (peer.Number, peer.ReceivedAt, peer.Promises) = (number, now, text[25] == 1);
+        peer.Number = number;
+        peer.ReceivedAt = now;
+        peer.Promises = text[25] == 1;
         peer.Rests = (text.Length - statuses) % EntryBytes > 0;
         peer.Echo = (BinaryPrimitives.ReadInt64BigEndian(text[17..]), peer.Echo.Ours);
         for (var echo = text[HeaderBytes..statuses]; !echo.IsEmpty; echo = echo[EchoBytes..])
         {
-            // Two nodes that tick at the same moment can miss each other, and repeat an echo.
             long ours = BinaryPrimitives.ReadInt64BigEndian(echo[4..]);
-            if (BinaryPrimitives.ReadUInt32BigEndian(echo) == own && ours <= now
-                && (ours != peer.Echo.Ours || (Rests && peer.Rests && now - ours < TickMs + LateMs)))
+            bool isOwnEcho = BinaryPrimitives.ReadUInt32BigEndian(echo) == own && ours <= now;
+
+            // Two nodes that tick at the same moment can miss each other, and repeat an echo.
+            bool mayBeRepeated = Rests && peer.Rests && now - ours < TickMs + LateMs;
+            if (isOwnEcho && (ours != peer.Echo.Ours || mayBeRepeated))
             {
                 peer.Echo = (peer.Echo.Theirs, ours);
                 if (_isBeating)

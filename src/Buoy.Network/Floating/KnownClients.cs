@@ -140,7 +140,8 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     public void StoreAll(IAddressKernel kernel, ISplicedDrain? spliced)
     {
         // Sockets first: a connection that becomes protected meanwhile is then in one of the lists.
-        _stored = _atTheEnd = [.. _stored.Union(kernel.Established()).Union(spliced?.Current(kernel.Address) ?? [])];
+        _atTheEnd = [.. _stored.Union(kernel.Established()).Union(spliced?.Current(kernel.Address) ?? [])];
+        _stored = _atTheEnd;
         node.Clients?.Save(host.Resource, kernel.Address, _stored);
     }
 
@@ -211,7 +212,8 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
             var look = compare(open);
             return () =>
             {
-                (_ledgerAt, _isSlow) = (asked + PollMs, Now - asked > PollMs / 2);
+                _ledgerAt = asked + PollMs;
+                _isSlow = Now - asked > PollMs / 2;
                 if (host.Kernel == kernel && (m.Role == AddressRole.Active || m.Drains))
                 {
                     Publish(look);
@@ -227,7 +229,10 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
             host.SendHandover(word);
         }
 
-        if (_wasFull != (look.Sent.Length == ClientLedger.MaxCount) && (_wasFull = !_wasFull))
+        bool isFull = look.Sent.Length == ClientLedger.MaxCount;
+        bool hasBecomeFull = isFull && !_wasFull;
+        _wasFull = isFull;
+        if (hasBecomeFull)
         {
             host.Log(AddressNotice.TooManyClients,
                 $"more than {ClientLedger.MaxCount} connections: all are served, but "
@@ -309,13 +314,27 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// Returns whether the peer neither serves nor drains any more. Only a node that forwards can detect that a
     /// draining peer has died.
     /// </summary>
-    private bool IsLost(AddressMachine m, AddressPeer peer, (uint Node, ulong Epoch) server) => server.Node == node.Node
-        ? !ForwardPlan.IsInCircle(m, peer, Now) && peer.Status.Epoch <= server.Epoch && !IsSpared(peer)
-        : peer.Node != server.Node && !peer.Status.Drains && !peer.IsLegacy
-            && (peer.Status.Epoch < server.Epoch || !peer.IsInContact(Now))
+    private bool IsLost(AddressMachine m, AddressPeer peer, (uint Node, ulong Epoch) server)
+    {
+        if (server.Node == node.Node)
+        {
+            return !ForwardPlan.IsInCircle(m, peer, Now) && peer.Status.Epoch <= server.Epoch && !IsSpared(peer);
+        }
 
-            // A client responds to one such ACK in half a second, and the active node's must be that one.
-            && !(peer.IsSuspect(Now) && Now - peer.Contact.ContactAt < ResetDelayMs);
+        if (peer.Node == server.Node || peer.Status.Drains || peer.IsLegacy)
+        {
+            return false;
+        }
+
+        if (peer.Status.Epoch >= server.Epoch && peer.IsInContact(Now))
+        {
+            return false;
+        }
+
+        // A client responds to only one such ACK in half a second, and that one must be the active node's.
+        bool mayBePaused = peer.IsSuspect(Now) && Now - peer.Contact.ContactAt < ResetDelayMs;
+        return !mayBePaused;
+    }
 
     private void InBatches(IAddressKernel kernel, IEnumerator<FlowKey[]> batches, Action<IEnumerable<FlowKey>> send,
         Func<bool> may, Action? ended = null, int pauseMs = PauseMs)

@@ -21,7 +21,13 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
     private long? _lastListAt;
 
     /// <summary>Makes the next <see cref="SendStatus"/> repeat what new members must know.</summary>
-    public void Restart() => _announced = _announced is var (kind, _) ? (kind, -1) : null;
+    public void Restart()
+    {
+        if (_announced is { } announced)
+        {
+            _announced = (announced.Kind, -1);
+        }
+    }
 
     public void Receive(AddressPeer peer, HandoverMessage w, long now)
     {
@@ -30,7 +36,8 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
         switch (w.Kind)
         {
             case HandoverMessageKind.Offer or HandoverMessageKind.Drains:
-                Set(w.Kind == HandoverMessageKind.Offer ? idle with { Role = AddressRole.Active, AnswersArp = true }
+                Set(w.Kind == HandoverMessageKind.Offer
+                    ? idle with { Role = AddressRole.Active, AnswersArp = true }
                     : idle with { Drains = true, Released = was.Released });
                 peer.Set(new AddressDetails
                 {
@@ -55,8 +62,15 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
                     peer.ForwardUntil = now + AddressTimes.TicketMs + AddressTimes.LearnMs;
                 }
 
-                Set(w.To != node ? was with { IsStarted = true }
-                    : idle with { IsStarted = true, Role = AddressRole.Requesting, Request = ++_theirRequests });
+                if (w.To == node)
+                {
+                    Set(idle with { IsStarted = true, Role = AddressRole.Requesting, Request = ++_theirRequests });
+                }
+                else
+                {
+                    Set(was with { IsStarted = true });
+                }
+
                 break;
             case HandoverMessageKind.Muted when w.Last:
                 long until = peer.DrainsUntil;
@@ -104,13 +118,22 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
             List(new HandoverMessage(HandoverMessageKind.More));
         }
 
-        (HandoverMessageKind Kind, int Connections)? leaving = machine.IsOffering
-            ? (HandoverMessageKind.Offer, d.Connections)
-            : s.Drains ? (HandoverMessageKind.Drains, d.Connections) : null;
-        if (leaving is var (kind, connections) && leaving != _announced)
+        (HandoverMessageKind Kind, int Connections)? leaving = null;
+        if (machine.IsOffering)
         {
-            report(new HandoverMessage(
-                kind) { Alive = connections, LeftMs = d.LeftMs, Ports = d.Ports, Flows = d.Clients });
+            leaving = (HandoverMessageKind.Offer, d.Connections);
+        }
+        else if (s.Drains)
+        {
+            leaving = (HandoverMessageKind.Drains, d.Connections);
+        }
+
+        if (leaving is { } current && leaving != _announced)
+        {
+            report(new HandoverMessage(current.Kind)
+            {
+                Alive = current.Connections, LeftMs = d.LeftMs, Ports = d.Ports, Flows = d.Clients,
+            });
         }
         else if (leaving is null && (_announced is not null || (s.Role == AddressRole.Active && before.Role != s.Role)))
         {

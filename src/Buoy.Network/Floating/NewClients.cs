@@ -4,9 +4,9 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// The connections that another node has just got, until its <see cref="ClientLedger"/> has them. A client whose
-/// request was acknowledged just before a crash would wait for ever. So a datagram names them.
-/// It passes the ring by, because a message there costs two rotations of the token. Pure.
+/// The connections that another node has just accepted, until its <see cref="ClientLedger"/> reports them. A client
+/// whose request was acknowledged just before a crash would wait for ever. So the node lists them in a datagram, which
+/// is sent outside the ring, because a message there costs two rotations of the token. The class does no I/O.
 /// <code>
 /// "BUOYC" | node 4 | resource 4 | bytes of a flow 1 | flows | HMAC-SHA256 with the heartbeats' key, first 16
 /// </code>

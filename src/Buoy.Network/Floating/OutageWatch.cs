@@ -27,8 +27,7 @@ internal sealed class OutageWatch
     {
         if (_answered || _server is not null)
         {
-            long seen = _answered ? now : hasHeartbeat && _server!.Contact.HadContact ? _server.Contact.ContactAt
-                : _server!.IsInView && !_wasRingSilent ? now : 0;
+            long seen = LastSeenServed(hasHeartbeat, now);
             _servedAt = Math.Max(_servedAt ?? seen, seen);
         }
 
@@ -58,5 +57,21 @@ internal sealed class OutageWatch
     {
         _servedAt = null;
         _answered = false;
+    }
+
+    /// <summary>Returns when the node that served at the last poll was last known to be alive, or 0.</summary>
+    private long LastSeenServed(bool hasHeartbeat, long now)
+    {
+        if (_answered)
+        {
+            return now;
+        }
+
+        if (hasHeartbeat && _server!.Contact.HadContact)
+        {
+            return _server.Contact.ContactAt;
+        }
+
+        return _server!.IsInView && !_wasRingSilent ? now : 0;
     }
 }

@@ -33,9 +33,14 @@ public sealed class TakeoverWatch
         bool isLost = Owner is { Contact.HadContact: true } && silent >= SuspectMs;
         IsInTouch = !isLost && !facts.IsRingSilent && Owner?.IsInTouch(now) != false;
 
-        // Once the ring has lost the owner, nobody is next in line any more. So a suspicion that has begun goes on.
-        Suspects = isLost && silent <= Math.Max(facts.TokenMs, WitnessTakeMs) + SuspectMs && facts.AllowsEarly
-            && (Suspects || isEligible) && WaitMs(facts, now) < facts.TokenMs;
+        if (!isLost || silent > Math.Max(facts.TokenMs, WitnessTakeMs) + SuspectMs || !facts.AllowsEarly)
+        {
+            Suspects = false;
+            return;
+        }
+
+        // Once the ring has lost the owner, nobody is next in line any more. So a suspicion that has begun continues.
+        Suspects = (Suspects || isEligible) && WaitMs(facts, now) < facts.TokenMs;
     }
 
     /// <summary>Records a needless takeover: the owner was only slow, or cut off for a moment.</summary>
@@ -45,9 +50,16 @@ public sealed class TakeoverWatch
 
     internal bool ReachesOwner(long now) => Owner is { Contact.HadContact: true } && SilentMs(now) < SuspectMs;
 
-    internal bool IsDue(in AddressFacts facts, long now) => Suspects && facts.MayRenew
-        && facts.Neighbours == NeighbourVerdict.Respond && SilentMs(now) >= WaitMs(facts, now)
-        && (!facts.HasWitness || (IsShort(facts) && now - Owner!.Contact.ConsentedAt >= WitnessTakeMs));
+    internal bool IsDue(in AddressFacts facts, long now)
+    {
+        bool mayTakeOver = Suspects && facts.MayRenew && facts.Neighbours == NeighbourVerdict.Respond;
+        if (!mayTakeOver || SilentMs(now) < WaitMs(facts, now))
+        {
+            return false;
+        }
+
+        return !facts.HasWitness || (IsShort(facts) && now - Owner!.Contact.ConsentedAt >= WitnessTakeMs);
+    }
 
     /// <summary>
     /// Returns whether neither the owner nor the neighbours respond, which means that this node has lost its network.
@@ -67,11 +79,7 @@ public sealed class TakeoverWatch
         }
 
         int wait = WaitMs(facts, now);
-        obstacle ??= !Owner.Contact.HadContact || (SilentMs(now) > facts.TokenMs && Owner.IsInView)
-                ? "no heartbeats are exchanged with the active node (UDP port 5415)"
-            : facts.Neighbours == NeighbourVerdict.Unknown
-                ? "no other host on the segment responds, so it cannot tell a dead node from its own dead link"
-            : facts.HasWitness && !IsShort(facts) ? "the nodes have not agreed on a short lease yet" : null;
+        obstacle ??= ObstacleToEarlyTakeover(Owner, facts, now);
         if (obstacle is not null)
         {
             return new(facts.TokenMs, obstacle);
@@ -83,6 +91,26 @@ public sealed class TakeoverWatch
 
     /// <summary>The wait that the configuration alone implies.</summary>
     public static int WaitMs(bool hasWitness, int minMs) => Math.Max(minMs, hasWitness ? WitnessTakeMs : TakeMs);
+
+    private string? ObstacleToEarlyTakeover(AddressPeer owner, in AddressFacts facts, long now)
+    {
+        if (!owner.Contact.HadContact || (SilentMs(now) > facts.TokenMs && owner.IsInView))
+        {
+            return "no heartbeats are exchanged with the active node (UDP port 5415)";
+        }
+
+        if (facts.Neighbours == NeighbourVerdict.Unknown)
+        {
+            return "no other host on the segment responds, so it cannot tell a dead node from its own dead link";
+        }
+
+        if (facts.HasWitness && !IsShort(facts))
+        {
+            return "the nodes have not agreed on a short lease yet";
+        }
+
+        return null;
+    }
 
     private bool IsShort(in AddressFacts facts) => facts.HasShortLease && Owner!.Contact.Promises;
 

@@ -40,7 +40,9 @@ public sealed class WorkSlices(IAddressClock clock)
         }
         finally
         {
-            if (--_depth == 0 && clock.Now - began is > 0 and var ms)
+            _depth--;
+            long ms = _depth == 0 ? clock.Now - began : 0;
+            if (ms > 0)
             {
                 if (_spentMs == 0)
                 {

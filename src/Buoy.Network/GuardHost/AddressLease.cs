@@ -42,14 +42,16 @@ internal sealed class LifetimeLease(NetworkStack stack, AddressInfo address) : I
         }
 
         stack.Set(For(ms));
-        return _there = true;
+        _there = true;
+        return true;
     }
 
     public bool Renew(int ms, long until)
     {
         if (!_there || !stack.View.Find(address.Address).Exists(a => a.Interface == address.Interface))
         {
-            return _there = false;
+            _there = false;
+            return false;
         }
 
         stack.Replace(For((int)Math.Clamp(until - EventLoop.Now, 1, ms)));

@@ -42,7 +42,8 @@ public sealed class DetachedDrainRules : IDisposable, ILeaseOwner, IForwardingOw
             rules = rules with { Local = local };
         }
 
-        (_lease, _forwarding) = (new(_ruleset, resource, rules, this), new(_ruleset, resource, address, this));
+        _lease = new(_ruleset, resource, rules, this);
+        _forwarding = new(_ruleset, resource, address, this);
         _lease.Open(drains: true, 0);
         _lease.Set(LeaseState.Forwards, true);
     }

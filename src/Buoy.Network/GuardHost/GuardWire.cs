@@ -160,8 +160,14 @@ internal abstract class GuardWire
 
         public override AddressPacket? Decode(ReadOnlySpan<byte> p)
         {
-            if (p.Length < HeaderBytes + FixedBytes || p[0] >> 4 != 6 || p[6] != 58 || p[7] != 255
-                || p[40] is not (Solicitation or Advertisement) || !p.Slice(48, 16).SequenceEqual(_address))
+            if (p.Length < HeaderBytes + FixedBytes)
+            {
+                return null;
+            }
+
+            bool isIcmpV6FromLink = p[0] >> 4 == 6 && p[6] == 58 && p[7] == 255;
+            if (!isIcmpV6FromLink || p[40] is not (Solicitation or Advertisement)
+                || !p.Slice(48, 16).SequenceEqual(_address))
             {
                 return null;
             }

@@ -80,7 +80,11 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
         // A stale set stays in use until a new one is ready, which lacks the connections whose close went unnoticed.
         bool isStale = _drain is null && plan is not null && _plan is not null
             && (plan.IsActive, plan.Filling) != (_plan.IsActive, _plan.Filling);
-        _here ??= plan is { HasNoConnections: true } ? NewSet() : null;
+        if (_here is null && plan is { HasNoConnections: true })
+        {
+            _here = NewSet();
+        }
+
         _plan = plan;
         Write(isStale);
     }
@@ -156,7 +160,8 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
 
         if (!_hasFailed && (refills || (_here ?? _next) is null))
         {
-            string set = _next = NewSet();
+            string set = NewSet();
+            _next = set;
             ruleset.Change(() => owner.ReadFlows(flows => Fill(set, flows)));
         }
 
@@ -164,7 +169,11 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
         var forward = new ForwardRules(address.IsIPv4(), _here,
             plan with { Probed = [], Filling = 0, HasNoConnections = false }, MacAddress.From(owner.Link.Mac),
             owner.Exit, entrances.Contains(LocalRules.LoopbackIndex));
-        ruleset.Drains.AddRange(Rules is null ? [this] : []);
+        if (Rules is null)
+        {
+            ruleset.Drains.Add(this);
+        }
+
         _isWritten &= forward == Rules?.Forward;
         Rules = new(address, entrances, owner.OwnPorts, [.. ((string?[])[_here, _next]).OfType<string>()],
             [.. owner.Peers.Concat(plan.Probed).Append(plan.Next ?? default).Except([default])], forward)

@@ -29,7 +29,8 @@ internal sealed class KernelLease : IAddressLease
         _commands = ruleset.Commands;
         _resource = resource;
         _owner = owner;
-        (_key, Rules) = (rules.Address.GetAddressBytes(), rules);
+        _key = rules.Address.GetAddressBytes();
+        Rules = rules;
         ruleset.Leases.Add(this);
     }
 
@@ -76,7 +77,11 @@ internal sealed class KernelLease : IAddressLease
     /// </summary>
     public void Leave()
     {
-        _ = IsOpen || _ruleset.Leases.Remove(this);
+        if (!IsOpen)
+        {
+            _ruleset.Leases.Remove(this);
+        }
+
         _ruleset.Change();
     }
 
@@ -142,12 +147,22 @@ internal sealed class KernelLease : IAddressLease
         // Shortly before the deadline, none of the lease's fixed durations fits any more.
         for (int i = 0; i < tries && IsInstalled && (until - Now >= 2 * GlanceMs || before > until); i++)
         {
-            // The look at the clock comes after the ticket, so a daemon that freezes here adds nothing to the lease.
+            // The clock is read after the ticket is placed, so a daemon that freezes here adds nothing to the lease.
             byte[]? ticket = until == long.MaxValue ? null : _commands.PlaceTicket(_key, GlanceMs);
             int step = LeaseCommands.StepOf(Math.Min(ms, until - Now - (GlanceMs / 2)));
             Check(until == long.MaxValue || ticket is not null);
-            _commands.Send(LeaseCommand.NeedsLease | (until == long.MaxValue ? default : LeaseCommand.NeedsTicket)
-                | (isAlone ? LeaseCommand.Alone : default), step, _key, Now < until ? ticket : null);
+            var command = LeaseCommand.NeedsLease;
+            if (until != long.MaxValue)
+            {
+                command |= LeaseCommand.NeedsTicket;
+            }
+
+            if (isAlone)
+            {
+                command |= LeaseCommand.Alone;
+            }
+
+            _commands.Send(command, step, _key, Now < until ? ticket : null);
             long? left = _commands.Left(_key);
             if (left is null && Verify())
             {

@@ -49,16 +49,19 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
         // A repeated frame that comes late must not prolong the ticket, so each has its own.
         List<byte[]> sent = [];
         byte[]? placed = null;
-        if (!Await(key, () =>
+        return Await(key, SendTicket, IsPlaced) ? placed : null;
+
+        void SendTicket()
         {
             sent.Add(NewTicket(key));
             Send(LeaseCommand.Place, StepOf(ms), sent[^1], sent[^1]);
-        }, () => (placed = sent.Find(ticket => Left(ticket) is not null)) is not null))
-        {
-            return null;
         }
 
-        return placed;
+        bool IsPlaced()
+        {
+            placed = sent.Find(ticket => Left(ticket) is not null);
+            return placed is not null;
+        }
     }
 
     /// <summary>Turns a ticket into a lease. Returns true if the address has a lease afterwards.</summary>
@@ -81,8 +84,11 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
             to.Length == 4 ? PacketSocket.ProtocolIPv4 : PacketSocket.ProtocolIPv6);
 
         // A set belongs to one table, and only ARP reaches the table arp. Operation 0 means nothing to the kernel.
-        _ = to.Length == 4 ? _socket.Send([0, 1, 8, 0, 6, 4, 0, 0, .. mac, .. from, .. mac, .. to], mac,
-            LocalRules.LoopbackIndex, PacketSocket.ProtocolArp) : 0;
+        if (to.Length == 4)
+        {
+            _ = _socket.Send([0, 1, 8, 0, 6, 4, 0, 0, .. mac, .. from, .. mac, .. to], mac,
+                LocalRules.LoopbackIndex, PacketSocket.ProtocolArp);
+        }
     }
 
     public void Dispose()
@@ -102,7 +108,8 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
     {
         // A second long wait would cost heartbeats at each retry, and the standby would try to take over.
         int patienceMs = IsDeaf ? RepeatMs : TimeoutMs;
-        for (int waited = 0; !(IsDeaf = waited == patienceMs); waited++)
+        IsDeaf = false;
+        for (int waited = 0; waited < patienceMs; waited++)
         {
             if (waited % RepeatMs == 0)
             {
@@ -116,12 +123,13 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
 
             if (waited % RepeatMs == 0 && !AreWhole(key.Length == 4))
             {
-                break;
+                return false;
             }
 
             Thread.Sleep(1);
         }
 
+        IsDeaf = true;
         return false;
     }
 }

@@ -38,11 +38,13 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         _options = options;
         _shared = options.Shared;
         Link = options.Link;
-        (_wire, _idle) = (GuardWire.For(Address, Link), new(loop, options.Sockets));
+        _wire = GuardWire.For(Address, Link);
+        _idle = new(loop, options.Sockets);
         if (options.Rules is { } rules)
         {
             Lease = new(rules, options.Resource, new(Address, options.Node.Node) { PortMaps = PortMaps }, this);
-            (_forwarding, _local) = (new(rules, options.Resource, Address, this), new(options, rules, Lease));
+            _forwarding = new(rules, options.Resource, Address, this);
+            _local = new(options, rules, Lease);
         }
 
         _lease = Lease ?? (IAddressLease)new LifetimeLease(options.Stack, Info);
@@ -97,9 +99,15 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     int IForwardingOwner.Exit => _options.Tunnel?.Index ?? Link.Index;
 
-    IEnumerable<int> IForwardingOwner.Entrances => (_local!.HasRules ? [LocalRules.LoopbackIndex] : (int[])[]).Concat(
-        (_options.Kind == AnnounceKind.Route ? _options.Stack.Uplinks(Address.AddressFamily) : [])
-        .Take(64).Select(static l => l.Index));
+    IEnumerable<int> IForwardingOwner.Entrances
+    {
+        get
+        {
+            int[] loopback = _local!.HasRules ? [LocalRules.LoopbackIndex] : [];
+            var uplinks = _options.Kind == AnnounceKind.Route ? _options.Stack.Uplinks(Address.AddressFamily) : [];
+            return loopback.Concat(uplinks.Take(64).Select(static l => l.Index));
+        }
+    }
 
     bool IForwardingOwner.SeesOwnSyns => _options.Kind == AnnounceKind.Arp;
 
@@ -131,7 +139,8 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     public void SetLink(LinkInfo link)
     {
         var before = Mac;
-        (Link, _wire) = (link, GuardWire.For(Address, link));
+        _wire = GuardWire.For(Address, link);
+        Link = link;
         _host?.Repair();
         OnOwnAddress();
         if (Mac != before)
@@ -162,8 +171,11 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     public void Open(long openMs, long leaseMs)
     {
         const int notSupported = 95;
-        _listener ??= _options.Kind == AnnounceKind.Arp
-            ? _shared.Segment(Link.Index, _wire.Protocol).Listen(Address, _wire, Receive) : null;
+        if (_listener is null && _options.Kind == AnnounceKind.Arp)
+        {
+            _listener = _shared.Segment(Link.Index, _wire.Protocol).Listen(Address, _wire, Receive);
+        }
+
         var trials = _options.Rules?.Trials;
         if (HasTunnel && !Info.IsIPv4 && trials!.IsMissing(RuleFeatures.Mss))
         {
@@ -226,7 +238,8 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
             var (packet, sender) = _listener.Packets.Dequeue();
             if (_wire.Decode(packet) is { } s && (s.Mac != _listener.Socket.Proxy || _options.Node.IsMember(s.Mac)))
             {
-                _host?.OnGuardEvent(new AddressPacketReceived(s.Mac == default ? s with { Mac = sender }
+                _host?.OnGuardEvent(new AddressPacketReceived(s.Mac == default
+                    ? s with { Mac = sender }
                     : s with { IsRelayed = sender != s.Mac && !_options.Node.IsMember(sender) }));
             }
         }
@@ -251,12 +264,15 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     public void Announce(ulong epoch, Func<bool> may)
     {
         _announcer?.Dispose();
-        _announcer = _options.Kind == AnnounceKind.Route && !IsInOwnSubnet() ? null
+        bool isOnlyRouted = _options.Kind == AnnounceKind.Route && !IsInOwnSubnet();
+        _announcer = isOnlyRouted
+            ? null
             : _options.Agent.Announce(_options.Resource, Link, may, _wire.Encode(AddressPacketKind.Claim, epoch));
 
         // With epoch 0 the address may be another node's, and a cloud's network learns nothing from ARP.
-        Reminders = _announcer is { Sent: > 0 } && epoch > 0 && _options.Kind is AnnounceKind.Arp or AnnounceKind.Route
-            ? new PeriodicAnnouncer(_wire, epoch, may, EventLoop.Now) : null;
+        bool repeats = _announcer is { Sent: > 0 } && epoch > 0
+            && _options.Kind is AnnounceKind.Arp or AnnounceKind.Route;
+        Reminders = repeats ? new PeriodicAnnouncer(_wire, epoch, may, EventLoop.Now) : null;
     }
 
     public void PlaceTicket(int ms) => _lease.PlaceTicket(ms);

@@ -86,8 +86,11 @@ public sealed class NeighbourProbe(
     {
         _link = link;
         _ = SocketOf(PacketSocket.ProtocolArp);
-        if (_first is null || _routes != stack.View.Routes() ? EventLoop.Now >= _refreshAt
-            : WatchesGateways is not null && EventLoop.Now >= _watchAt)
+        bool isOutdated = _first is null || _routes != stack.View.Routes();
+        bool isRefreshDue = isOutdated
+            ? EventLoop.Now >= _refreshAt
+            : WatchesGateways is not null && EventLoop.Now >= _watchAt;
+        if (isRefreshDue)
         {
             Refresh(link);
         }
@@ -103,9 +106,11 @@ public sealed class NeighbourProbe(
             bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
             if (v4 || _ownV6 is not null)
             {
-                int error = SocketOf(Announcer.ProtocolFor(address)).Send(
-                    v4 ? (ArpPacket.Probe(link.Mac, address) with { SenderAddress = SenderFor(address) }).ToBytes()
-                        : NeighbourSolicitation.ToBytes(link.Mac, _ownV6!, address),
+                var socket = SocketOf(Announcer.ProtocolFor(address));
+                byte[] request = v4
+                    ? (ArpPacket.Probe(link.Mac, address) with { SenderAddress = SenderFor(address) }).ToBytes()
+                    : NeighbourSolicitation.ToBytes(link.Mac, _ownV6!, address);
+                int error = socket.Send(request,
                     mac?.ToBytes() ?? (v4 ? ArpPacket.BroadcastMac : NeighbourSolicitation.Everybody(address)));
                 _wasDropped |= error == PacketSocket.DroppedByQueue;
             }
@@ -138,7 +143,8 @@ public sealed class NeighbourProbe(
     private void Refresh(LinkInfo link)
     {
         long began = EventLoop.Now;
-        (_refreshAt, _routes) = (began + RefreshMs, stack.View.Routes());
+        _routes = stack.View.Routes();
+        _refreshAt = began + RefreshMs;
         _own = stack.View.Addresses(link.Index);
         var own = _own.Select(static a => a.Address).ToList();
         HasAddress = own.Exists(a => a.AddressFamily == WatchesGateways && !a.IsIPv6LinkLocal && !IsFloating(a));
@@ -149,7 +155,11 @@ public sealed class NeighbourProbe(
             _ = SocketOf(PacketSocket.ProtocolIPv6);
         }
 
-        _table = _first is null || began >= _table.LookAt ? (stack.Neighbours(link.Index), began + TableMs) : _table;
+        if (_first is null || began >= _table.LookAt)
+        {
+            _table = (stack.Neighbours(link.Index), began + TableMs);
+        }
+
         var table = _table.All.OrderByDescending(static n => n.IsFresh)
             .Select(static n => (n.Address, Mac: (MacAddress?)n.Station)).ToList();
         var routers = stack.Gateways(link.Index).OrderBy(g => g.AddressFamily != WatchesGateways).Select(WithMac)
@@ -172,7 +182,8 @@ public sealed class NeighbourProbe(
     {
         if (!_sockets.TryGetValue(protocol, out var socket))
         {
-            _sockets[protocol] = socket = PacketSocket.Open(_link!.Index, protocol, receive: true);
+            socket = PacketSocket.Open(_link!.Index, protocol, receive: true);
+            _sockets[protocol] = socket;
             loop.Add(socket.Fd, PollEvents.Readable, _ => Receive(socket, protocol));
             if (protocol == PacketSocket.ProtocolIPv6)
             {
@@ -200,26 +211,46 @@ public sealed class NeighbourProbe(
             if (!_seen.Contains((sender, mac)))
             {
                 _seen.Enqueue((sender, mac));
-                _ = _seen.Count > MaxSeen && _seen.TryDequeue(out _);
+                if (_seen.Count > MaxSeen)
+                {
+                    _seen.Dequeue();
+                }
             }
 
             if (isResponse)
             {
                 bool isEnough = Gateways.Count == 0 || Gateways.Contains(sender);
-                _first ??= isEnough && _known.Exists(k => k.Mac == mac) ? mac : null;
+                if (_first is null && isEnough && _known.Exists(k => k.Mac == mac))
+                {
+                    _first = mac;
+                }
+
                 _responder ??= sender;
                 responded(sender, mac);
             }
         }
     }
 
-    private (IPAddress? Sender, bool IsResponse) ReadArp(int length) =>
-        ArpPacket.Read(_buffer.AsSpan(0, length)) is { } p && !p.SenderAddress.Equals(IPAddress.Any)
-            ? (p.SenderAddress, p.IsReply && p.TargetMac.AsSpan().SequenceEqual(_link!.Mac)) : default;
+    private (IPAddress? Sender, bool IsResponse) ReadArp(int length)
+    {
+        if (ArpPacket.Read(_buffer.AsSpan(0, length)) is not { } p || p.SenderAddress.Equals(IPAddress.Any))
+        {
+            return default;
+        }
 
-    private (IPAddress? Sender, bool IsResponse) ReadDiscovery(int length) =>
-        length >= 64 && _buffer[40] is Solicitation or Advertisement && _buffer.AsSpan(8, 16).ContainsAnyExcept((byte)0)
-            ? (new IPAddress(_buffer.AsSpan(_buffer[40] == Advertisement ? 48 : 8, 16)),
-                _buffer[40] == Advertisement && (_buffer[44] & Solicited) != 0)
-            : default;
+        return (p.SenderAddress, p.IsReply && p.TargetMac.AsSpan().SequenceEqual(_link!.Mac));
+    }
+
+    private (IPAddress? Sender, bool IsResponse) ReadDiscovery(int length)
+    {
+        bool isDiscovery = length >= 64 && _buffer[40] is Solicitation or Advertisement;
+        if (!isDiscovery || !_buffer.AsSpan(8, 16).ContainsAnyExcept((byte)0))
+        {
+            return default;
+        }
+
+        bool isAdvertisement = _buffer[40] == Advertisement;
+        var sender = new IPAddress(_buffer.AsSpan(isAdvertisement ? 48 : 8, 16));
+        return (sender, isAdvertisement && (_buffer[44] & Solicited) != 0);
+    }
 }

@@ -60,14 +60,30 @@ internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> 
     /// </param>
     public void Request(long now, IPAddress neighbour, MacAddress mac, bool isWhole, int addresses, Sender send)
     {
-        // After a crash a node is missing too, and the router may have missed the first requests.
-        int later = _requests - FirstRequests, min = Math.Max(RequestMs, addresses * RequestMsPerAddress);
-        int pause = later < 0 ? 0 : isWhole ? min : later < Pauses.Length ? Math.Max(min, Pauses[later]) : EveryMs;
+        int pause = PauseBeforeRequest(isWhole, addresses);
         if (now >= _requestAt + pause && may())
         {
             _requestAt = now;
             _requests = Math.Min(_requests + 1, FirstRequests + Pauses.Length);
             send(wire.Protocol, wire.Request(neighbour, epoch), mac.ToBytes());
         }
+    }
+
+    private int PauseBeforeRequest(bool isWhole, int addresses)
+    {
+        int later = _requests - FirstRequests;
+        if (later < 0)
+        {
+            return 0;
+        }
+
+        int min = Math.Max(RequestMs, addresses * RequestMsPerAddress);
+        if (isWhole)
+        {
+            return min;
+        }
+
+        // After a crash a node is missing too, and the router may have missed the first requests.
+        return later < Pauses.Length ? Math.Max(min, Pauses[later]) : EveryMs;
     }
 }

@@ -20,9 +20,15 @@ internal sealed class RuleFeatureDetector
     public RuleFeatureDetector(NftSession session, RuleFeatures without)
     {
         _session = session;
-        Array.ForEach(Enum.GetValues<RuleFeatures>(), f => _ = without.HasFlag(f) && _known.TryAdd(f, false));
+        foreach (var feature in Enum.GetValues<RuleFeatures>())
+        {
+            if (without.HasFlag(feature))
+            {
+                _known.TryAdd(feature, false);
+            }
+        }
 
-        // Each trial takes some 20 ms, and most kernels pass the first.
+        // Each dry run takes some 20 ms, and most kernels pass the first.
         bool hasAll = Check(RuleFeatures.Rewrites, true, true, false) == 0;
         Rewrites = !without.HasFlag(RuleFeatures.Rewrites)
             && (hasAll || Check(RuleFeatures.Rewrites, false, true) == 0);
@@ -39,7 +45,8 @@ internal sealed class RuleFeatureDetector
     /// <summary>Returns why the addresses of a family can have no lease, or null if they can.</summary>
     public string? Problem(bool v4)
     {
-        if (_families[v4].Errno is not 0 and var errno)
+        int errno = _families[v4].Errno;
+        if (errno != 0)
         {
             return new LinuxException($"nf_tables for IPv{(v4 ? 4 : 6)}", errno).Message;
         }
@@ -92,12 +99,22 @@ internal sealed class RuleFeatureDetector
 
     private int Check(RuleFeatures features, bool hasLocal, params bool[] families)
     {
-        AddressRules[] all = [.. families.Select(static v4 => v4 ? IPAddress.Loopback : IPAddress.IPv6Loopback)
-            .Select(a => !hasLocal ? new AddressRules(a) : new AddressRules(a)
-            {
-                Local = new(a, LocalRules.LoopbackIndex, LocalRules.Loopback, 1500) { DropsSpoofed = a.IsIPv4() },
-            })];
+        AddressRules[] all = [.. families.Select(v4 => SampleRules(v4, hasLocal))];
         return _session.Run(AddressRules.Tables(all, features).Where(static t => t.HasRules)
             .Aggregate(new NftBatch(), static (batch, t) => t.Write(batch, [], [])), commits: false);
+    }
+
+    private static AddressRules SampleRules(bool v4, bool hasLocal)
+    {
+        var address = v4 ? IPAddress.Loopback : IPAddress.IPv6Loopback;
+        if (!hasLocal)
+        {
+            return new AddressRules(address);
+        }
+
+        return new AddressRules(address)
+        {
+            Local = new(address, LocalRules.LoopbackIndex, LocalRules.Loopback, 1500) { DropsSpoofed = v4 },
+        };
     }
 }

@@ -68,15 +68,12 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
         bool wasRemoved = stamps.Any(s => s.Value is null && _written.Contains(s.Key));
         foreach (var table in tables)
         {
-            // A keeper's or a killed daemon's floating IP stays guarded, though this daemon may not know it.
             byte[]? stamp = stamps[table.Name];
-            bool isShared = table.Name.Family is NftFamily.Netdev or NftFamily.Inet;
             if (table.HasRules)
             {
                 Update(batch, table, adopts && stamp is not null ? table.Stamp : stamp);
             }
-            else if (present.Contains(table.Name) && (stamp is null || (isShared && !adopts && job.Addresses.Length > 0)
-                || (isShared ? AddressRules.Names : [table.Name]).All(n => session.IsEmpty(n, LeaseRules.Guarded))))
+            else if (present.Contains(table.Name) && (stamp is null || IsUnneeded(table.Name, job)))
             {
                 batch.Remove(table.Name);
             }
@@ -86,23 +83,50 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
         job.Marks.Select(static mark => new TableName(NftFamily.Netdev, mark))
             .Where(t => (!adopts || wasRemoved) && !present.Contains(t)).ToList()
             .ForEach(t => batch.Add(NftMessage.NewTable, t));
-        present.FindAll(t => t.Name.StartsWith(OldPrefix, StringComparison.Ordinal) && !job.Marks.Contains(t.Name)
-            && t.Name[OldPrefix.Length..].Split('/') is var parts
-            && (parts is [_, "syn4" or "syn6" or "hold"] or ["accept_local", _] || job.Retired.Contains(parts[0])))
-            .ForEach(t => batch.Remove(t));
+        present.FindAll(t => IsObsolete(t, job)).ForEach(t => batch.Remove(t));
         Run(batch, "rules of the floating IPs");
         _written.ExceptWith(AddressRules.Names);
         _written.UnionWith(tables.Where(static t => t.HasRules).Select(static t => t.Name));
         return new(isWritten, wasRemoved);
     }
 
+    /// <summary>
+    /// Returns whether a table for which the job has no rules can be removed. The floating IP of a drain keeper or of a
+    /// killed daemon stays guarded, although this daemon may not know it.
+    /// </summary>
+    private bool IsUnneeded(TableName table, RuleJob job)
+    {
+        bool isShared = table.Family is NftFamily.Netdev or NftFamily.Inet;
+        if (isShared && !adopts && job.Addresses.Length > 0)
+        {
+            return true;
+        }
+
+        TableName[] users = isShared ? AddressRules.Names : [table];
+        return users.All(n => session.IsEmpty(n, LeaseRules.Guarded));
+    }
+
+    private static bool IsObsolete(TableName table, RuleJob job)
+    {
+        if (!table.Name.StartsWith(OldPrefix, StringComparison.Ordinal) || job.Marks.Contains(table.Name))
+        {
+            return false;
+        }
+
+        string[] parts = table.Name[OldPrefix.Length..].Split('/');
+        return parts is [_, "syn4" or "syn6" or "hold"] or ["accept_local", _] || job.Retired.Contains(parts[0]);
+    }
+
     private RuleResult WriteDrains(RuleJob job)
     {
         byte[]? stamp = session.Stamp(DrainTable);
         bool wasRemoved = stamp is null && _written.Contains(DrainTable);
-        var drains = stamp is null && (wasRemoved || job.Flows.Length > 0)
-            ? Array.ConvertAll(job.Drains, static d => d with { Forward = d.Forward with { Here = null } })
-            : job.Drains;
+        var drains = job.Drains;
+        if (stamp is null && (wasRemoved || job.Flows.Length > 0))
+        {
+            drains = Array.ConvertAll(job.Drains, static d => d with { Forward = d.Forward with { Here = null } });
+        }
+
         Fill(stamp is null ? job with { Flows = [] } : job);
         var batch = new NftBatch();
         var present = session.Tables();
@@ -121,7 +145,14 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
         var others = present.FindAll(t => t != DrainTable && Ruleset.IsDrainTable(t));
         others.ForEach(table => Replace(batch, table, job.Replaced));
         Run(batch, "forwarding");
-        _ = drains.Length > 0 ? _written.Add(DrainTable) : _written.Remove(DrainTable);
+        if (drains.Length > 0)
+        {
+            _written.Add(DrainTable);
+        }
+        else
+        {
+            _written.Remove(DrainTable);
+        }
 
         // Remove other processes' empty tables in a second step, because each drain keeper takes out only its own
         // floating IP.
@@ -135,9 +166,17 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
         return new(!batch.IsEmpty, drains != job.Drains);
     }
 
-    private void Update(NftBatch batch, NftTable table, byte[]? stamp) => _ = stamp is null ? table.Write(batch, [], [])
-        : stamp.SequenceEqual(table.Stamp) ? batch
-        : table.Write(batch, session.Chains(table.Name), session.Sets(table.Name));
+    private void Update(NftBatch batch, NftTable table, byte[]? stamp)
+    {
+        if (stamp is null)
+        {
+            table.Write(batch, [], []);
+        }
+        else if (!stamp.SequenceEqual(table.Stamp))
+        {
+            table.Write(batch, session.Chains(table.Name), session.Sets(table.Name));
+        }
+    }
 
     private void Replace(NftBatch batch, TableName table, Dictionary<string, IPAddress> replaced)
     {
@@ -180,7 +219,8 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
 
     private void Run(NftBatch batch, string what)
     {
-        if (session.Run(batch) is not 0 and var errno)
+        int errno = session.Run(batch);
+        if (errno != 0)
         {
             throw new LinuxException($"nf_tables: {what}", errno);
         }

@@ -49,9 +49,11 @@ public sealed class Ruleset : IDisposable
 
     internal Ruleset(EventLoop loop, bool adopts, RuleFeatures without)
     {
-        (_loop, Reader) = (loop, new());
+        _loop = loop;
+        Reader = new();
         _old = [.. Reader.Tables().Select(static t => t.Name)];
-        (_writing, Commands) = (new(), new(Reader, _stack));
+        _writing = new();
+        Commands = new(Reader, _stack);
         Trials = new(_writing, without);
         _writer = new(_writing, Trials, _writersStack, adopts);
         AcceptLocal = new(_stack, _old);
@@ -105,15 +107,26 @@ public sealed class Ruleset : IDisposable
     public string? Problem(IPAddress address) => Trials.Problem(address.IsIPv4());
 
     /// <summary>Returns whether a previous daemon has left rules that keep the address muted.</summary>
-    public bool HasLeft(string resource, IPAddress address) =>
-        !Leases.Exists(l => l.IsOpen && l.Rules.Address.Equals(address)) && ((Commands.IsGuarded(address)
-                && Reader.Sets(AddressRules.LeaseTables(address.IsIPv4())[0]).Contains(NftTable.Bypass))
-            || (_old.Contains(RuleWriter.OldPrefix + resource) && !_retired.Contains(resource)));
+    public bool HasLeft(string resource, IPAddress address)
+    {
+        if (Leases.Exists(l => l.IsOpen && l.Rules.Address.Equals(address)))
+        {
+            return false;
+        }
+
+        bool isGuarded = Commands.IsGuarded(address)
+            && Reader.Sets(AddressRules.LeaseTables(address.IsIPv4())[0]).Contains(NftTable.Bypass);
+        return isGuarded || (_old.Contains(RuleWriter.OldPrefix + resource) && !_retired.Contains(resource));
+    }
 
     /// <summary>Ends what a previous daemon's rules do to an address.</summary>
     public void RemoveLeft(string resource, IPAddress address)
     {
-        _ = HasLeft(resource, address) && Commands.SetState(address, default);
+        if (HasLeft(resource, address))
+        {
+            _ = Commands.SetState(address, default);
+        }
+
         Retire(resource);
         Replace(resource, address);
     }
@@ -158,13 +171,22 @@ public sealed class Ruleset : IDisposable
     /// <inheritdoc cref="RuleJob"/>
     internal void Replace(string resource, IPAddress address) => ChangeIf(_replaced.TryAdd(resource, address));
 
-    internal void AddFlows(string set, IPAddress address, IReadOnlyList<FlowKey> flows) =>
-        _flows.AddRange(flows.Count > 0 ? [(set, address, flows)] : []);
+    internal void AddFlows(string set, IPAddress address, IReadOnlyList<FlowKey> flows)
+    {
+        if (flows.Count > 0)
+        {
+            _flows.Add((set, address, flows));
+        }
+    }
 
     /// <param name="then">Runs when the kernel has the change, or has refused it.</param>
     internal void Change(Action? then = null)
     {
-        _waiting.AddRange(then is null ? [] : [then]);
+        if (then is not null)
+        {
+            _waiting.Add(then);
+        }
+
         if (IsSettled)
         {
             _loop.Schedule(0, Begin);
@@ -183,7 +205,8 @@ public sealed class Ruleset : IDisposable
         Leases.ForEach(static l => l.IsInstalled = false);
         if (isDeaf)
         {
-            (_restarts, _retryAt) = (true, EventLoop.Now + RetryMs);
+            _restarts = true;
+            _retryAt = EventLoop.Now + RetryMs;
             Leases.ForEach(static l => l.Fail());
         }
 
@@ -201,11 +224,28 @@ public sealed class Ruleset : IDisposable
     private void Poll()
     {
         long now = EventLoop.Now;
-        _pollTimer = _loop.Schedule(Drains.Count > 0 && Trials.IsMissing(RuleFeatures.Owner) ? DrainPollMs
-            : Leases.Exists(static l => l.IsOpen) ? AddressTimes.UntilTick(now)
-            : AddressTimes.RenewMs - (now % AddressTimes.RenewMs), Poll);
+        _pollTimer = _loop.Schedule(UntilNextPoll(now), Poll);
         uint seen = _generation;
-        Try(() => ChangeIf((_generation = Reader.Generation) != seen || now >= _retryAt));
+        Try(() =>
+        {
+            _generation = Reader.Generation;
+            ChangeIf(_generation != seen || now >= _retryAt);
+        });
+    }
+
+    private long UntilNextPoll(long now)
+    {
+        if (Drains.Count > 0 && Trials.IsMissing(RuleFeatures.Owner))
+        {
+            return DrainPollMs;
+        }
+
+        if (Leases.Exists(static l => l.IsOpen))
+        {
+            return AddressTimes.UntilTick(now);
+        }
+
+        return AddressTimes.RenewMs - (now % AddressTimes.RenewMs);
     }
 
     private void Try(Action step)
@@ -272,7 +312,10 @@ public sealed class Ruleset : IDisposable
         Drains.ToList().ForEach(d => Try(() => d.OnWritten(drains)));
         waiting.ForEach(Try);
         _isBusy = false;
-        _ = _isDirty ? _loop.Schedule(0, Begin) : null;
+        if (_isDirty)
+        {
+            _loop.Schedule(0, Begin);
+        }
     }
 
     private void Work()

@@ -138,7 +138,11 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
 
     private void Remove(IPAddress address, Listener listener)
     {
-        _ = _listeners[address].Remove(listener) && _listeners[address].Count == 0 && _listeners.Remove(address);
+        if (_listeners[address].Remove(listener) && _listeners[address].Count == 0)
+        {
+            _listeners.Remove(address);
+        }
+
         if (_listeners.Count == 0)
         {
             loop.Remove(_socket!.Fd);

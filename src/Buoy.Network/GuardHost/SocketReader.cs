@@ -41,7 +41,11 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
 
     public void Add(IPAddress address) => _counts[address] = 0;
 
-    public void Remove(IPAddress address) => _ = _counts.Remove(address) | _last.Remove(address);
+    public void Remove(IPAddress address)
+    {
+        _counts.Remove(address);
+        _last.Remove(address);
+    }
 
     /// <param name="work">Runs on any thread, with a table that was read after this call.</param>
     /// <param name="run">
@@ -189,7 +193,8 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
             if (!_isDisposed)
             {
                 Note(found, ms);
-                (_isReading, _urgentAt) = (false, EventLoop.Now + (_counts.Count / FewAddresses));
+                _isReading = false;
+                _urgentAt = EventLoop.Now + (_counts.Count / FewAddresses);
                 _restedAt = EventLoop.Now + Math.Clamp(PauseFactor * ms, MinPauseMs, MaxPauseMs);
                 batch.Zip(results).ToList().ForEach(static r => r.First.Run(r.Second));
                 Plan();

@@ -45,7 +45,8 @@ internal sealed class SynListener(EventLoop loop)
         if (!_receivers.TryGetValue(address, out var receiver))
         {
             Include(address.GetAddressBytes());
-            _receivers[address] = receiver = new Receiver();
+            receiver = new Receiver();
+            _receivers[address] = receiver;
         }
 
         receiver.Received = heard;

@@ -37,7 +37,15 @@ internal sealed class AcceptLocal(NetworkStack stack, HashSet<string> tables)
             _on.Add(link);
         }
 
-        _ = isOff || _on.Contains(link) ? _free.Add(link) : _free.Remove(link);
+        if (isOff || _on.Contains(link))
+        {
+            _free.Add(link);
+        }
+        else
+        {
+            _free.Remove(link);
+        }
+
         return _free.Contains(link);
     }
 

@@ -17,7 +17,15 @@ public static class AddressOrder
         var before = all[..Math.Max(0, all.FindIndex(a => a.Address.Equals(own.Address)))];
         var subnet = before.FindAll(a => a.PrefixLength == own.PrefixLength
             && new IPNetwork(a.Address, a.PrefixLength).Contains(own.Address));
-        var moved = before.TrueForAll(IsFloating) ? before : subnet.TrueForAll(IsFloating) ? subnet : [];
+        List<AddressInfo> moved = [];
+        if (before.TrueForAll(IsFloating))
+        {
+            moved = before;
+        }
+        else if (subnet.TrueForAll(IsFloating))
+        {
+            moved = subnet;
+        }
 
         // Move those in the own address's subnet first. Until it is that subnet's primary, it stays behind all other
         // subnets.
@@ -28,7 +36,10 @@ public static class AddressOrder
             stack.KeepLocal(address.Address, address.Interface);
             stack.Delete(address with { Flags = default });
             stack.Add(address with { Flags = address.Flags & AddressFlags.NoPrefixRoute });
-            _ = isKept || stack.EndLocal(address.Address);
+            if (!isKept)
+            {
+                stack.EndLocal(address.Address);
+            }
         }
 
         return moved;

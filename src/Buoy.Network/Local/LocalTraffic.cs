@@ -43,23 +43,37 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
         // in Close.
         _hadRules |= HasRules && lease.IsOpen;
         bool isNeighbour = options.Kind == AnnounceKind.Arp;
-        var router = !(isNeighbour && _address.IsIPv4) && _stack.DefaultRoute(own.AddressFamily) is { } r
-            && r.Interface == link.Index ? r.Gateway : null;
-        lease.Rules = lease.Rules with
+        System.Net.IPAddress? router = null;
+        bool usesArp = isNeighbour && _address.IsIPv4;
+        if (!usesArp && _stack.DefaultRoute(own.AddressFamily) is { } route && route.Interface == link.Index)
         {
-            Own = own,
-            CanExpire = CanExpire,
-            IsInOtherSubnet = isNeighbour && _address.PrefixLength < 32 && !_address.Covers(own),
-            Local = !IsPossible ? null : new(own, link.Index, link.Name, link.Mtu)
+            router = route.Gateway;
+        }
+
+        LocalRules? local = null;
+        if (IsPossible)
+        {
+            local = new(own, link.Index, link.Name, link.Mtu)
             {
                 Router = isNeighbour ? null : router,
                 MutedRouter = router,
                 DropsSpoofed = _address.IsIPv4 && ruleset.AcceptLocal.Claim(link.Index, link.Name, lease.IsOpen),
                 Masquerades = options.IsInContainer && isNeighbour,
-            },
+            };
+        }
+
+        lease.Rules = lease.Rules with
+        {
+            Own = own,
+            CanExpire = CanExpire,
+            IsInOtherSubnet = isNeighbour && _address.PrefixLength < 32 && !_address.Covers(own),
+            Local = local,
         };
-        _ = HasRules && _address.IsIPv4
-            && ruleset.AcceptLocal.Claim(LocalRules.LoopbackIndex, LocalRules.Loopback, lease.IsOpen);
+        if (HasRules && _address.IsIPv4)
+        {
+            _ = ruleset.AcceptLocal.Claim(LocalRules.LoopbackIndex, LocalRules.Loopback, lease.IsOpen);
+        }
+
         if (_hadRules && !HasRules && !ruleset.Leases.Exists(static l => l.Rules is { IsV4: true, Local: not null }))
         {
             // No rule is left that drops packets with a forged local source.
@@ -90,7 +104,8 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
             _stack.EndSource(_address.Address);
         }
 
-        if ((_source = source) is not null)
+        _source = source;
+        if (_source is not null)
         {
             _stack.KeepSource(_address, _source);
         }

@@ -45,7 +45,11 @@ internal sealed class NftBatch
     public byte[] ToBytes(bool commits)
     {
         _writer.AddFlags(_lastCommand, Ack);
-        _ = commits ? _writer.Begin(BatchEnd, 0, 0, [0, 0, 0, (byte)Subsystem]) : 0;
+        if (commits)
+        {
+            _ = _writer.Begin(BatchEnd, 0, 0, [0, 0, 0, (byte)Subsystem]);
+        }
+
         return _writer.Finish();
     }
 }

@@ -26,9 +26,13 @@ internal sealed class NftRule(string chain)
     public NftRule Is(NftField field, long value) => Is(field, field.Encode(value));
 
     /// <summary>A name that ends in * is a prefix.</summary>
-    public NftRule Is(NftField field, string name, bool equal = true) => Load(field).Compare(equal ? Equal : Unequal,
-        name is [.. var start, '*'] ? Encoding.UTF8.GetBytes(start)
-        : Encoding.UTF8.GetBytes(name.PadRight(field.Length, '\0'))[..field.Length]);
+    public NftRule Is(NftField field, string name, bool equal = true)
+    {
+        byte[] value = name is [.. var start, '*']
+            ? Encoding.UTF8.GetBytes(start)
+            : Encoding.UTF8.GetBytes(name.PadRight(field.Length, '\0'))[..field.Length];
+        return Load(field).Compare(equal ? Equal : Unequal, value);
+    }
 
     public NftRule IsNot(NftField field, long value) => Load(field).Compare(Unequal, field.Encode(value));
 

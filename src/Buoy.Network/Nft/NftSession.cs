@@ -78,10 +78,15 @@ internal sealed class NftSession : IDisposable
     {
         const int noEntry = 2;
         var request = new NetlinkWriter((ushort)type, flags, 0, [(byte)table.Family, 0, 0, 0]);
-        _ = table == default ? null : request.Text(1, table.Name);
+        if (table != default)
+        {
+            request.Text(1, table.Name);
+        }
+
         attributes?.Invoke(request);
         List<byte[]> bodies = [];
-        if (Exchange(request.Finish(), bodies, isSingle: flags != Dump) is not (0 or noEntry) and var errno)
+        int errno = Exchange(request.Finish(), bodies, isSingle: flags != Dump);
+        if (errno is not (0 or noEntry))
         {
             throw new LinuxException($"nf_tables: {type}", errno);
         }
@@ -103,11 +108,20 @@ internal sealed class NftSession : IDisposable
                     continue;
                 }
 
-                bodies.AddRange(frame.Type is Error or Done ? [] : [frame.Body.ToArray()]);
-                if (frame.Type is Error or Done || isSingle)
+                bool isLast = frame.Type is Error or Done;
+                if (!isLast)
+                {
+                    bodies.Add(frame.Body.ToArray());
+                }
+
+                if (isLast || isSingle)
                 {
                     // A transaction that fails gets an error for each later command too.
-                    _ = frame.Errno > 0 && !isSingle && _socket.Discard();
+                    if (frame.Errno > 0 && !isSingle)
+                    {
+                        _ = _socket.Discard();
+                    }
+
                     return frame.Errno ?? 0;
                 }
             }

@@ -140,8 +140,15 @@ internal sealed class NftTable(TableName name)
     private NftBatch Write(NftBatch b, string[] chains, string[] sets, byte[] stamp)
     {
         const int ownerAndPersist = 2 | 4;
-        _ = chains.Length > 0 ? b.Add(NftMessage.DeleteRule, name)
-            : b.Remove(name).Add(NftMessage.NewTable, name, w => w.U32(2, IsOwned ? ownerAndPersist : 0));
+        if (chains.Length > 0)
+        {
+            b.Add(NftMessage.DeleteRule, name);
+        }
+        else
+        {
+            b.Remove(name).Add(NftMessage.NewTable, name, w => w.U32(2, IsOwned ? ownerAndPersist : 0));
+        }
+
         string[] used = [.. _rules.Select(static r => r.Chain).Distinct()];
         string[] kept = [.. sets.Where(s => _sets.TryGetValue(s, out var set) && set.Keys is null)];
         Each(NftMessage.DeleteChain, chains.Except(used), static (w, chain) => w.Text(3, chain));

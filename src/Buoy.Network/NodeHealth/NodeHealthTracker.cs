@@ -5,11 +5,12 @@ using Buoy.Network.Floating;
 namespace Buoy.Network.NodeHealth;
 
 /// <summary>
-/// What this node lacks for serving, and which other nodes have proved that they have it. No I/O.
+/// Tracks the checks that fail on this node, and which other nodes have proved that they pass them. It does no I/O.
 /// <code>
 /// a check fails here --Lacking--> it passes on another node --Having--> a later check fails here: one round
 /// </code>
-/// Nodes see a common fault begin and end at different times. Rounds tell that from a fault of this node.
+/// Nodes see a common fault begin and end at different times. Several rounds distinguish that from a fault of this
+/// node.
 /// </summary>
 /// <param name="send">Sends to all members, in the ring's order.</param>
 public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> send)
@@ -82,12 +83,28 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
 
     /// <summary>Returns whether a check fails on this node without which the floating IP can serve no client.</summary>
     /// <param name="unlike">If not null, checks that this other node fails too do not count.</param>
-    public bool ServesNobody(string address, string? balancer, uint? unlike) => _impairments.Any(l =>
-        l.Value.Certainty == Certainty.Certain && !(unlike is { } other && HasFailed(other, l.Key, 0))
-        && l.Key.Resource.Split(':')[0] is var resource && (resource == address || resource == balancer)
-        && (l.Key.Kind is HealthRequirement.Servers or HealthRequirement.Route
-            || (l.Key.Kind == HealthRequirement.Gateway
-                && Clients.GetValueOrDefault(address) is not { AreServed: true })));
+    public bool ServesNobody(string address, string? balancer, uint? unlike) => _impairments.Any(impairment =>
+    {
+        var requirement = impairment.Key;
+        if (impairment.Value.Certainty != Certainty.Certain
+            || (unlike is { } other && HasFailed(other, requirement, 0)))
+        {
+            return false;
+        }
+
+        string resource = requirement.Resource.Split(':')[0];
+        if (resource != address && resource != balancer)
+        {
+            return false;
+        }
+
+        return requirement.Kind switch
+        {
+            HealthRequirement.Servers or HealthRequirement.Route => true,
+            HealthRequirement.Gateway => Clients.GetValueOrDefault(address) is not { AreServed: true },
+            _ => false,
+        };
+    });
 
     /// <param name="digest">
     /// The digest of the files that the balancer runs with. Empty if it is not known yet, and null if the balancer has
@@ -97,7 +114,12 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     {
         if (_loaded.GetValueOrDefault(balancer) != digest)
         {
-            _ = _loaded.Remove(balancer) | (digest is not null && _loaded.TryAdd(balancer, digest));
+            _loaded.Remove(balancer);
+            if (digest is not null)
+            {
+                _loaded.Add(balancer, digest);
+            }
+
             _tellsLoaded = true;
             CompareAgain();
         }
@@ -119,8 +141,11 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     public bool PassesChecks(string balancer, List<string> addresses, List<uint> active)
     {
         // A check of the network may not exist on the other nodes, so it counts only once one has passed it.
-        var failing = _impairments.Where(l => l.Key.Resource == balancer ? l.Key.Kind == HealthRequirement.Servers
-            : addresses.Contains(l.Key.Resource) && l.Value.Proofs.Count > 0).Select(static l => l.Key);
+        var failing = _impairments
+            .Where(l => l.Key.Resource == balancer
+                ? l.Key.Kind == HealthRequirement.Servers
+                : addresses.Contains(l.Key.Resource) && l.Value.Proofs.Count > 0)
+            .Select(static l => l.Key);
         return failing.Concat(Unchecked.GetValueOrDefault(balancer, []))
             .All(requirement => active.Exists(node => HasFailed(node, requirement, 0)));
     }
@@ -170,8 +195,9 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         group impairment by (impairment.Key.Resource, impairment.Key.Kind) into same
         where !same.Any(IsTotal)
         select (same.Key.Resource, same.Key.Kind, same.SelectMany(l =>
-            l.Key.Kind == HealthRequirement.Clients ? [uint.Parse(l.Key.Item, CultureInfo.InvariantCulture)]
-            : l.Value.Healthier.Where(n => IsWorthMove(l.Key, l.Value) && HasSameFiles(n))).Distinct());
+            l.Key.Kind == HealthRequirement.Clients
+                ? [uint.Parse(l.Key.Item, CultureInfo.InvariantCulture)]
+                : l.Value.Healthier.Where(n => IsWorthMove(l.Key, l.Value) && HasSameFiles(n))).Distinct());
 
     /// <summary>A check has passed just now.</summary>
     public void Pass(HealthRequirement requirement)
@@ -205,7 +231,8 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     {
         if (!_impairments.TryGetValue(requirement, out var impairment))
         {
-            _impairments[requirement] = impairment = new ImpairmentState(_provedAt.Count);
+            impairment = new ImpairmentState(_provedAt.Count);
+            _impairments[requirement] = impairment;
             _ = _passed.Remove(requirement);
             Flush(asks: true);
         }
@@ -214,8 +241,10 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
             Flush(asks: false);
         }
 
-        (impairment.Reason, impairment.Certainty, impairment.SeenAt, impairment.ServesSome) = (reason, certainty, Now,
-            servesSome);
+        impairment.Reason = reason;
+        impairment.Certainty = certainty;
+        impairment.SeenAt = Now;
+        impairment.ServesSome = servesSome;
         var exceptions = _loadedThere.Keys.Where(node => !HasSameFiles(node) && IsComparable(requirement, node))
             .ToList();
         if (requirement.Kind == HealthRequirement.Servers
@@ -484,6 +513,12 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
 
         public HashSet<uint> Healthier { get; } = [];
 
-        public void Forget(uint node) => _ = Proofs.Remove(node) && Healthier.Remove(node);
+        public void Forget(uint node)
+        {
+            if (Proofs.Remove(node))
+            {
+                Healthier.Remove(node);
+            }
+        }
     }
 }

@@ -68,16 +68,29 @@ public sealed class PartitionStepDown(AddressNode node)
             return;
         }
 
-        (_since, MayBeOutvoted, IsUrgent) = (now, false, member.InView);
+        _since = now;
+        MayBeOutvoted = false;
+        IsUrgent = member.InView;
         _isCalledFor = () => isOutvoted || ((member.InView || !node.Members.GetValueOrDefault(from).InView)
             && node.Hosts.Any(h => node.Health.ServesNobody(h.Resource, node.PlanOf(h.Resource).Balancer, null)));
         node.Clock.After(0, () => node.SetDenied(node.Denied ?? Reason));
 
-        // Before the ring has decided, only a lack counts that the other node is not known to share.
-        bool LetsGo(AddressHost h) => node.PlanOf(h.Resource) is { MovesToHealthiest: true } plan
-            && h.Peers.FirstOrDefault(p => p.Status.Mac == from) is var peer
-            && (!member.InView || (peer is not null && peer.IsSuspect(now)
-                && now - peer.Contact.ContactAt >= AddressTimes.TakeMs))
-            && node.Health.ServesNobody(h.Resource, plan.Balancer, member.InView ? peer?.Node : null);
+        bool LetsGo(AddressHost h)
+        {
+            if (node.PlanOf(h.Resource) is not { MovesToHealthiest: true } plan)
+            {
+                return false;
+            }
+
+            if (!member.InView)
+            {
+                return node.Health.ServesNobody(h.Resource, plan.Balancer, null);
+            }
+
+            // Before the ring has decided, a failed check counts only if the other node is not known to fail it too.
+            var peer = h.Peers.FirstOrDefault(p => p.Status.Mac == from);
+            return peer is not null && peer.IsSuspect(now) && now - peer.Contact.ContactAt >= AddressTimes.TakeMs
+                && node.Health.ServesNobody(h.Resource, plan.Balancer, peer.Node);
+        }
     }
 }

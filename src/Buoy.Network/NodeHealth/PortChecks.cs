@@ -4,7 +4,7 @@ namespace Buoy.Network.NodeHealth;
 
 /// <summary>
 /// The nodes check each other's ports, because a node cannot see its own firewall. This decides which check is due,
-/// and what the reports mean. Nothing is reported while all ports are open. Pure.
+/// and what the reports mean. Nothing is reported while all ports are open. The class does no I/O.
 /// <code>
 /// a report: for each result, the checked node 4 | port 2 | is open 1
 /// </code>
@@ -41,10 +41,19 @@ internal sealed class PortChecks(uint own)
             return 0;
         }
 
-        bool isUrgent = last.Misses > 0 ? last.Misses < UrgentMisses
+        bool isUrgent = last.Misses > 0
+            ? last.Misses < UrgentMisses
             : _disputes.TryGetValue(port, out var dispute) && last.At - dispute.Since < RecentMs;
-        int every = isUrgent ? UrgentMs
-            : last.Misses > 0 && _own.TryGetValue(port, out var here) && !here.IsOpen ? SeldomMs : CalmMs;
+        int every = CalmMs;
+        if (isUrgent)
+        {
+            every = UrgentMs;
+        }
+        else if (last.Misses > 0 && _own.TryGetValue(port, out var here) && !here.IsOpen)
+        {
+            every = SeldomMs;
+        }
+
         return ((last.At / every) + 1) * every;
     }
 
@@ -52,9 +61,12 @@ internal sealed class PortChecks(uint own)
     public void OnResult(uint node, ushort port, bool? isOpen, long began)
     {
         int misses = _checks.GetValueOrDefault((node, port)).Misses;
-        _checks[(node, port)] = (isOpen == false ? misses + 1 : 0, isOpen is null ? began + SeldomMs : began);
-        if (isOpen == false ? misses + 1 >= ClosedMisses
-            : isOpen == true && (misses >= ClosedMisses || IsDisputed(port, began)))
+        int newMisses = isOpen == false ? misses + 1 : 0;
+        long checkedAt = isOpen is null ? began + SeldomMs : began;
+        _checks[(node, port)] = (newMisses, checkedAt);
+        bool reportsClosed = newMisses >= ClosedMisses;
+        bool reportsOpen = isOpen == true && (misses >= ClosedMisses || IsDisputed(port, began));
+        if (reportsClosed || reportsOpen)
         {
             Span<byte> result = stackalloc byte[ResultBytes];
             BinaryPrimitives.WriteUInt32BigEndian(result, node);
@@ -91,7 +103,10 @@ internal sealed class PortChecks(uint own)
             if (BinaryPrimitives.ReadUInt32BigEndian(report) == own && !isRefuted)
             {
                 _own[port] = (from, isOpen, now);
-                open.AddRange(isOpen ? [port] : []);
+                if (isOpen)
+                {
+                    open.Add(port);
+                }
             }
         }
 

@@ -22,7 +22,11 @@ public sealed class PortWatch : IDisposable
 
     public PortWatch(EventLoop loop, NetworkStack stack, AddressNode node, FloatingLink segment)
     {
-        (_loop, _stack, _node, _segment, _checks) = (loop, stack, node, segment, new(node.Node));
+        _loop = loop;
+        _stack = stack;
+        _node = node;
+        _segment = segment;
+        _checks = new(node.Node);
         node.PortsReported += Receive;
         _timer = loop.Schedule(PortChecks.CalmMs, Poll);
     }
@@ -76,8 +80,14 @@ public sealed class PortWatch : IDisposable
             }
         }
 
-        Plan(_timeouts.Count > 0 ? PortChecks.UrgentMs : next - now,
-            _timeouts.Count > 0 ? () => _timeouts.Values.ToList().ForEach(static end => end()) : Poll);
+        if (_timeouts.Count > 0)
+        {
+            Plan(PortChecks.UrgentMs, () => _timeouts.Values.ToList().ForEach(static end => end()));
+        }
+        else
+        {
+            Plan(next - now, Poll);
+        }
     }
 
     /// <summary>
@@ -87,10 +97,12 @@ public sealed class PortWatch : IDisposable
     private ILookup<ushort, uint> Listeners(List<AddressHost> hosts) => hosts
         .Select(h => _node.BalancerOf(h.Resource)!).Distinct().SelectMany(b => _node.Balancers?.Sockets(b) ?? [])
         .Select(TcpSequenceState.Listener)
-        .Where(l => l.At?.Address is { } a && (a.Equals(IPAddress.IPv6Any) || a.Equals(Any)
-            || hosts.Exists(h => h.Kernel!.Address.Equals(a))))
+        .Where(l => l.At?.Address is { } a && AcceptsClientsOf(hosts, a))
         .ToLookup(l => _segment.Of(_node).SelectMany(static a => a.Kernel.PortMaps)
             .FirstOrDefault(m => m.ListenerPort == l.At!.Port)?.Port ?? (ushort)l.At!.Port, static l => l.Waiting);
+
+    private bool AcceptsClientsOf(List<AddressHost> hosts, IPAddress bound) =>
+        bound.Equals(IPAddress.IPv6Any) || bound.Equals(Any) || hosts.Exists(h => h.Kernel!.Address.Equals(bound));
 
     private IPAddress Any
     {
@@ -139,9 +151,10 @@ public sealed class PortWatch : IDisposable
                 || (ControlSocket.ConnectError(fd) == Refused && TcpSequenceState.SegmentsIn(fd) > 0);
             Close(fd);
 
-            // A node whose own port is dead finds every other port closed.
+            // A node whose own link is dead finds every other node's ports closed.
             bool isCutOff = Hosts.Exists(h => _node.Health.IsFailing(new(h.Resource, HealthRequirement.Segment)));
-            _checks.OnResult(node, (ushort)to.Port, isOpen ? true : !isCutOff && MayLeave(to) ? false : null, began);
+            bool isConclusive = isOpen || (!isCutOff && MayLeave(to));
+            _checks.OnResult(node, (ushort)to.Port, isConclusive ? isOpen : null, began);
             if (_timeouts.Count == 0)
             {
                 Plan(0, Poll);
@@ -201,11 +214,15 @@ public sealed class PortWatch : IDisposable
         foreach (var (port, at) in closed)
         {
             // A balancer at its maxconn drops SYNs too, and a move would only double the servers' load.
-            Action<HealthRequirement> note = listeners[port].Any(static waiting => waiting > 0) ? _node.Health.Pass
-                : requirement =>
-                    _node.Health.Fail(requirement, $"other nodes cannot connect to port {port}: see the firewall",
-                    Certainty.Relative, EventLoop.Now - at, hasOpen);
-            hosts.ForEach(h => note(RequirementOf(h, port)));
+            if (listeners[port].Any(static waiting => waiting > 0))
+            {
+                hosts.ForEach(h => _node.Health.Pass(RequirementOf(h, port)));
+                continue;
+            }
+
+            string reason = $"other nodes cannot connect to port {port}: see the firewall";
+            hosts.ForEach(h =>
+                _node.Health.Fail(RequirementOf(h, port), reason, Certainty.Relative, EventLoop.Now - at, hasOpen));
         }
     }
 

@@ -55,7 +55,10 @@ public sealed class SegmentWatch : IDisposable
     internal SegmentWatch(
         ILoopClock loop, AddressNode node, int link, AddressFamily family, Func<SegmentWatch, ISegmentProbe> probe)
     {
-        (_loop, _node, _place, _probe) = (loop, node, (link, family), probe(this));
+        _loop = loop;
+        _node = node;
+        _place = (link, family);
+        _probe = probe(this);
         node.Health.Asked += OnAsked;
         _timer = loop.Schedule(0, Poll);
     }
@@ -102,7 +105,15 @@ public sealed class SegmentWatch : IDisposable
             where kernel is not null && (kernel.Link.Index, kernel.Address.AddressFamily) == _place
             select (host, kernel)];
         var awaited = _probe.Gateways.Count > 0 ? _gateway : _segment;
-        Plan(awaited.Misses < UrgentMisses || IsWanted() ? UrgentMs : awaited.HasResponded ? CalmMs : SeldomMs);
+        if (awaited.Misses < UrgentMisses || IsWanted())
+        {
+            Plan(UrgentMs);
+        }
+        else
+        {
+            Plan(awaited.HasResponded ? CalmMs : SeldomMs);
+        }
+
         try
         {
             // An interface that is down is not judged, because starting the resource brings it up.
@@ -173,10 +184,14 @@ public sealed class SegmentWatch : IDisposable
 
             if (_gateway.Misses >= SuspectMisses)
             {
+                var certainty = Certainty.Suspected;
+                if (_gateway.Misses >= GatewayMisses)
+                {
+                    certainty = _gateway.HasResponded ? Certainty.Certain : Certainty.Relative;
+                }
+
                 _node.Health.Fail(new(host.Resource, HealthRequirement.Gateway),
-                    $"gateway {string.Join(" or ", _probe.Gateways)} on {link.Name} does not respond",
-                    _gateway.Misses < GatewayMisses ? Certainty.Suspected
-                    : _gateway.HasResponded ? Certainty.Certain : Certainty.Relative, age);
+                    $"gateway {string.Join(" or ", _probe.Gateways)} on {link.Name} does not respond", certainty, age);
             }
 
             if (_segment.Misses >= SuspectMisses)

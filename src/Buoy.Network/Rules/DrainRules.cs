@@ -7,8 +7,8 @@ using static Buoy.Network.Nft.NftField;
 namespace Buoy.Network.Rules;
 
 /// <summary>
-/// What the table of all drains knows of one floating IP. Each node fills its own set of connections, so no list of
-/// them travels. Pure.
+/// The values of one floating IP that go into the table of all drains. Each node fills its own set of connections, so
+/// no list of them is sent to other nodes.
 /// <code>
 /// chain in-N    { hook ingress at interface N; to @floating4 or @floating6: goto learn }
 /// chain learn   { a SYN, or a SYN-ACK to a source port of this node: add it to @here; then the ForwardRules }
@@ -51,12 +51,8 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
 
     public static byte[] Key(byte[] address, FlowKey flow)
     {
-        if (flow.ToBytes(address.Length == 4) is var k)
-        {
-            return [.. address, .. k[..^2], 0, 0, .. k[^2..], 0, 0];
-        }
-
-        return [];
+        byte[] k = flow.ToBytes(address.Length == 4);
+        return [.. address, .. k[..^2], 0, 0, .. k[^2..], 0, 0];
     }
 
     public static NftTable Table(TableName name, DrainRules[] all, List<LinkInfo> links, RuleFeatures features)
@@ -158,7 +154,8 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
 
         // Older kernels miss the transport header at this hook.
         bool isOld = Environment.OSVersion.Version < new Version(6, 11);
-        t.Rule(Connect).IsIp(v4).In(group, Source(v4)).Is(isOld ? Ip(v4 ? 9 : 6, 1) : Protocol, Tcp)
+        int protocolOffset = v4 ? 9 : 6;
+        t.Rule(Connect).IsIp(v4).In(group, Source(v4)).Is(isOld ? Ip(protocolOffset, 1) : Protocol, Tcp)
             .Bits(At(TcpFlags), Syn | Ack, Syn)
             .Update(here, OpenMs, Source(v4), Destination(v4), At(ToPort), At(FromPort));
 

@@ -7,8 +7,8 @@ using static Buoy.Network.Nft.NftField;
 namespace Buoy.Network.Rules;
 
 /// <summary>
-/// Decides where a packet for a floating IP goes while a node drains: what began on this node stays, and the rest goes
-/// to the next node. Floating IPs with equal values share one chain. Pure.
+/// Decides where a packet for a floating IP goes while a node drains: connections that began on this node stay, and the
+/// rest is forwarded to the next node. Floating IPs with equal values share one chain.
 /// <code>
 /// TCP, ICMP errors about it, and other nodes' QUIC:
 ///   another node's probe: back to its sender       an own probe that is back: into @returned, drop
@@ -76,10 +76,18 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, M
 
         // A packet that no node knows ends at the active node. In a pair it has seen both nodes when it comes from the
         // other one. With more it circles until its TTL is nearly used up, but above those that other nodes may set.
-        foreach (var node in Plan.IsActive ? nodes : [])
+        if (Plan.IsActive)
         {
-            var rule = Rule().Is(FromMac, node.ToBytes());
-            (Plan.Hops > 2 || node != next ? rule.IsWithin(Ttl, MaxHops + 1, MaxHops + Plan.Hops) : rule).Accept();
+            foreach (var node in nodes)
+            {
+                var rule = Rule().Is(FromMac, node.ToBytes());
+                if (Plan.Hops > 2 || node != next)
+                {
+                    rule = rule.IsWithin(Ttl, MaxHops + 1, MaxHops + Plan.Hops);
+                }
+
+                rule.Accept();
+            }
         }
 
         Rule().Forward(Exit, IsV4, NextHops.AddressOf(IsV4, next));

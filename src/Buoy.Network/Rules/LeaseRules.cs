@@ -6,8 +6,8 @@ using static Buoy.Network.Nft.NftField;
 namespace Buoy.Network.Rules;
 
 /// <summary>
-/// The rules that keep a guarded floating IP silent unless it has the lease. The daemon changes their sets by frames on
-/// lo. That takes no lock and no transaction, and a frame's conditions and effects are one step in the kernel. Pure.
+/// The rules that keep a guarded floating IP muted unless it has the lease. The daemon changes their sets by frames on
+/// lo. That takes no lock and no transaction, and a frame's conditions and effects are one step in the kernel.
 /// <code>
 /// a frame:      mark = the command and its argument     destination = the floating IP     source = a ticket
 /// chain in      to @guarded, unless in @lease, @alone or @draining: drop
@@ -95,11 +95,15 @@ internal static class LeaseRules
         t.Rule(Out).NotIn(Guarded, t.From).Accept();
         t.Rule(Out).Is(operation, reply).In(Lease, t.To).Drop();
         t.Rule(Out).Is(operation, reply).In(Alone, t.From).Accept();
-        foreach (var group in rewrites ? byOwn : [])
+        if (rewrites)
         {
-            // Also with a lease: a node that receives nothing would attract its neighbours' traffic again.
-            t.Rule(Out).Is(operation, request).In(t.SetOf(group), t.From).NotIn(Lease, t.To)
-                .Set(t.From, group.Key.GetAddressBytes()).Accept();
+            foreach (var group in byOwn)
+            {
+                // Requests get the node's own address as their sender even with a lease. Otherwise a node that receives
+                // nothing would attract its neighbours' traffic again.
+                t.Rule(Out).Is(operation, request).In(t.SetOf(group), t.From).NotIn(Lease, t.To)
+                    .Set(t.From, group.Key.GetAddressBytes()).Accept();
+            }
         }
 
         t.Rule(Out).In(Lease, t.From).Accept();

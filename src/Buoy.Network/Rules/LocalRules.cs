@@ -6,9 +6,9 @@ namespace Buoy.Network.Rules;
 
 /// <summary>
 /// Linux delivers a node's own packets for a floating IP through lo whenever the address is local, with or without the
-/// lease. These rules send them to the node that has the lease. They extend the <see cref="LeaseRules"/>. Pure.
+/// lease. These rules send them to the node that has the lease. They extend the <see cref="LeaseRules"/>.
 /// <code>
-/// chain local  { hook output; no lease: mark as Silent; draining: mark as Draining; SYNs get the link's MSS }
+/// chain local  { hook output; no lease: mark as Muted; draining: mark as Draining; SYNs get the link's MSS }
 /// chain late   { hook input, after NAT; a masqueraded container's packet: through lo, like the node's own }
 /// table netdev { hook ingress at lo; still marked: out through the interface }
 /// </code>
@@ -96,10 +96,13 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
 
     private void SendOwnPackets(NftTable t, string set, NftTable loopback, string atLoopback, RuleFeatures features)
     {
-        // The connection may go on through another node, and lo's segments do not fit on the wire.
-        foreach (var end in features.HasFlag(RuleFeatures.Rewrites) ? [t.To, t.From] : (NftField[])[])
+        // The connection may continue through another node, and lo's segments do not fit on the wire.
+        if (features.HasFlag(RuleFeatures.Rewrites))
         {
-            t.Rule(Local).In(set, end).LowerMss(Math.Min(Mtu, ushort.MaxValue) - (t.IsV4 ? 40 : 60));
+            foreach (var end in (NftField[])[t.To, t.From])
+            {
+                t.Rule(Local).In(set, end).LowerMss(Math.Min(Mtu, ushort.MaxValue) - (t.IsV4 ? 40 : 60));
+            }
         }
 
         // Packets from a floating IP are left out, because no response to them would find its way back from another

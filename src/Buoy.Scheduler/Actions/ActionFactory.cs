@@ -19,8 +19,12 @@ internal sealed class ActionFactory(Cluster cluster)
     public PlannedAction Plan(Resource resource, string task, Node? node, bool optional, long intervalMs = 0)
     {
         PlannedAction? newest = Find(resource, task, null, intervalMs, exact: false);
-        PlannedAction? action = newest is null || node is null ? newest
-            : Find(resource, task, node, intervalMs) ?? Find(resource, task, null, intervalMs);
+        PlannedAction? action = newest;
+        if (newest is not null && node is not null)
+        {
+            action = Find(resource, task, node, intervalMs) ?? Find(resource, task, null, intervalMs);
+        }
+
         if (action is null)
         {
             action = Create(resource, task, newest?.Key ?? Key(resource, task, intervalMs), intervalMs, node);

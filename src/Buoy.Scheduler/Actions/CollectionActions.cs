@@ -63,7 +63,9 @@ internal sealed class CollectionActions(
     {
         bool starting = false, stopping = false, active = false, promoting = false, demoting = false,
         restarting = false;
-        foreach (Resource leaf in clone.Bundle is { } bundle ? bundle.Replicas.Select(r => r.Container) : clone.Leafs())
+        IEnumerable<Resource> leafs =
+            clone.Bundle is { } bundle ? bundle.Replicas.Select(r => r.Container) : clone.Leafs();
+        foreach (Resource leaf in leafs)
         {
             bool leafStops = leaf.Actions.Any(a => a is { Task: "stop", Optional: false });
             bool leafStarts = leaf.Actions.Any(a => a is { Task: "start", Optional: false, Runnable: true });

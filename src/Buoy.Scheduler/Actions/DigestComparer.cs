@@ -40,8 +40,9 @@ internal static class DigestComparer
             return interval > 0 ? DigestVerdict.Reschedule : DigestVerdict.Same;
         }
 
-        if (entry.Digest == now.All || (cluster.Sanitized && !secretsCount && now.Secure is not null
-            && (entry.SecureDigest == now.Secure || entry.SecureDigest == now.SecureWithoutTimeout)))
+        bool matchesWithoutSecrets = cluster.Sanitized && !secretsCount && now.Secure is not null
+            && (entry.SecureDigest == now.Secure || entry.SecureDigest == now.SecureWithoutTimeout);
+        if (entry.Digest == now.All || matchesWithoutSecrets)
         {
             return DigestVerdict.Same;
         }

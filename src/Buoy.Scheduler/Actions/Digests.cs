@@ -170,9 +170,11 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
                 Reload(leaf, node);
                 break;
             default:
-                string task = entry.Task is "monitor" or "promote" or "demote" or "migrate_from"
-                    && entry.IntervalMs == 0 ? "start" : entry.Task;
-                // Where it starts is not decided yet: the start takes the node that the placement gives.
+                bool restartsByStart = entry.IntervalMs == 0
+                    && entry.Task is "monitor" or "promote" or "demote" or "migrate_from";
+                string task = restartsByStart ? "start" : entry.Task;
+
+                // The node is not decided yet. The start gets the one that the placement chooses.
                 PlannedAction required = actions.Plan(leaf, task, null, optional: false, entry.IntervalMs);
                 required.GiveReason("resource definition change");
                 UnfenceAgain(leaf, node, "Device parameters changed");

@@ -82,10 +82,18 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
             return true;
         }
 
-        return node.Online && (node.Kind == NodeKind.Cluster || cluster.Options.FenceRemoteWithoutQuorum
-            || node.Connection is null
-            || node.Connection.Scores.Entries.Where(e => e.Node.Kind == NodeKind.Cluster && e.Score >= 0)
-                .All(e => e.Node.Online));
+        if (!node.Online)
+        {
+            return false;
+        }
+
+        if (node.Kind == NodeKind.Cluster || cluster.Options.FenceRemoteWithoutQuorum || node.Connection is null)
+        {
+            return true;
+        }
+
+        return node.Connection.Scores.Entries.Where(e => e.Node.Kind == NodeKind.Cluster && e.Score >= 0)
+            .All(e => e.Node.Online);
     }
 
     private bool CanFenceHosts(Node guest, List<Node> inside) =>
@@ -144,12 +152,14 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
                 fence = Plan(node, optional: false, "node is unclean");
                 AddPriorityDelay(node, fence);
                 OrderAfterFencing(node, fence, orders);
-                foreach (PlannedAction clear in
-                    node.Connection is { ReconnectInterval: true } connection
-                        ? connection.Actions.Where(a => a.Task == "clear_failcount").ToArray() : [])
+                if (node.Connection is { ReconnectInterval: true } connection)
                 {
-                    // A lost connection is forgiven once its node was fenced.
-                    orders.Relate(fence, clear, OrderKinds.Sequence);
+                    // The failure of a lost connection is cleared once its node has been fenced.
+                    foreach (PlannedAction clear in connection.Actions.Where(a => a.Task == "clear_failcount")
+                        .ToArray())
+                    {
+                        orders.Relate(fence, clear, OrderKinds.Sequence);
+                    }
                 }
 
                 if (node.IsDc)
@@ -346,9 +356,12 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
             {
                 action.Pseudo = true;
                 action.Runnable = true;
-                // Whatever a promotable one requires, no other instance is promoted before the fencing.
-                if (node.Kind == NodeKind.Guest ? leaf.InBundle is null
-                    : leaf.Requires >= Requirement.Fencing || leaf.IsPromotable)
+
+                // Whatever a promotable resource requires, no other instance is promoted before the fencing.
+                bool waitsForFencing = node.Kind == NodeKind.Guest
+                    ? leaf.InBundle is null
+                    : leaf.Requires >= Requirement.Fencing || leaf.IsPromotable;
+                if (waitsForFencing)
                 {
                     orders.Relate(fence, action, OrderKinds.Sequence);
                 }
@@ -366,7 +379,8 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
         {
             PlannedAction made = actions.PlanNotify(leaf, task, $"{leaf.Id}_{when}_notify_stonith_0", null);
             made.Optional = false;
-            made.Pseudo = made.Runnable = true;
+            made.Runnable = true;
+            made.Pseudo = true;
             made.Priority = Score.Infinity;
             return made;
         }

@@ -38,7 +38,8 @@ internal sealed class LeafActions(Cluster cluster, ActionFactory actions, Orderi
             {
                 stopNeeded = true;
                 migrate = false;
-                leaf.PartialSource = leaf.PartialTarget = null;
+                leaf.PartialTarget = null;
+                leaf.PartialSource = null;
             }
         }
         else if (CleanActive(leaf) > 1)
@@ -115,9 +116,12 @@ internal sealed class LeafActions(Cluster cluster, ActionFactory actions, Orderi
                 required = true;
             }
 
-            ResourceRole next = role == ResourceRole.Stopped && leaf.Role == ResourceRole.Started
-                ? ResourceRole.Started
-                : role == ResourceRole.Stopped ? ResourceRole.Unpromoted : ResourceRole.Promoted;
+            ResourceRole next = ResourceRole.Promoted;
+            if (role == ResourceRole.Stopped)
+            {
+                next = leaf.Role == ResourceRole.Started ? ResourceRole.Started : ResourceRole.Unpromoted;
+            }
+
             if (next == ResourceRole.Promoted)
             {
                 Promote(step, optional: !required);

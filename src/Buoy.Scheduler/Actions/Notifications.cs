@@ -42,8 +42,10 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
         var events = new NotifyEvents(
             action.Task, Event("pre", action.Task, action, 0), Event("confirmed-pre", action.Task, action, 0),
             Event("post", done.Task, done, Score.Infinity), Event("confirmed-post", done.Task, done, Score.Infinity));
-        events.Pre.Confirms = events.ConfirmedPre.Confirms = action.Task;
-        events.Post.Confirms = events.ConfirmedPost.Confirms = done.Task;
+        events.ConfirmedPre.Confirms = action.Task;
+        events.Pre.Confirms = action.Task;
+        events.ConfirmedPost.Confirms = done.Task;
+        events.Post.Confirms = done.Task;
         clone.Notifications.Add(events);
         orders.Relate(events.Pre, events.ConfirmedPre, OrderKinds.Sequence);
         orders.Relate(events.ConfirmedPre, action, OrderKinds.Sequence);
@@ -175,7 +177,8 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
         {
             PlannedAction made = actions.PlanNotify(leaf, task, key, null);
             made.Optional = false;
-            made.Pseudo = made.Runnable = true;
+            made.Runnable = true;
+            made.Pseudo = true;
             made.Priority = events.Post.Priority;
             return made;
         }
@@ -252,8 +255,9 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
 
     private void Operation(Resource leaf, Node node, string task, PlannedAction from, PlannedAction to)
     {
-        if (from.Optional || !from.Runnable || !node.Online || node.Pending
-            || (node is { Kind: NodeKind.Guest, NeedsReset: true } && task is "stop" or "demote"))
+        bool isResetByStop = node is { Kind: NodeKind.Guest, NeedsReset: true } && task is "stop" or "demote";
+        bool isReachable = node.Online && !node.Pending && !isResetByStop;
+        if (from.Optional || !from.Runnable || !isReachable)
         {
             return;
         }

@@ -70,8 +70,9 @@ internal sealed class OrderingTable(Cluster cluster)
             return;
         }
 
-        // Some events have thousands of actions before or after them, but hardly ever both of a pair.
-        foreach (Relation known in first.Outputs.Count < then.Inputs.Count ? first.Outputs : then.Inputs)
+        // Search the shorter list. Some pseudo actions have thousands of relations, but hardly ever both of a pair.
+        var shorter = first.Outputs.Count < then.Inputs.Count ? first.Outputs : then.Inputs;
+        foreach (Relation known in shorter)
         {
             if (known.First == first && known.Then == then && (known.Kinds & kinds) != 0)
             {

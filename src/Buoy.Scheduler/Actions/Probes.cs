@@ -177,7 +177,14 @@ internal sealed class Probes(
         bool isFirst = ActionFactory.Find(leaf, "monitor", null, exact: false) is null;
         PlannedAction probe = actions.Plan(leaf, "monitor", node, optional: false);
         probe.Optional = false;
-        probe.ExpectedRc = !leaf.ActiveOn.Contains(node) ? 7 : leaf.Role == ResourceRole.Promoted ? 8 : null;
+        if (leaf.ActiveOn.Contains(node))
+        {
+            probe.ExpectedRc = leaf.Role == ResourceRole.Promoted ? 8 : null;
+        }
+        else
+        {
+            probe.ExpectedRc = 7;
+        }
 
         unfencing.BeforeProbe(probe);
         Resource first = leaf.IsInClone ? leaf.Top : leaf;

@@ -38,11 +38,17 @@ internal sealed class RecurringActions(Cluster cluster, ActionFactory actions, O
         }
     }
 
-    private static bool IsRecurring(Resource leaf, Operation op) =>
-        op.IntervalMs > 0 && op.Id.Length > 0 && op.Enabled
-        && op.Name is not ("start" or "stop" or "promote" or "demote" or "migrate" or "migrate_to" or "migrate_from"
-            or "reload" or "reload-agent")
-        && leaf.Operations.All.Count(o => o.Name == op.Name && o.IntervalMs == op.IntervalMs) == 1;
+    private static bool IsRecurring(Resource leaf, Operation op)
+    {
+        if (op.IntervalMs <= 0 || op.Id.Length == 0 || !op.Enabled)
+        {
+            return false;
+        }
+
+        bool canRecur = op.Name is not ("start" or "stop" or "promote" or "demote" or "migrate" or "migrate_to"
+            or "migrate_from" or "reload" or "reload-agent");
+        return canRecur && leaf.Operations.All.Count(o => o.Name == op.Name && o.IntervalMs == op.IntervalMs) == 1;
+    }
 
     private void CreateActive(Resource leaf, Operation op)
     {

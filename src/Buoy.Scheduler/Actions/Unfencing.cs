@@ -30,8 +30,12 @@ internal sealed class Unfencing(Cluster cluster, Fencing fencing, OrderingTable 
     /// </summary>
     private PlannedAction? Let(PlannedAction action, bool required)
     {
-        if (!cluster.NeedsUnfencing || !cluster.FencingOn || action.Node is not { Online: true, Unclean: false } node
-            || action.Resource is not { } leaf || (!leaf.IsFenceDevice && leaf.Requires != Requirement.Unfencing))
+        if (!cluster.NeedsUnfencing || !cluster.FencingOn || action.Node is not { Online: true, Unclean: false } node)
+        {
+            return null;
+        }
+
+        if (action.Resource is not { } leaf || (!leaf.IsFenceDevice && leaf.Requires != Requirement.Unfencing))
         {
             return null;
         }

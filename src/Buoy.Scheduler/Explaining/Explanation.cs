@@ -82,9 +82,12 @@ public sealed record Explanation
         json.WriteEndObject();
     }
 
-    private static string Describe(NodeVerdict n) =>
-        $"{n.Node}: {n.Verdict}{(n.Reasons.Count == 0 ? "" : $": {string.Join("; ", n.Reasons)}")}"
-        + (n.Score is null ? "" : $"  [score {n.Score}]");
+    private static string Describe(NodeVerdict n)
+    {
+        string reasons = n.Reasons.Count == 0 ? "" : $": {string.Join("; ", n.Reasons)}";
+        string score = n.Score is null ? "" : $"  [score {n.Score}]";
+        return $"{n.Node}: {n.Verdict}{reasons}{score}";
+    }
 
     private static void Section(StringBuilder text, string title, IEnumerable<string> lines)
     {

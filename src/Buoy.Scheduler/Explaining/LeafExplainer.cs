@@ -51,8 +51,12 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
 
     private string Headline()
     {
-        string role = leaf.IsPromotable && Next is not null
-            ? leaf.NextRole == ResourceRole.Promoted ? " as the promoted one" : " as an unpromoted one" : "";
+        string role = "";
+        if (leaf.IsPromotable && Next is not null)
+        {
+            role = leaf.NextRole == ResourceRole.Promoted ? " as the promoted one" : " as an unpromoted one";
+        }
+
         if (leaf.ActiveOn.Count > 1)
         {
             return $"{Name} runs on several nodes at once ({string.Join(", ", leaf.ActiveOn.Select(n => n.Name))}), "
@@ -221,7 +225,8 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
         foreach (Colocation c in ColocationLists.With(leaf).Where(c => c.IsMandatory))
         {
             bool there = c.Primary.Leafs().Any(l => l.Assigned == node);
-            if (c.Score > 0 != there)
+            bool mustBeTogether = c.Score > 0;
+            if (mustBeTogether != there)
             {
                 reasons.Add(
                     Display(c.Primary) + (there ? " is there, and the two must not be together" : " is not there"));
@@ -241,15 +246,19 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
             return new NodeVerdict(node.Name, "taken", ["another instance runs there"], text);
         }
 
-        bool possible = node.Available && score is >= 0;
-        if (!possible && reasons.Count == 0)
+        if (node.Available && score is >= 0)
         {
-            reasons.Add(score is null
-                ? "no rule allows it, and the cluster runs resources only where one does" : "other rules exclude it");
+            return new NodeVerdict(node.Name, "possible, but less wanted", Praise(node, notes), text);
         }
 
-        return new NodeVerdict(node.Name, possible ? "possible, but less wanted" : "impossible",
-            possible ? Praise(node, notes) : reasons, text);
+        if (reasons.Count == 0)
+        {
+            reasons.Add(score is null
+                ? "no rule allows it, and the cluster runs resources only where one does"
+                : "other rules exclude it");
+        }
+
+        return new NodeVerdict(node.Name, "impossible", reasons, text);
     }
 
     private List<string> Praise(Node node, PlacementNote[] notes)

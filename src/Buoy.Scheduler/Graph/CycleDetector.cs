@@ -67,7 +67,9 @@ internal sealed class CycleDetector
 
     private void Enter(int synapse)
     {
-        _number[synapse] = _lowest[synapse] = ++_visited;
+        _visited++;
+        _number[synapse] = _visited;
+        _lowest[synapse] = _visited;
         _unfinished.Push(synapse);
         _path.Push((synapse, 0));
     }

@@ -267,7 +267,12 @@ internal static class GraphActions
         Resource? resource = action.Resource;
         bool byCluster = action.IsFencing || action.ByCluster
             || action.Task is "do_shutdown" or "lrm_delete" or "clear_failcount";
-        ActionKind kind = action.Pseudo ? ActionKind.Pseudo : byCluster ? ActionKind.Cluster : ActionKind.Resource;
+        ActionKind kind = byCluster ? ActionKind.Cluster : ActionKind.Resource;
+        if (action.Pseudo)
+        {
+            kind = ActionKind.Pseudo;
+        }
+
         string key = action.Key;
         string? internalKey = null;
         if (resource?.HistoryId is { } history)
@@ -286,6 +291,12 @@ internal static class GraphActions
         bool named = kind != ActionKind.Pseudo || action.IsFencing;
         int timeout = (int)Math.Min(
             int.MaxValue, Values.Number(action.Timeout) ?? OperationTable.DefaultTimeoutMs);
+        string? displayName = null;
+        if (resource is not null)
+        {
+            displayName = byCluster ? Identity(resource).Id : DisplayName(cluster, resource);
+        }
+
         return new GraphAction
         {
             Id = action.Id,
@@ -297,7 +308,7 @@ internal static class GraphActions
             Node = named ? action.Node?.Name : null,
             NodeId = named ? action.Node?.Id : null,
             Resource = resource is null || kind == ActionKind.Pseudo ? null : resource.InGraph ??= Identity(resource),
-            DisplayName = resource is null ? null : byCluster ? Identity(resource).Id : DisplayName(cluster, resource),
+            DisplayName = displayName,
             TargetRc = action.ExpectedRc ?? 0,
             TimeoutMs = timeout,
             Planned = action,
@@ -344,7 +355,8 @@ internal static class GraphActions
 
         Node? now = connection.CurrentNode, later = connection.Assigned;
         bool before = action.Task is "stop" or "demote" or "cancel" or "migrate_to" or "migrate_from";
-        return (now is null || later is null ? now ?? later : now == later || !before ? later : now)?.Name;
+        Node? router = before ? now ?? later : later ?? now;
+        return router?.Name;
     }
 
     /// <summary>

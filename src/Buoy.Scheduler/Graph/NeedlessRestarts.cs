@@ -27,11 +27,19 @@ internal sealed class NeedlessRestarts
         return _clones.Count > known;
     }
 
-    private static bool RestartsOthers(PlannedAction done) =>
-        done is { Optional: false, Runnable: true } && (done.Confirms ?? done.Task) == "running"
-        && done.Outputs.Exists(o => o.Has(OrderKinds.NeedThen) && o.Then.Resource is { } other
-            && Changes(other).Any(a => a.Task == "start" && a.Resource!.ActiveOn.Contains(a.Node!)
-                && a.Reason == $"required {done.Name}"));
+    private static bool RestartsOthers(PlannedAction done)
+    {
+        if (done is not { Optional: false, Runnable: true } || (done.Confirms ?? done.Task) != "running")
+        {
+            return false;
+        }
+
+        return done.Outputs.Exists(o =>
+            o.Has(OrderKinds.NeedThen) && o.Then.Resource is { } other && Changes(other).Any(IsCausedRestart));
+
+        bool IsCausedRestart(PlannedAction a) =>
+            a.Task == "start" && a.Resource!.ActiveOn.Contains(a.Node!) && a.Reason == $"required {done.Name}";
+    }
 
     /// <summary>The starts and stops that will happen.</summary>
     private static IEnumerable<PlannedAction> Changes(Resource resource) => resource.Leafs().Where(l => l.Managed)

@@ -112,8 +112,8 @@ internal sealed class Node(string id, string name, NodeKind kind)
         }
     }
 
-    public bool Available =>
-        Online && !ShuttingDown && !Unclean && !Standby && !Pending && !Maintenance;
+    public bool Available => Online
+        && this is { ShuttingDown: false, Unclean: false, Standby: false, Pending: false, Maintenance: false };
 
     public string Attribute(string name) => Attributes.GetValueOrDefault(name, "");
 

@@ -75,9 +75,10 @@ internal static class ActionStates
                 continue;
             }
 
+            Node? partNode = instance.IsLeaf ? null : node;
             ActionState state = instance.Kind == ResourceKind.Group
-                ? StateOfGroup(part, instance, node)
-                : StateOf(part, instance.IsLeaf ? null : node);
+                ? StateOfGroup(part, instance, partNode)
+                : StateOf(part, partNode);
             if (!state.Optional)
             {
                 // A bundle's promote or demote is required only if a role change was planned, and not if a restart

@@ -55,9 +55,7 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
         }
 
         OrderKinds kinds = Forward(kind, firstAction, symmetrical);
-        int minimum = first.Kind == ResourceKind.Clone
-            ? first.Clone?.Min > 0 ? first.Clone.Min : CibBoolean.Parse(requireAll) == false ? 1 : 0
-            : 0;
+        int minimum = MinimumInstances(first, requireAll);
         if (minimum > 0 && first.Kind == ResourceKind.Clone)
         {
             OrderMinimum(id, first, firstAction, then, thenAction, kinds, minimum);
@@ -71,6 +69,22 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
         {
             orders.Add(then, thenDown, first, firstDown, Backward(kind));
         }
+    }
+
+    /// <summary>Returns how many instances of a clone must be runnable for an ordering, or 0 if none is set.</summary>
+    private static int MinimumInstances(Resource first, string? requireAll)
+    {
+        if (first.Kind != ResourceKind.Clone)
+        {
+            return 0;
+        }
+
+        if (first.Clone?.Min > 0)
+        {
+            return first.Clone.Min;
+        }
+
+        return CibBoolean.Parse(requireAll) == false ? 1 : 0;
     }
 
     private void OrderMinimum(
@@ -106,12 +120,13 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
         {
             bool? sequential = CibBoolean.Parse((string?)e.Attribute("sequential"));
             Kind inner = e.Attribute("kind") is null && e.Attribute("score") is null ? kind : ReadKind(e);
+            Resource[] members = [.. e.Elements("resource_ref").SelectMany(r => Named(r.Id, id))];
+            string action = Normal((string?)e.Attribute("action") ?? "start");
+            bool requireAll = CibBoolean.Parse((string?)e.Attribute("require-all")) ?? true;
+            bool isSymmetrical =
+                CibBoolean.Parse((string?)e.Attribute("symmetrical")) ?? (inner != Kind.Serialize && symmetrical);
             var set = new OrderSet(
-                e.Id ?? "",
-                [.. e.Elements("resource_ref").SelectMany(r => Named(r.Id, id))],
-                Normal((string?)e.Attribute("action") ?? "start"), sequential ?? true, sequential ?? false,
-                CibBoolean.Parse((string?)e.Attribute("require-all")) ?? true, inner,
-                CibBoolean.Parse((string?)e.Attribute("symmetrical")) ?? (inner != Kind.Serialize && symmetrical));
+                e.Id ?? "", members, action, sequential ?? true, sequential ?? false, requireAll, inner, isSymmetrical);
             Inside(set);
             if (previous is not null)
             {
@@ -155,6 +170,8 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
             return;
         }
 
+        Resource[] firsts = a.SequentialOutside ? [a.Members[^1]] : a.Members;
+        Resource[] thens = b.SequentialOutside ? [b.Members[0]] : b.Members;
         OrderKinds forward = Forward(kind, a.Action, symmetrical);
         if (!a.RequireAll && a.Action is not ("stop" or "demote"))
         {
@@ -171,16 +188,12 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
         }
         else
         {
-            Cross(
-                a.SequentialOutside ? [a.Members[^1]] : a.Members, a.Action,
-                b.SequentialOutside ? [b.Members[0]] : b.Members, b.Action, forward);
+            Cross(firsts, a.Action, thens, b.Action, forward);
         }
 
         if (symmetrical && Inverse(a.Action) is { } firstDown && Inverse(b.Action) is { } thenDown)
         {
-            Cross(
-                b.SequentialOutside ? [b.Members[0]] : b.Members, thenDown,
-                a.SequentialOutside ? [a.Members[^1]] : a.Members, firstDown, Backward(kind));
+            Cross(thens, thenDown, firsts, firstDown, Backward(kind));
         }
     }
 

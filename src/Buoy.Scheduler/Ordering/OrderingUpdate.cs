@@ -340,18 +340,25 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         bool f = false, t = false;
         foreach (Resource instance in clone.Instances)
         {
-            // One that is yet to start waits for what ends on the node that it comes to.
-            Node? node = current && (instance.CurrentNode is not null || then.Task != "start")
-                ? instance.CurrentNode : instance.Leafs().First().Assigned;
+            // An instance that is yet to start waits for the stops on the node that it is assigned to.
+            bool usesCurrentNode = current && (instance.CurrentNode is not null || then.Task != "start");
+            Node? node = usesCurrentNode ? instance.CurrentNode : instance.Leafs().First().Assigned;
             Resource? On(Node place) => other.Instances.FirstOrDefault(
                 i => (current ? i.CurrentNode : i.Leafs().First().Assigned) == place
                     && !i.Leafs().Any(l => l.Blocked));
 
-            // An instance that gets no node hears of a partner all the same: on the first of its nodes that has one.
-            Resource? partner = node is not null ? On(node)
-                : current ? null
-                : NodeChoice.Sorted(cluster, instance).Select(c => On(c.Node))
-                .FirstOrDefault(p => p is not null);
+            Resource? partner = null;
+            if (node is not null)
+            {
+                partner = On(node);
+            }
+            else if (!current)
+            {
+                // An instance without a node still gets a partner: on the first of its nodes that has one.
+                partner = NodeChoice.Sorted(cluster, instance).Select(c => On(c.Node))
+                    .FirstOrDefault(p => p is not null);
+            }
+
             if (partner is null)
             {
                 if (!current && (kinds & (OrderKinds.NeedThen | OrderKinds.Gate)) != 0)
@@ -475,8 +482,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             Require(then, first);
         }
 
-        if (Has(OrderKinds.NeedThen) && !state.Optional && !first.Migratable
-            && !(first.Resource is { StartsNothing: true } && (first.Confirms ?? first.Task) == "running"))
+        bool startsNothing = first.Resource is { StartsNothing: true } && (first.Confirms ?? first.Task) == "running";
+        if (Has(OrderKinds.NeedThen) && !state.Optional && !first.Migratable && !startsNothing)
         {
             Require(then, first);
         }
@@ -616,8 +623,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             return;
         }
 
-        if (then.Optional && then.Task == "start" && resource.CurrentRole() >= ResourceRole.Started
-            && resource.ActiveNodes().Count() == 1 && then.Node is { } node && resource.ActiveNodes().First() == node)
+        bool isOptionalStart = then.Optional && then.Task == "start";
+        if (isOptionalStart && resource.CurrentRole() >= ResourceRole.Started && RunsOnlyOn(resource, then.Node))
         {
             return;
         }
@@ -629,6 +636,9 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             Explain(then, first, "unrunnable");
         }
     }
+
+    private static bool RunsOnlyOn(Resource resource, Node? node) =>
+        resource.ActiveNodes().Count() == 1 && node is not null && resource.ActiveNodes().First() == node;
 
     private static void Require(PlannedAction action, PlannedAction because)
     {

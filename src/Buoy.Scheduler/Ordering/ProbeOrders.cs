@@ -67,19 +67,29 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
     {
         Resource? a = order.First.Resource;
         Resource? b = order.Then.Resource;
-        if (a is null || ActionFactory.Find(a, "monitor", null, exact: false) is null
-            || a == b || order.Then.Action is { IsFencing: true }
-            || (b is not null && a.Container == b && order.Then.Task != "migrate_to"))
+        if (a is null || ActionFactory.Find(a, "monitor", null, exact: false) is null)
+        {
+            return;
+        }
+
+        bool isOwnContainer = b is not null && a.Container == b && order.Then.Task != "migrate_to";
+        if (a == b || order.Then.Action is { IsFencing: true } || isOwnContainer)
         {
             return;
         }
 
         OrderKinds kinds = (order.Kinds == OrderKinds.Anti ? OrderKinds.None : OrderKinds.Sequence)
             | (order.Kinds & (OrderKinds.IfUnmigratable | OrderKinds.SameNode | OrderKinds.Anti | OrderKinds.Load));
-        PlannedAction[] thens = order.Then.Action is { } single
-            ? [single]
-            : b is null
-            ? [] : [.. b.Actions.Where(x => x.Task == order.Then.Task && x.IntervalMs == 0)];
+        PlannedAction[] thens = [];
+        if (order.Then.Action is { } single)
+        {
+            thens = [single];
+        }
+        else if (b is not null)
+        {
+            thens = [.. b.Actions.Where(x => x.Task == order.Then.Task && x.IntervalMs == 0)];
+        }
+
         foreach (PlannedAction probe in a.Actions.Where(IsProbe))
         {
             foreach (PlannedAction then in thens)
@@ -122,14 +132,26 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
         Resource? neighbour = interleaved ? NodeChoice.Partner(cluster, probed, after.Resource!) : null;
         foreach (Relation relation in after.Outputs)
         {
-            // What is inside a bundle is reached through its container.
-            bool toPart = relation.Then.Resource is { Parent: { } parent } part && parent == after.Resource
-                && part != parent.Bundle?.Inner && parent != probed.Parent && (!interleaved || part == neighbour)
-                && relation.Then is not { Node: null, Pseudo: false, Optional: true, Shown: false };
-            if (toPart || relation.Has(OrderKinds.NeedThen))
+            if (IsFollowedPart(relation.Then) || relation.Has(OrderKinds.NeedThen))
             {
                 Follow(probed, relation.Then);
             }
+        }
+
+        bool IsFollowedPart(PlannedAction then)
+        {
+            if (then.Resource is not { Parent: { } parent } part || parent != after.Resource)
+            {
+                return false;
+            }
+
+            // The resource inside a bundle is reached through its container.
+            if (part == parent.Bundle?.Inner || parent == probed.Parent || (interleaved && part != neighbour))
+            {
+                return false;
+            }
+
+            return then is not { Node: null, Pseudo: false, Optional: true, Shown: false };
         }
     }
 

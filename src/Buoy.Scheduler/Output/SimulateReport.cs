@@ -55,9 +55,12 @@ public sealed class SimulateReport
         StatusBlocks(_text, _run.Cluster, Current);
 
         // Where nothing is under way and nothing has to be done, the status afterwards is the one before.
-        string? unchanged = parts.Simulate && !parts.Events.Any
-            && _run.Cluster.AllLeafs().All(l => l.PendingNode is null)
-            ? _text.ToString(begin + Current.Length, _text.Length - begin - Current.Length) : null;
+        string? unchanged = null;
+        if (parts.Simulate && !parts.Events.Any && _run.Cluster.AllLeafs().All(l => l.PendingNode is null))
+        {
+            unchanged = _text.ToString(begin + Current.Length, _text.Length - begin - Current.Length);
+        }
+
         if (parts.Events.Any)
         {
             if (!parts.InPlace)
@@ -185,9 +188,15 @@ public sealed class SimulateReport
         var text = new StringBuilder();
         foreach (ScoreLine s in transition.Scores)
         {
-            text.Append(s.Function == "promotion"
-                ? $"{s.Resource} promotion score {(s.Node.Length == 0 ? "(inactive)" : $"on {s.Node}")}: {s.Score}\n"
-                : $"{s.Function}: {s.Resource} allocation score on {s.Node}: {s.Score}\n");
+            if (s.Function == "promotion")
+            {
+                string place = s.Node.Length == 0 ? "(inactive)" : $"on {s.Node}";
+                text.Append($"{s.Resource} promotion score {place}: {s.Score}\n");
+            }
+            else
+            {
+                text.Append($"{s.Function}: {s.Resource} allocation score on {s.Node}: {s.Score}\n");
+            }
         }
 
         return text.ToString();
@@ -196,12 +205,11 @@ public sealed class SimulateReport
     private static void Section(StringBuilder text, string title, IEnumerable<string> lines)
     {
         text.Append('\n').Append(title).Append('\n');
+        string bullet = title.StartsWith("Performing", StringComparison.Ordinal) ? "" : "  * ";
         foreach (string line in lines)
         {
             bool bulleted = line.StartsWith("* ", StringComparison.Ordinal);
-            text.Append(
-                bulleted ? "  " : title.StartsWith("Performing", StringComparison.Ordinal) ? "" : "  * ")
-                .Append(line).Append('\n');
+            text.Append(bulleted ? "  " : bullet).Append(line).Append('\n');
         }
     }
 

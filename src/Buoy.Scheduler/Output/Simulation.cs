@@ -164,10 +164,17 @@ public static class Simulation
     private static OperationSpec? FailureOf(IReadOnlyList<OperationSpec> failures, GraphAction action) =>
         failures.FirstOrDefault(f => IsMeant(f, action));
 
-    private static bool IsMeant(OperationSpec failure, GraphAction action) =>
-        action is { Kind: ActionKind.Resource, Resource: { } resource } && failure.Task == action.Task
-        && failure.IntervalMs == action.IntervalMs && failure.Node == action.Node
-        && (failure.Resource == resource.Id || failure.Resource == resource.LongId);
+    private static bool IsMeant(OperationSpec failure, GraphAction action)
+    {
+        if (action is not { Kind: ActionKind.Resource, Resource: { } resource })
+        {
+            return false;
+        }
+
+        bool isSameOperation =
+            failure.Task == action.Task && failure.IntervalMs == action.IntervalMs && failure.Node == action.Node;
+        return isSameOperation && (failure.Resource == resource.Id || failure.Resource == resource.LongId);
+    }
 
     private static IEnumerable<string> Fail(
         StatusWriter writer, GraphAction action, OperationSpec failure, bool startIsFatal)

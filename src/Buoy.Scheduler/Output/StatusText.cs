@@ -212,7 +212,16 @@ public static class StatusText
         BundleOptions options = bundle.Bundle!;
         string set = options.Replicas.Count > 1 ? " set" : "";
         string unique = bundle.Unique ? " (unique)" : "";
-        string flags = bundle.Maintenance ? " (maintenance)" : bundle.Managed ? "" : " (unmanaged)";
+        string flags = "";
+        if (bundle.Maintenance)
+        {
+            flags = " (maintenance)";
+        }
+        else if (!bundle.Managed)
+        {
+            flags = " (unmanaged)";
+        }
+
         lines.Add($"{indent}* Container bundle{set}: {bundle.Id} [{options.Image}]{unique}{flags}:");
         foreach (BundleReplica replica in options.Replicas)
         {
@@ -453,9 +462,12 @@ public static class StatusText
         }
 
         AddNodes(lines, inner, "Promoted", promoted);
-        string word = !clone.Clone.Promotable ? "Started"
-            : TargetRole(clone) == ResourceRole.Unpromoted
-                ? "Unpromoted (target-role)" : "Unpromoted";
+        string word = "Started";
+        if (clone.Clone.Promotable)
+        {
+            word = TargetRole(clone) == ResourceRole.Unpromoted ? "Unpromoted (target-role)" : "Unpromoted";
+        }
+
         AddNodes(lines, inner, word, started);
         if (!clone.Unique && inactive && !selection.Detail && active < clone.Clone.Max)
         {
@@ -473,8 +485,16 @@ public static class StatusText
         List<Node> all)
     {
         bool disabled = TargetRole(clone) == ResourceRole.Stopped;
-        IEnumerable<Node> nodes = clone.Scores.Entries.Any() ? clone.Scores.Entries.Select(e => e.Node)
-            : cluster.Options.Symmetric ? all : all.Where(clone.KnownOn.Contains);
+        IEnumerable<Node> nodes = all;
+        if (clone.Scores.Entries.Any())
+        {
+            nodes = clone.Scores.Entries.Select(e => e.Node);
+        }
+        else if (!cluster.Options.Symmetric)
+        {
+            nodes = all.Where(clone.KnownOn.Contains);
+        }
+
         foreach (Node node in nodes)
         {
             if (active.Contains(node))
@@ -494,7 +514,8 @@ public static class StatusText
 
             if (!stopped.TryGetValue(title, out List<string>? names))
             {
-                stopped[title] = names = [];
+                names = [];
+                stopped[title] = names;
             }
 
             names.Add(node.Name);
@@ -518,9 +539,17 @@ public static class StatusText
             return instance.PendingTask is not null;
         }
 
-        return instance.Removed || leafs.Any(l => !l.Managed) || leafs.Any(l => l.Failed)
-            || instance.PendingTask is not null
-            || instance.ActiveNodes().Count() > 1 || leafs.Any(l => l.ActiveOn.Count == 0)
+        if (instance.Removed || instance.PendingTask is not null)
+        {
+            return true;
+        }
+
+        if (leafs.Any(l => !l.Managed || l.Failed || l.ActiveOn.Count == 0))
+        {
+            return true;
+        }
+
+        return instance.ActiveNodes().Count() > 1
             || instance.ActiveNodes().Any(n => n is { Online: false, Unclean: true });
     }
 

@@ -117,9 +117,10 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
     {
         if (!_histories.TryGetValue(state, out Dictionary<string, XElement?>? known))
         {
-            // One written twice is as good as none, so a new one is made.
+            // A history that appears twice is treated as missing, so a new one is made.
             IEnumerable<XElement> all = Resources(state).Elements("lrm_resource");
-            _histories[state] = known = new Dictionary<string, XElement?>(all.Count());
+            known = new Dictionary<string, XElement?>(all.Count());
+            _histories[state] = known;
             foreach (XElement e in all)
             {
                 string id = (string?)e.Attribute(Id) ?? "";
@@ -152,9 +153,16 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         }
 
         call++;
-        string[] ids = failed
-            ? intervalMs > 0 ? [$"{name}_last_failure_0"] : [$"{name}_last_0", $"{name}_last_failure_0"]
-            : [own ? key : $"{name}_last_0"];
+        string[] ids;
+        if (failed)
+        {
+            ids = intervalMs > 0 ? [$"{name}_last_failure_0"] : [$"{name}_last_0", $"{name}_last_failure_0"];
+        }
+        else
+        {
+            ids = [own ? key : $"{name}_last_0"];
+        }
+
         string transition = string.Create(
             CultureInfo.InvariantCulture, $"{action}:-1:{expected}:00000000-0000-0000-0000-000000000000");
         string? End(string name) => result.More.FirstOrDefault(a => a.Name.LocalName == name)?.Value;

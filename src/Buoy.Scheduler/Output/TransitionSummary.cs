@@ -67,22 +67,17 @@ internal static class TransitionSummary
         }
 
         PlannedAction? start = Find(leaf, "start", next);
-        PlannedAction? stop = start is null || !start.Runnable
-            ? Find(leaf, "stop", null) is { } any && start is null
-            ? any : Find(leaf, "stop", current) ?? Find(leaf, "stop", null)
-            : Find(leaf, "stop", current);
-        if (start is not { Runnable: true })
-        {
-            stop = Find(leaf, "stop", null);
-        }
-
+        PlannedAction? stop = Find(leaf, "stop", start is { Runnable: true } ? current : null);
         PlannedAction? promote = Find(leaf, "promote", next), demote = Find(leaf, "demote", next);
         PlannedAction? migrate = Find(leaf, "migrate_from", next);
         bool moving = current is not null && next is not null && current != next;
-        void Add(string word, PlannedAction? asked, PlannedAction? reason, bool currentOnly = false, Node? at = null) =>
-            changes.Add(new Change(
-                word, leaf.Id, Nodes(role, target, at ?? current, currentOnly ? null : next, currentOnly),
-                word == "Promote" && asked is null ? "  blocked" : Reason(asked, reason)));
+        void Add(string word, PlannedAction? asked, PlannedAction? reason, bool currentOnly = false, Node? at = null)
+        {
+            string nodes = Nodes(role, target, at ?? current, currentOnly ? null : next, currentOnly);
+            string why = word == "Promote" && asked is null ? "  blocked" : Reason(asked, reason);
+            changes.Add(new Change(word, leaf.Id, nodes, why));
+        }
+
         if (role == target)
         {
             if (migrate is { Runnable: true } && current is not null && !migrate.Optional)
@@ -114,7 +109,8 @@ internal static class TransitionSummary
             }
             else if (moving)
             {
-                Add(leaf.Failed ? "Recover" : "Move", stop, stop?.Reason is null ? null : stop);
+                string verb = leaf.Failed ? "Recover" : "Move";
+                Add(verb, stop, stop?.Reason is null ? null : stop);
             }
             else if (leaf.Failed)
             {

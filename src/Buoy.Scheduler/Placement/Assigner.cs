@@ -238,7 +238,8 @@ internal sealed class Assigner
         group.NextRole = group.Children[0].NextRole;
         group.IsAssigning = false;
         group.IsAssigned = true;
-        return group.Assigned = first;
+        group.Assigned = first;
+        return first;
     }
 
     private Node? AssignLeaf(Resource leaf, Node? prefer)

@@ -152,9 +152,13 @@ internal sealed partial class CloneAssigner(
                 break;
             }
 
-            if (instance.IsAssigned || instance.CurrentNode is not { } current || instance.Failed
-                || !current.Available || (instance.Scores[current] ?? -1) < 0
-                || placed.GetValueOrDefault(current) >= optimum)
+            if (instance.IsAssigned || instance.CurrentNode is not { } current || instance.Failed)
+            {
+                continue;
+            }
+
+            bool isAllowedThere = current.Available && instance.Scores[current] is >= 0;
+            if (!isAllowedThere || placed.GetValueOrDefault(current) >= optimum)
             {
                 continue;
             }
