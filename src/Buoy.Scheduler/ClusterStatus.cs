@@ -20,13 +20,13 @@ public sealed record ResourceStatus(
     bool Blocked,
     bool Failed, bool FailureIgnored, bool Removed)
 {
-    /// <summary>Class:provider:type of a leaf.</summary>
+    /// <summary>The class:provider:type of a primitive.</summary>
     public string? Agent { get; init; }
 
-    /// <summary>Configured target-role, null where none is.</summary>
+    /// <summary>The configured target-role, or null if none is set.</summary>
     public string? TargetRole { get; init; }
 
-    /// <summary>A start or other operation under way: its name.</summary>
+    /// <summary>The name of a start or other operation that is under way.</summary>
     public string? Pending { get; init; }
     public bool Promotable { get; init; }
     public bool Unique { get; init; }
@@ -53,10 +53,10 @@ public sealed class ClusterStatus
 
     internal Cluster Cluster { get; }
 
-    /// <summary>In list order.</summary>
+    /// <summary>The nodes, in the order of the scheduler's list.</summary>
     public IReadOnlyList<NodeStatus> Nodes => field ??= [.. Cluster.Nodes.Select(NodeOf)];
 
-    /// <summary>Top-level resources in list order, their parts below them.</summary>
+    /// <summary>The top-level resources in the order of the scheduler's list, each with its children.</summary>
     public IReadOnlyList<ResourceStatus> Resources => field ??= [.. Cluster.Resources.Select(ResourceOf)];
     public IReadOnlyList<FailedAction> FailedActions => field ??= [.. Cluster.Failures.Select(FailureOf)];
     public bool HasQuorum => Cluster.HasQuorum;
@@ -64,7 +64,10 @@ public sealed class ClusterStatus
     public bool MaintenanceMode => Cluster.Options.MaintenanceMode;
     public bool FencingEnabled => Cluster.Options.FencingEnabled;
     public bool StopAllResources => Cluster.Options.StopAll;
-    /// <summary>Leafs, those disabled, and those blocked by failures.</summary>
+    /// <summary>
+    /// The number of resource instances. The next two count those that are disabled, and those that are blocked by
+    /// failures.
+    /// </summary>
     public int InstanceCount => Cluster.InstanceCount;
     public int DisabledCount => Cluster.DisabledCount;
     public int BlockedCount => Cluster.BlockedCount;
@@ -74,7 +77,7 @@ public sealed class ClusterStatus
 
     internal static ClusterStatus Of(Cluster cluster) => new(cluster);
 
-    /// <summary>Ids of all leafs, instances of clones with their numbers.</summary>
+    /// <summary>The ids of all primitives. Instances of clones have their numbers.</summary>
     public IEnumerable<string> InstanceIds => Cluster.Resources.SelectMany(r => r.Leafs())
         .Where(l => !l.Removed).Select(l => l.Id);
 
@@ -82,7 +85,9 @@ public sealed class ClusterStatus
     public IEnumerable<(string Id, string Node)> Running => Cluster.AllLeafs()
         .SelectMany(l => l.ActiveOn.Where(n => n.Online), (l, n) => (l.XmlId, n.Name));
 
-    /// <summary>The id with its number of the instance that is active on a node; the id itself where none is.</summary>
+    /// <summary>
+    /// Returns the numbered id of the clone instance that is active on a node, or the id itself if none is.
+    /// </summary>
     public string InstanceName(string id, string node) => Cluster.Resources.SelectMany(r => r.Leafs())
         .FirstOrDefault(l => l.DisplayId == id && l.ActiveOn.Any(n => n.Name == node))?.Id ?? id;
 
@@ -95,20 +100,28 @@ public sealed class ClusterStatus
         Attributes = n.Attributes,
     };
 
-    private static ResourceStatus ResourceOf(Resource r) => new(
-        r.IsLeaf ? r.DisplayId : r.Id, r.Kind.ToString().ToLowerInvariant(),
-        r.CurrentRole() is ResourceRole.Unknown ? ResourceRole.Stopped : r.CurrentRole(),
-        [.. r.ActiveNodes().Select(n => n.Name)], r.Managed, r.Maintenance, r.Blocked, r.Failed, r.FailureIgnored,
-        r.Removed)
+    private static ResourceStatus ResourceOf(Resource r)
     {
-        Agent = r.IsLeaf
-            ? string.Join(':', new[] { r.Class, r.Class == "ocf" ? r.Provider : null, r.Type }.OfType<string>()) : null,
-        TargetRole = r.Meta.GetValueOrDefault("target-role"),
-        Pending = r.PendingTask,
-        Promotable = r.Clone?.Promotable ?? false,
-        Unique = r.Kind == ResourceKind.Clone && r.Unique,
-        Children = [.. r.Children.Select(ResourceOf)],
-    };
+        string id = r.IsLeaf ? r.DisplayId : r.Id;
+        ResourceRole role = r.CurrentRole() is ResourceRole.Unknown ? ResourceRole.Stopped : r.CurrentRole();
+        return new(
+            id, r.Kind.ToString().ToLowerInvariant(), role, [.. r.ActiveNodes().Select(n => n.Name)], r.Managed,
+            r.Maintenance, r.Blocked, r.Failed, r.FailureIgnored, r.Removed)
+        {
+            Agent = r.IsLeaf ? AgentOf(r) : null,
+            TargetRole = r.Meta.GetValueOrDefault("target-role"),
+            Pending = r.PendingTask,
+            Promotable = r.Clone?.Promotable ?? false,
+            Unique = r.Kind == ResourceKind.Clone && r.Unique,
+            Children = [.. r.Children.Select(ResourceOf)],
+        };
+    }
+
+    private static string AgentOf(Resource leaf)
+    {
+        string? provider = leaf.Class == "ocf" ? leaf.Provider : null;
+        return string.Join(':', new[] { leaf.Class, provider, leaf.Type }.OfType<string>());
+    }
 
     private static FailedAction FailureOf(FailureRecord f) => new(
         f.Entry.Key, f.Resource.DisplayId, f.Entry.Task, f.Entry.IntervalMs, f.Node.Name, f.Entry.Rc,

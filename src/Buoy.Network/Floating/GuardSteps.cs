@@ -3,22 +3,33 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
 
-/// <summary>The guard's steps in the kernel whose result, a failure too, goes back to it as an event.</summary>
+/// <summary>
+/// Carries out those effects of the guard whose result or failure is returned to the guard as an event.
+/// </summary>
 internal static class GuardSteps
 {
-    /// <summary>Carries out an effect whose result the guard may need. Null: there is none to report.</summary>
-    public static GuardEvent? ResultOf(GuardEffect effect, IAddressKernel kernel, ulong epoch, int leaseMs, long now) =>
-        effect switch
+    /// <summary>
+    /// Carries out an effect whose result the guard may need. Returns null if there is no result to report.
+    /// </summary>
+    public static GuardEvent? ResultOf(GuardEffect effect, IAddressKernel kernel, ulong epoch, int leaseMs, long now)
+    {
+        switch (effect)
         {
-            SendProbe probe =>
-                kernel.Send(
-                    probe.Claiming ? AddressPacketKind.Probe : AddressPacketKind.Watch, epoch, probe.To) is { } error
-                    ? new ProbeFailed(error) : null,
-            PlaceTicket ticket => Place(kernel, ticket) is var placed && ticket.Confirm ? placed : null,
-            Activate a => Activate(kernel, Math.Clamp(a.Until - now, 1, leaseMs)),
-            RenewLease r => new LeaseRenewed(kernel.Renew(leaseMs, r.Until)),
-            _ => null,
-        };
+            case SendProbe probe:
+                var kind = probe.Claiming ? AddressPacketKind.Probe : AddressPacketKind.Watch;
+                string? error = kernel.Send(kind, epoch, probe.To);
+                return error is null ? null : new ProbeFailed(error);
+            case PlaceTicket ticket:
+                var placed = Place(kernel, ticket);
+                return ticket.Confirm ? placed : null;
+            case Activate activation:
+                return Activate(kernel, Math.Clamp(activation.Until - now, 1, leaseMs));
+            case RenewLease renewal:
+                return new LeaseRenewed(kernel.Renew(leaseMs, renewal.Until));
+            default:
+                return null;
+        }
+    }
 
     private static TicketPlaced Place(IAddressKernel kernel, PlaceTicket ticket)
     {

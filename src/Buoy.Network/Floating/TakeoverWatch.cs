@@ -13,7 +13,9 @@ public sealed class TakeoverWatch
     /// <summary>The node that was last known to be active, or about to be.</summary>
     public AddressPeer? Owner { get; private set; }
 
-    /// <summary>It is out of contact, and this node may take over: the guard probes all the time.</summary>
+    /// <summary>
+    /// Whether the owner is out of contact and this node may take over. The guard then probes continuously.
+    /// </summary>
     public bool Suspects { get; private set; }
 
     /// <summary>Nothing shows that the owner is gone, or that this node is cut off.</summary>
@@ -31,28 +33,44 @@ public sealed class TakeoverWatch
         bool isLost = Owner is { Contact.HadContact: true } && silent >= SuspectMs;
         IsInTouch = !isLost && !facts.IsRingSilent && Owner?.IsInTouch(now) != false;
 
-        // Once the ring has lost the owner, nobody is next in line any more. So a suspicion that has begun goes on.
-        Suspects = isLost && silent <= Math.Max(facts.TokenMs, WitnessTakeMs) + SuspectMs && facts.AllowsEarly
-            && (Suspects || isEligible) && WaitMs(facts, now) < facts.TokenMs;
+        if (!isLost || silent > Math.Max(facts.TokenMs, WitnessTakeMs) + SuspectMs || !facts.AllowsEarly)
+        {
+            Suspects = false;
+            return;
+        }
+
+        // Once the ring has lost the owner, nobody is next in line any more. So a suspicion that has begun continues.
+        Suspects = (Suspects || isEligible) && WaitMs(facts, now) < facts.TokenMs;
     }
 
-    /// <summary>The owner was only slow or cut off for a moment.</summary>
+    /// <summary>Records a needless takeover: the owner was only slow, or cut off for a moment.</summary>
     internal void NoteNeedless(long now) => _needless.Enqueue(now);
 
     internal long SilentMs(long now) => now - (Owner?.Contact.ContactAt ?? now);
 
     internal bool ReachesOwner(long now) => Owner is { Contact.HadContact: true } && SilentMs(now) < SuspectMs;
 
-    internal bool IsDue(in AddressFacts facts, long now) => Suspects && facts.MayRenew
-        && facts.Neighbours == NeighbourVerdict.Respond && SilentMs(now) >= WaitMs(facts, now)
-        && (!facts.HasWitness || (IsShort(facts) && now - Owner!.Contact.ConsentedAt >= WitnessTakeMs));
+    internal bool IsDue(in AddressFacts facts, long now)
+    {
+        bool mayTakeOver = Suspects && facts.MayRenew && facts.Neighbours == NeighbourVerdict.Respond;
+        if (!mayTakeOver || SilentMs(now) < WaitMs(facts, now))
+        {
+            return false;
+        }
 
-    /// <summary>The owner is missing and so are the neighbours: it is this node that has lost its network.</summary>
+        return !facts.HasWitness || (IsShort(facts) && now - Owner!.Contact.ConsentedAt >= WitnessTakeMs);
+    }
+
+    /// <summary>
+    /// Returns whether neither the owner nor the neighbours respond, which means that this node has lost its network.
+    /// </summary>
     internal bool IsCutOff(in AddressFacts facts) =>
         Owner is not null && !IsInTouch && facts.Neighbours == NeighbourVerdict.Silent;
 
     /// <summary>How soon this node would take over.</summary>
-    /// <param name="obstacle">What the configuration or this node's balancer has against an early takeover.</param>
+    /// <param name="obstacle">
+    /// Why the configuration or this node's balancer prevents an early takeover, or null.
+    /// </param>
     public TakeoverEstimate Outlook(string? obstacle, in AddressFacts facts, long now)
     {
         if (Owner is null)
@@ -61,11 +79,7 @@ public sealed class TakeoverWatch
         }
 
         int wait = WaitMs(facts, now);
-        obstacle ??= !Owner.Contact.HadContact || (SilentMs(now) > facts.TokenMs && Owner.IsInView)
-                ? "no heartbeats are exchanged with the active node (UDP port 5415)"
-            : facts.Neighbours == NeighbourVerdict.Unknown
-                ? "no other host on the segment responds, so it cannot tell a dead node from its own dead link"
-            : facts.HasWitness && !IsShort(facts) ? "the nodes have not agreed on a short lease yet" : null;
+        obstacle ??= ObstacleToEarlyTakeover(Owner, facts, now);
         if (obstacle is not null)
         {
             return new(facts.TokenMs, obstacle);
@@ -77,6 +91,26 @@ public sealed class TakeoverWatch
 
     /// <summary>The wait that the configuration alone implies.</summary>
     public static int WaitMs(bool hasWitness, int minMs) => Math.Max(minMs, hasWitness ? WitnessTakeMs : TakeMs);
+
+    private string? ObstacleToEarlyTakeover(AddressPeer owner, in AddressFacts facts, long now)
+    {
+        if (!owner.Contact.HadContact || (SilentMs(now) > facts.TokenMs && owner.IsInView))
+        {
+            return "no heartbeats are exchanged with the active node (UDP port 5415)";
+        }
+
+        if (facts.Neighbours == NeighbourVerdict.Unknown)
+        {
+            return "no other host on the segment responds, so it cannot tell a dead node from its own dead link";
+        }
+
+        if (facts.HasWitness && !IsShort(facts))
+        {
+            return "the nodes have not agreed on a short lease yet";
+        }
+
+        return null;
+    }
 
     private bool IsShort(in AddressFacts facts) => facts.HasShortLease && Owner!.Contact.Promises;
 

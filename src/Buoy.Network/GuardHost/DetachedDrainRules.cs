@@ -7,8 +7,8 @@ using Buoy.Network.Rules;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// The rules of a floating IP that drains without a daemon. After a firewall has removed them, the address is silent
-/// again, and the active node's probes come back.
+/// Maintains the rules of a floating IP that drains without a daemon. If a firewall removes them, they are installed
+/// again, so that the address stays muted and the active node's probes come back.
 /// </summary>
 public sealed class DetachedDrainRules : IDisposable, ILeaseOwner, IForwardingOwner
 {
@@ -42,7 +42,8 @@ public sealed class DetachedDrainRules : IDisposable, ILeaseOwner, IForwardingOw
             rules = rules with { Local = local };
         }
 
-        (_lease, _forwarding) = (new(_ruleset, resource, rules, this), new(_ruleset, resource, address, this));
+        _lease = new(_ruleset, resource, rules, this);
+        _forwarding = new(_ruleset, resource, address, this);
         _lease.Open(drains: true, 0);
         _lease.Set(LeaseState.Forwards, true);
     }
@@ -57,7 +58,7 @@ public sealed class DetachedDrainRules : IDisposable, ILeaseOwner, IForwardingOw
 
     IEnumerable<MacAddress> IForwardingOwner.Peers => NextHops.Entries(_stack, []).Select(static n => n.Station);
 
-    /// <summary>The drain is over.</summary>
+    /// <summary>Removes the rules when the drain is over.</summary>
     public void End()
     {
         _forwarding.Apply(null);

@@ -16,47 +16,55 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
     private readonly LoopbackDetour _detour = new(stack);
     private int _tickets = Random.Shared.Next();
 
-    /// <summary>The last command had no effect for a long time, though the tables were whole.</summary>
+    /// <summary>Whether the last command had no effect for a long time, although the tables were intact.</summary>
     public bool IsDeaf { get; private set; }
 
     public static int StepOf(long ms) => Math.Max(0, Array.FindLastIndex(LeaseRules.StepsMs, step => step <= ms));
 
     public bool IsGuarded(IPAddress address) => Left(address.GetAddressBytes(), LeaseRules.Guarded) is not null;
 
-    /// <summary>No other program has changed the rules.</summary>
+    /// <summary>Returns whether the tables are intact, so that no other program has changed the rules.</summary>
     public bool AreWhole(bool v4) => Array.TrueForAll(AddressRules.LeaseTables(v4), t => reader.Stamp(t) is not null);
 
-    /// <summary>The ms until a lease or a ticket expires; null: a table lacks it.</summary>
+    /// <summary>
+    /// Returns the time in ms until a lease or a ticket expires, or null if it is missing from a table.
+    /// </summary>
     public long? Left(byte[] key, string set = LeaseRules.Lease) => AddressRules.LeaseTables(key.Length == 4)
         .Aggregate((long?)long.MaxValue,
             (min, table) => min is { } a && reader.Find(table, set, key) is { } b ? Math.Min(a, b) : null);
 
-    /// <summary>False: the tables have not confirmed it.</summary>
+    /// <summary>Sets the state of an address. Returns false if the tables have not confirmed it.</summary>
     public bool SetState(IPAddress address, LeaseState state)
     {
         byte[] key = address.GetAddressBytes(), receipt = NewTicket(key);
         return Await(key, () => Send(LeaseCommand.SetState, (int)state, key, receipt), () => Left(receipt) is not null);
     }
 
-    /// <summary>A ticket that expires at most so long after this returns. Null: the tables have not taken it.</summary>
+    /// <summary>
+    /// Places a ticket that expires at most <paramref name="ms"/> after this returns. Returns null if the tables have
+    /// not accepted it.
+    /// </summary>
     public byte[]? PlaceTicket(byte[] key, int ms)
     {
         // A repeated frame that comes late must not prolong the ticket, so each has its own.
         List<byte[]> sent = [];
         byte[]? placed = null;
-        if (!Await(key, () =>
+        return Await(key, SendTicket, IsPlaced) ? placed : null;
+
+        void SendTicket()
         {
             sent.Add(NewTicket(key));
             Send(LeaseCommand.Place, StepOf(ms), sent[^1], sent[^1]);
-        }, () => (placed = sent.Find(ticket => Left(ticket) is not null)) is not null))
-        {
-            return null;
         }
 
-        return placed;
+        bool IsPlaced()
+        {
+            placed = sent.Find(ticket => Left(ticket) is not null);
+            return placed is not null;
+        }
     }
 
-    /// <summary>True: the address has a lease.</summary>
+    /// <summary>Turns a ticket into a lease. Returns true if the address has a lease afterwards.</summary>
     public bool Grant(byte[] key, byte[] ticket, long ms) => Left(ticket) is not null
         && Await(key, () => Send(LeaseCommand.NeedsTicket, StepOf(ms), key, ticket),
             () => Left(key) is not null || Left(ticket) is null) && Left(key) is not null;
@@ -76,8 +84,11 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
             to.Length == 4 ? PacketSocket.ProtocolIPv4 : PacketSocket.ProtocolIPv6);
 
         // A set belongs to one table, and only ARP reaches the table arp. Operation 0 means nothing to the kernel.
-        _ = to.Length == 4 ? _socket.Send([0, 1, 8, 0, 6, 4, 0, 0, .. mac, .. from, .. mac, .. to], mac,
-            LocalRules.LoopbackIndex, PacketSocket.ProtocolArp) : 0;
+        if (to.Length == 4)
+        {
+            _ = _socket.Send([0, 1, 8, 0, 6, 4, 0, 0, .. mac, .. from, .. mac, .. to], mac,
+                LocalRules.LoopbackIndex, PacketSocket.ProtocolArp);
+        }
     }
 
     public void Dispose()
@@ -86,7 +97,10 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
         _detour.Dispose();
     }
 
-    /// <summary>Where the tables are gone, nothing from such a source leaves the node.</summary>
+    /// <summary>
+    /// Returns a new ticket, which is a loopback or link-local source address. If the tables are gone, no packet from
+    /// such a source leaves the node.
+    /// </summary>
     private byte[] NewTicket(byte[] key) =>
         [.. key.Length == 4 ? [127] : (byte[])[0xFE, 0x80, .. new byte[11]], .. NftField.Bytes(++_tickets, 3)];
 
@@ -94,7 +108,8 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
     {
         // A second long wait would cost heartbeats at each retry, and the standby would try to take over.
         int patienceMs = IsDeaf ? RepeatMs : TimeoutMs;
-        for (int waited = 0; !(IsDeaf = waited == patienceMs); waited++)
+        IsDeaf = false;
+        for (int waited = 0; waited < patienceMs; waited++)
         {
             if (waited % RepeatMs == 0)
             {
@@ -108,12 +123,13 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
 
             if (waited % RepeatMs == 0 && !AreWhole(key.Length == 4))
             {
-                break;
+                return false;
             }
 
             Thread.Sleep(1);
         }
 
+        IsDeaf = true;
         return false;
     }
 }

@@ -13,16 +13,21 @@ public sealed class NeighbourProbe(
     EventLoop loop, NetworkStack stack, Func<MacAddress, bool> isMember, Action<IPAddress, MacAddress> responded)
     : ISegmentProbe
 {
-    /// <summary>Hosts that are asked at a time, remembered, and named to other nodes.</summary>
+    /// <summary>
+    /// The maximum numbers of hosts that are asked at a time, remembered, and reported to other nodes.
+    /// </summary>
     private const int MaxQueried = 12, MaxSeen = 16, MaxNamed = 4;
 
-    /// <summary>The kernel's tables are read no more often, ms.</summary>
+    /// <summary>The minimum interval between readings of the kernel's tables.</summary>
     private const int RefreshMs = 200;
 
-    /// <summary>A watch reads them so often in any case, but for no more than a thousandth of the time.</summary>
+    /// <summary>
+    /// While gateways are watched, the tables are read every WatchMs in any case, but for no more than 1/CostPart of
+    /// the time.
+    /// </summary>
     private const int WatchMs = 2000, CostPart = 1000;
 
-    /// <summary>The interface's neighbour table is read so often while a host responds.</summary>
+    /// <summary>The interval at which the interface's neighbour table is read while a host responds.</summary>
     private const int TableMs = 60_000;
 
     private const byte Solicitation = 135, Advertisement = 136, Solicited = 0x40;
@@ -43,12 +48,14 @@ public sealed class NeighbourProbe(
     /// <summary>Hosts that other nodes know.</summary>
     public Func<IEnumerable<IPAddress>> Hints { get; init; } = static () => [];
 
-    /// <summary>Where this family has gateways on the link, no other host's response is enough.</summary>
+    /// <summary>If this address family has gateways on the link, only a gateway's response is enough.</summary>
     public AddressFamily? WatchesGateways { get; init; }
 
     public IReadOnlyList<IPAddress> Gateways { get; private set; } = [];
 
-    /// <summary>The node itself has a global address of that family on the link.</summary>
+    /// <summary>
+    /// Whether the node itself has a global address of the family <see cref="WatchesGateways"/> on the link.
+    /// </summary>
     public bool HasAddress { get; private set; }
 
     /// <summary>Hosts for the other nodes' <see cref="Hints"/>. The list changes seldom.</summary>
@@ -74,13 +81,16 @@ public sealed class NeighbourProbe(
     public void Send(ushort protocol, byte[] packet, byte[] to) =>
         _ = _sockets.GetValueOrDefault(protocol)?.Send(packet, to);
 
-    /// <summary>Asks. While one host responds, only that one is asked.</summary>
+    /// <summary>Sends requests to the known hosts. While one host responds, only that one is asked.</summary>
     public void Ask(LinkInfo link)
     {
         _link = link;
         _ = SocketOf(PacketSocket.ProtocolArp);
-        if (_first is null || _routes != stack.View.Routes() ? EventLoop.Now >= _refreshAt
-            : WatchesGateways is not null && EventLoop.Now >= _watchAt)
+        bool isOutdated = _first is null || _routes != stack.View.Routes();
+        bool isRefreshDue = isOutdated
+            ? EventLoop.Now >= _refreshAt
+            : WatchesGateways is not null && EventLoop.Now >= _watchAt;
+        if (isRefreshDue)
         {
             Refresh(link);
         }
@@ -96,9 +106,11 @@ public sealed class NeighbourProbe(
             bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
             if (v4 || _ownV6 is not null)
             {
-                int error = SocketOf(Announcer.ProtocolFor(address)).Send(
-                    v4 ? (ArpPacket.Probe(link.Mac, address) with { SenderAddress = SenderFor(address) }).ToBytes()
-                        : NeighbourSolicitation.ToBytes(link.Mac, _ownV6!, address),
+                var socket = SocketOf(Announcer.ProtocolFor(address));
+                byte[] request = v4
+                    ? (ArpPacket.Probe(link.Mac, address) with { SenderAddress = SenderFor(address) }).ToBytes()
+                    : NeighbourSolicitation.ToBytes(link.Mac, _ownV6!, address);
+                int error = socket.Send(request,
                     mac?.ToBytes() ?? (v4 ? ArpPacket.BroadcastMac : NeighbourSolicitation.Everybody(address)));
                 _wasDropped |= error == PacketSocket.DroppedByQueue;
             }
@@ -124,11 +136,15 @@ public sealed class NeighbourProbe(
         .Find(a => new IPNetwork(a.Address, a.PrefixLength).Contains(target) && !IsFloating(a.Address))?.Address
         ?? IPAddress.Any;
 
-    /// <summary>The gateways, whom the kernel has talked to, and who was heard asking.</summary>
+    /// <summary>
+    /// Rebuilds the list of hosts to ask: the gateways, the kernel's neighbour table, and hosts whose requests were
+    /// received.
+    /// </summary>
     private void Refresh(LinkInfo link)
     {
         long began = EventLoop.Now;
-        (_refreshAt, _routes) = (began + RefreshMs, stack.View.Routes());
+        _routes = stack.View.Routes();
+        _refreshAt = began + RefreshMs;
         _own = stack.View.Addresses(link.Index);
         var own = _own.Select(static a => a.Address).ToList();
         HasAddress = own.Exists(a => a.AddressFamily == WatchesGateways && !a.IsIPv6LinkLocal && !IsFloating(a));
@@ -139,7 +155,11 @@ public sealed class NeighbourProbe(
             _ = SocketOf(PacketSocket.ProtocolIPv6);
         }
 
-        _table = _first is null || began >= _table.LookAt ? (stack.Neighbours(link.Index), began + TableMs) : _table;
+        if (_first is null || began >= _table.LookAt)
+        {
+            _table = (stack.Neighbours(link.Index), began + TableMs);
+        }
+
         var table = _table.All.OrderByDescending(static n => n.IsFresh)
             .Select(static n => (n.Address, Mac: (MacAddress?)n.Station)).ToList();
         var routers = stack.Gateways(link.Index).OrderBy(g => g.AddressFamily != WatchesGateways).Select(WithMac)
@@ -162,7 +182,8 @@ public sealed class NeighbourProbe(
     {
         if (!_sockets.TryGetValue(protocol, out var socket))
         {
-            _sockets[protocol] = socket = PacketSocket.Open(_link!.Index, protocol, receive: true);
+            socket = PacketSocket.Open(_link!.Index, protocol, receive: true);
+            _sockets[protocol] = socket;
             loop.Add(socket.Fd, PollEvents.Readable, _ => Receive(socket, protocol));
             if (protocol == PacketSocket.ProtocolIPv6)
             {
@@ -190,26 +211,46 @@ public sealed class NeighbourProbe(
             if (!_seen.Contains((sender, mac)))
             {
                 _seen.Enqueue((sender, mac));
-                _ = _seen.Count > MaxSeen && _seen.TryDequeue(out _);
+                if (_seen.Count > MaxSeen)
+                {
+                    _seen.Dequeue();
+                }
             }
 
             if (isResponse)
             {
                 bool isEnough = Gateways.Count == 0 || Gateways.Contains(sender);
-                _first ??= isEnough && _known.Exists(k => k.Mac == mac) ? mac : null;
+                if (_first is null && isEnough && _known.Exists(k => k.Mac == mac))
+                {
+                    _first = mac;
+                }
+
                 _responder ??= sender;
                 responded(sender, mac);
             }
         }
     }
 
-    private (IPAddress? Sender, bool IsResponse) ReadArp(int length) =>
-        ArpPacket.Read(_buffer.AsSpan(0, length)) is { } p && !p.SenderAddress.Equals(IPAddress.Any)
-            ? (p.SenderAddress, p.IsReply && p.TargetMac.AsSpan().SequenceEqual(_link!.Mac)) : default;
+    private (IPAddress? Sender, bool IsResponse) ReadArp(int length)
+    {
+        if (ArpPacket.Read(_buffer.AsSpan(0, length)) is not { } p || p.SenderAddress.Equals(IPAddress.Any))
+        {
+            return default;
+        }
 
-    private (IPAddress? Sender, bool IsResponse) ReadDiscovery(int length) =>
-        length >= 64 && _buffer[40] is Solicitation or Advertisement && _buffer.AsSpan(8, 16).ContainsAnyExcept((byte)0)
-            ? (new IPAddress(_buffer.AsSpan(_buffer[40] == Advertisement ? 48 : 8, 16)),
-                _buffer[40] == Advertisement && (_buffer[44] & Solicited) != 0)
-            : default;
+        return (p.SenderAddress, p.IsReply && p.TargetMac.AsSpan().SequenceEqual(_link!.Mac));
+    }
+
+    private (IPAddress? Sender, bool IsResponse) ReadDiscovery(int length)
+    {
+        bool isDiscovery = length >= 64 && _buffer[40] is Solicitation or Advertisement;
+        if (!isDiscovery || !_buffer.AsSpan(8, 16).ContainsAnyExcept((byte)0))
+        {
+            return default;
+        }
+
+        bool isAdvertisement = _buffer[40] == Advertisement;
+        var sender = new IPAddress(_buffer.AsSpan(isAdvertisement ? 48 : 8, 16));
+        return (sender, isAdvertisement && (_buffer[44] & Solicited) != 0);
+    }
 }

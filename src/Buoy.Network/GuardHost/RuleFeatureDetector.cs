@@ -7,8 +7,8 @@ using Buoy.Network.Rules;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// Finds out which rules the kernel takes, by transactions that it only checks. So a missing module costs one feature,
-/// and not the lease. A trial can load a module, so each waits until a floating IP needs its feature.
+/// Finds out which rules the kernel accepts, by transactions that it only validates. So a missing module costs one
+/// feature, and not the lease. Such a dry run can load a module, so each waits until a floating IP needs its feature.
 /// </summary>
 internal sealed class RuleFeatureDetector
 {
@@ -20,9 +20,15 @@ internal sealed class RuleFeatureDetector
     public RuleFeatureDetector(NftSession session, RuleFeatures without)
     {
         _session = session;
-        Array.ForEach(Enum.GetValues<RuleFeatures>(), f => _ = without.HasFlag(f) && _known.TryAdd(f, false));
+        foreach (var feature in Enum.GetValues<RuleFeatures>())
+        {
+            if (without.HasFlag(feature))
+            {
+                _known.TryAdd(feature, false);
+            }
+        }
 
-        // Each trial takes some 20 ms, and most kernels pass the first.
+        // Each dry run takes some 20 ms, and most kernels pass the first.
         bool hasAll = Check(RuleFeatures.Rewrites, true, true, false) == 0;
         Rewrites = !without.HasFlag(RuleFeatures.Rewrites)
             && (hasAll || Check(RuleFeatures.Rewrites, false, true) == 0);
@@ -36,10 +42,11 @@ internal sealed class RuleFeatureDetector
 
     private RuleFeatures Basic => Rewrites ? RuleFeatures.Rewrites : default;
 
-    /// <summary>Why a family has no lease; null: it has one.</summary>
+    /// <summary>Returns why the addresses of a family can have no lease, or null if they can.</summary>
     public string? Problem(bool v4)
     {
-        if (_families[v4].Errno is not 0 and var errno)
+        int errno = _families[v4].Errno;
+        if (errno != 0)
         {
             return new LinuxException($"nf_tables for IPv{(v4 ? 4 : 6)}", errno).Message;
         }
@@ -49,7 +56,10 @@ internal sealed class RuleFeatureDetector
 
     public bool HasLocal(bool v4) => _families[v4].HasLocal;
 
-    /// <summary>For any thread. False also for a feature that nothing has needed yet.</summary>
+    /// <summary>
+    /// Returns whether the kernel is known to lack a feature, so false if nothing has needed it yet. Safe on any
+    /// thread.
+    /// </summary>
     public bool IsMissing(RuleFeatures feature) => !_known.GetValueOrDefault(feature, true);
 
     public RuleFeatures For(AddressRules[] all) => Basic
@@ -89,12 +99,22 @@ internal sealed class RuleFeatureDetector
 
     private int Check(RuleFeatures features, bool hasLocal, params bool[] families)
     {
-        AddressRules[] all = [.. families.Select(static v4 => v4 ? IPAddress.Loopback : IPAddress.IPv6Loopback)
-            .Select(a => !hasLocal ? new AddressRules(a) : new AddressRules(a)
-            {
-                Local = new(a, LocalRules.LoopbackIndex, LocalRules.Loopback, 1500) { DropsSpoofed = a.IsIPv4() },
-            })];
+        AddressRules[] all = [.. families.Select(v4 => SampleRules(v4, hasLocal))];
         return _session.Run(AddressRules.Tables(all, features).Where(static t => t.HasRules)
             .Aggregate(new NftBatch(), static (batch, t) => t.Write(batch, [], [])), commits: false);
+    }
+
+    private static AddressRules SampleRules(bool v4, bool hasLocal)
+    {
+        var address = v4 ? IPAddress.Loopback : IPAddress.IPv6Loopback;
+        if (!hasLocal)
+        {
+            return new AddressRules(address);
+        }
+
+        return new AddressRules(address)
+        {
+            Local = new(address, LocalRules.LoopbackIndex, LocalRules.Loopback, 1500) { DropsSpoofed = v4 },
+        };
     }
 }

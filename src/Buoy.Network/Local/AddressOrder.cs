@@ -8,16 +8,27 @@ namespace Buoy.Network.Local;
 /// </summary>
 public static class AddressOrder
 {
-    /// <summary>Moves the floating IPs behind an own address that has come, and returns them.</summary>
+    /// <summary>
+    /// Moves the floating IPs behind an own address that has just been added, and returns those that it moved.
+    /// </summary>
     public static List<AddressInfo> Restore(NetworkStack stack, AddressInfo own)
     {
         var all = stack.View.Addresses(own.Interface).FindAll(static a => a is { IsIPv4: true, Scope: 0 });
         var before = all[..Math.Max(0, all.FindIndex(a => a.Address.Equals(own.Address)))];
         var subnet = before.FindAll(a => a.PrefixLength == own.PrefixLength
             && new IPNetwork(a.Address, a.PrefixLength).Contains(own.Address));
-        var moved = before.TrueForAll(IsFloating) ? before : subnet.TrueForAll(IsFloating) ? subnet : [];
+        List<AddressInfo> moved = [];
+        if (before.TrueForAll(IsFloating))
+        {
+            moved = before;
+        }
+        else if (subnet.TrueForAll(IsFloating))
+        {
+            moved = subnet;
+        }
 
-        // Those of its subnet go first: until it is their primary, it stands behind all other subnets.
+        // Move those in the own address's subnet first. Until it is that subnet's primary, it stays behind all other
+        // subnets.
         foreach (var address in moved.OrderBy(a => !subnet.Contains(a)))
         {
             // The route keeps the connections while the address is away.
@@ -25,7 +36,10 @@ public static class AddressOrder
             stack.KeepLocal(address.Address, address.Interface);
             stack.Delete(address with { Flags = default });
             stack.Add(address with { Flags = address.Flags & AddressFlags.NoPrefixRoute });
-            _ = isKept || stack.EndLocal(address.Address);
+            if (!isKept)
+            {
+                stack.EndLocal(address.Address);
+            }
         }
 
         return moved;

@@ -16,7 +16,7 @@ internal sealed class NftSession : IDisposable
     private readonly byte[] _buffer = new byte[32 * 1024];
     private uint _sequence;
 
-    /// <summary>It changes with each transaction of any program.</summary>
+    /// <summary>The ruleset's generation, which changes with each transaction of any program.</summary>
     public uint Generation
     {
         get
@@ -35,7 +35,10 @@ internal sealed class NftSession : IDisposable
 
     public string[] Sets(TableName table) => [.. Get(NftMessage.GetSet, Dump, table).Select(static b => Text(b, 2))];
 
-    /// <summary>From the rules, because the kernel cannot list the chains of a single table.</summary>
+    /// <summary>
+    /// Returns the chains of a table. They are taken from its rules, because the kernel cannot list the chains of a
+    /// single table.
+    /// </summary>
     public string[] Chains(TableName table) =>
         [.. Get(NftMessage.GetRule, Dump, table).Select(static b => Text(b, 2)).Distinct()];
 
@@ -46,7 +49,9 @@ internal sealed class NftSession : IDisposable
     public bool IsEmpty(TableName table, string set) =>
         Get(NftMessage.GetElement, Dump, table, w => w.Text(2, set)).TrueForAll(static b => Field(b, 3).IsEmpty);
 
-    /// <summary>The ms until an element expires, or 0 if it never does. Null: the set lacks it.</summary>
+    /// <summary>
+    /// Returns the time in ms until an element expires, 0 if it never does, or null if it is not in the set.
+    /// </summary>
     public long? Find(TableName table, string set, byte[] key)
     {
         if (Get(NftMessage.GetElement, 0, table, w => w.Elements(set, key)) is not [var body])
@@ -58,7 +63,9 @@ internal sealed class NftSession : IDisposable
             ? BinaryPrimitives.ReadInt64BigEndian(ms) : 0;
     }
 
-    /// <summary>0, or the errno(3) of the command that failed. Then nothing was done.</summary>
+    /// <summary>
+    /// Runs a transaction. Returns 0, or the errno(3) of the command that failed, in which case nothing was done.
+    /// </summary>
     public int Run(NftBatch batch, bool commits = true) => batch.IsEmpty ? 0 : Exchange(batch.ToBytes(commits), []);
 
     public void Dispose() => _socket.Dispose();
@@ -71,10 +78,15 @@ internal sealed class NftSession : IDisposable
     {
         const int noEntry = 2;
         var request = new NetlinkWriter((ushort)type, flags, 0, [(byte)table.Family, 0, 0, 0]);
-        _ = table == default ? null : request.Text(1, table.Name);
+        if (table != default)
+        {
+            request.Text(1, table.Name);
+        }
+
         attributes?.Invoke(request);
         List<byte[]> bodies = [];
-        if (Exchange(request.Finish(), bodies, isSingle: flags != Dump) is not (0 or noEntry) and var errno)
+        int errno = Exchange(request.Finish(), bodies, isSingle: flags != Dump);
+        if (errno is not (0 or noEntry))
         {
             throw new LinuxException($"nf_tables: {type}", errno);
         }
@@ -96,11 +108,20 @@ internal sealed class NftSession : IDisposable
                     continue;
                 }
 
-                bodies.AddRange(frame.Type is Error or Done ? [] : [frame.Body.ToArray()]);
-                if (frame.Type is Error or Done || isSingle)
+                bool isLast = frame.Type is Error or Done;
+                if (!isLast)
+                {
+                    bodies.Add(frame.Body.ToArray());
+                }
+
+                if (isLast || isSingle)
                 {
                     // A transaction that fails gets an error for each later command too.
-                    _ = frame.Errno > 0 && !isSingle && _socket.Discard();
+                    if (frame.Errno > 0 && !isSingle)
+                    {
+                        _ = _socket.Discard();
+                    }
+
                     return frame.Errno ?? 0;
                 }
             }

@@ -4,17 +4,19 @@ namespace Buoy.Network.NodeHealth;
 
 /// <summary>
 /// The nodes check each other's ports, because a node cannot see its own firewall. This decides which check is due,
-/// and what the reports mean. Nothing is reported while all ports are open. Pure.
+/// and what the reports mean. Nothing is reported while all ports are open. The class does no I/O.
 /// <code>
 /// a report: for each result, the checked node 4 | port 2 | is open 1
 /// </code>
 /// </summary>
 internal sealed class PortChecks(uint own)
 {
-    /// <summary>Between the checks of a port that is in doubt. It is also their time-out.</summary>
+    /// <summary>The interval between the checks of a port that is in doubt. It is also their timeout.</summary>
     public const int UrgentMs = 200;
 
-    /// <summary>Between checks as a rule, and of a port that is closed here too: firewalls log what they drop.
+    /// <summary>
+    /// The normal interval between checks, and that for a port that is closed here too. The second is long because
+    /// firewalls log what they drop.
     /// </summary>
     public const int CalmMs = 2000, SeldomMs = 30_000;
 
@@ -39,20 +41,32 @@ internal sealed class PortChecks(uint own)
             return 0;
         }
 
-        bool isUrgent = last.Misses > 0 ? last.Misses < UrgentMisses
+        bool isUrgent = last.Misses > 0
+            ? last.Misses < UrgentMisses
             : _disputes.TryGetValue(port, out var dispute) && last.At - dispute.Since < RecentMs;
-        int every = isUrgent ? UrgentMs
-            : last.Misses > 0 && _own.TryGetValue(port, out var here) && !here.IsOpen ? SeldomMs : CalmMs;
+        int every = CalmMs;
+        if (isUrgent)
+        {
+            every = UrgentMs;
+        }
+        else if (last.Misses > 0 && _own.TryGetValue(port, out var here) && !here.IsOpen)
+        {
+            every = SeldomMs;
+        }
+
         return ((last.At / every) + 1) * every;
     }
 
-    /// <param name="isOpen">Null: this node could not check it.</param>
+    /// <param name="isOpen">Whether the port is open, or null if this node could not check it.</param>
     public void OnResult(uint node, ushort port, bool? isOpen, long began)
     {
         int misses = _checks.GetValueOrDefault((node, port)).Misses;
-        _checks[(node, port)] = (isOpen == false ? misses + 1 : 0, isOpen is null ? began + SeldomMs : began);
-        if (isOpen == false ? misses + 1 >= ClosedMisses
-            : isOpen == true && (misses >= ClosedMisses || IsDisputed(port, began)))
+        int newMisses = isOpen == false ? misses + 1 : 0;
+        long checkedAt = isOpen is null ? began + SeldomMs : began;
+        _checks[(node, port)] = (newMisses, checkedAt);
+        bool reportsClosed = newMisses >= ClosedMisses;
+        bool reportsOpen = isOpen == true && (misses >= ClosedMisses || IsDisputed(port, began));
+        if (reportsClosed || reportsOpen)
         {
             Span<byte> result = stackalloc byte[ResultBytes];
             BinaryPrimitives.WriteUInt32BigEndian(result, node);
@@ -62,7 +76,7 @@ internal sealed class PortChecks(uint own)
         }
     }
 
-    /// <summary>Empty: the other nodes need none.</summary>
+    /// <summary>Returns the pending report and clears it. It is empty if there is nothing to report.</summary>
     public byte[] TakeReport()
     {
         byte[] report = [.. _report];
@@ -83,20 +97,25 @@ internal sealed class PortChecks(uint own)
                 _disputes[port] = (IsDisputed(port, now) ? _disputes[port].Since : now, now);
             }
 
-            // If a third node gets in, the fault is between the two others.
+            // If a third node can connect, the fault is between this node and the sender.
             bool isRefuted = !isOpen && _own.TryGetValue(port, out var last) && last.IsOpen && last.By != from
                 && now - last.At < RecentMs;
             if (BinaryPrimitives.ReadUInt32BigEndian(report) == own && !isRefuted)
             {
                 _own[port] = (from, isOpen, now);
-                open.AddRange(isOpen ? [port] : []);
+                if (isOpen)
+                {
+                    open.Add(port);
+                }
             }
         }
 
         return open;
     }
 
-    /// <summary>A node that has left was not judged by its firewall, and takes its reports with it.</summary>
+    /// <summary>
+    /// Forgets the checks and the reports of nodes that have left. Their checks did not fail because of a firewall.
+    /// </summary>
     public void Keep(IReadOnlyCollection<uint> nodes)
     {
         _checks.Keys.Where(c => !nodes.Contains(c.Node)).ToList().ForEach(c => _checks.Remove(c));

@@ -1,6 +1,8 @@
 namespace Buoy.Scheduler;
 
-/// <summary>Turns a leaf's placement into start, stop, promote, demote (scheduler.md, "Role ladder").</summary>
+/// <summary>
+/// Turns a primitive's placement into start, stop, promote and demote actions (scheduler.md, "Role ladder").
+/// </summary>
 internal sealed class LeafActions(Cluster cluster, ActionFactory actions, OrderingTable orders, Unfencing unfencing)
 {
     private readonly RecurringActions _recurring = new(cluster, actions, orders);
@@ -36,7 +38,8 @@ internal sealed class LeafActions(Cluster cluster, ActionFactory actions, Orderi
             {
                 stopNeeded = true;
                 migrate = false;
-                leaf.PartialSource = leaf.PartialTarget = null;
+                leaf.PartialTarget = null;
+                leaf.PartialSource = null;
             }
         }
         else if (CleanActive(leaf) > 1)
@@ -91,7 +94,7 @@ internal sealed class LeafActions(Cluster cluster, ActionFactory actions, Orderi
         return leaf.ActiveOn.Count;
     }
 
-    /// <summary>Failed by nothing but a demote.</summary>
+    /// <summary>Returns whether the failed resource is recovered by a demote alone, without a stop.</summary>
     private static bool DemoteOnly(Resource leaf) =>
         leaf.Actions.Any(a => a is { Task: "demote", Optional: false })
         && !leaf.Actions.Any(a => a is { Task: "stop", Optional: false });
@@ -113,9 +116,12 @@ internal sealed class LeafActions(Cluster cluster, ActionFactory actions, Orderi
                 required = true;
             }
 
-            ResourceRole next = role == ResourceRole.Stopped && leaf.Role == ResourceRole.Started
-                ? ResourceRole.Started
-                : role == ResourceRole.Stopped ? ResourceRole.Unpromoted : ResourceRole.Promoted;
+            ResourceRole next = ResourceRole.Promoted;
+            if (role == ResourceRole.Stopped)
+            {
+                next = leaf.Role == ResourceRole.Started ? ResourceRole.Started : ResourceRole.Unpromoted;
+            }
+
             if (next == ResourceRole.Promoted)
             {
                 Promote(step, optional: !required);

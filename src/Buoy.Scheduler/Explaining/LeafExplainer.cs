@@ -1,13 +1,15 @@
 namespace Buoy.Scheduler;
 
-/// <summary>Turns a decision about one leaf into sentences.</summary>
+/// <summary>Turns the scheduler's decision about one primitive into sentences.</summary>
 internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
 {
     private string Name => leaf.DisplayId;
     private string Command => leaf.Top.XmlId;
     private Node? Current => leaf.ActiveOn.Count > 0 ? leaf.CurrentNode : null;
 
-    /// <summary>Where it will be: a start that cannot be done leads nowhere.</summary>
+    /// <summary>
+    /// The node where the resource will run, or null if it has none or its start there is unrunnable.
+    /// </summary>
     private Node? Next
     {
         get
@@ -23,7 +25,9 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
 
     private bool Stops => leaf.Actions.Exists(a => a is { Task: "stop", Optional: false, Runnable: true });
 
-    /// <summary>What runs in a bundle's containers can be in its own container, and nowhere else.</summary>
+    /// <summary>
+    /// Whether the resource runs inside a bundle. It can then be in its own container, and nowhere else.
+    /// </summary>
     private bool IsInContainer => leaf.InBundle?.Bundle?.Inner == leaf.Top;
 
     private PlannedAction? BlockedStart =>
@@ -47,8 +51,12 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
 
     private string Headline()
     {
-        string role = leaf.IsPromotable && Next is not null
-            ? leaf.NextRole == ResourceRole.Promoted ? " as the promoted one" : " as an unpromoted one" : "";
+        string role = "";
+        if (leaf.IsPromotable && Next is not null)
+        {
+            role = leaf.NextRole == ResourceRole.Promoted ? " as the promoted one" : " as an unpromoted one";
+        }
+
         if (leaf.ActiveOn.Count > 1)
         {
             return $"{Name} runs on several nodes at once ({string.Join(", ", leaf.ActiveOn.Select(n => n.Name))}), "
@@ -68,7 +76,9 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
         };
     }
 
-    /// <summary>A guest's name tells nobody where it is.</summary>
+    /// <summary>
+    /// Returns a node's name. For a guest node it adds the host, because the name alone does not show where that is.
+    /// </summary>
     private static string Place(Node node)
     {
         if ((node.Container?.CurrentNode ?? node.Container?.Assigned) is { } host)
@@ -138,7 +148,7 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
         var leader = ColocationLists.With(leaf).FirstOrDefault(c => c.Score >= Score.Infinity && c.Primary.IsLeaf);
         if (others == 0 && leader is not null)
         {
-            // The other nodes are ruled out only for as long as the leader stays.
+            // The other nodes are ruled out only for as long as the colocation's primary stays where it is.
             yield return $"to see why {Display(leader.Primary)} is there: buoy explain {leader.Primary.XmlId}";
         }
         else if (others == 0)
@@ -215,7 +225,8 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
         foreach (Colocation c in ColocationLists.With(leaf).Where(c => c.IsMandatory))
         {
             bool there = c.Primary.Leafs().Any(l => l.Assigned == node);
-            if (c.Score > 0 != there)
+            bool mustBeTogether = c.Score > 0;
+            if (mustBeTogether != there)
             {
                 reasons.Add(
                     Display(c.Primary) + (there ? " is there, and the two must not be together" : " is not there"));
@@ -235,15 +246,19 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
             return new NodeVerdict(node.Name, "taken", ["another instance runs there"], text);
         }
 
-        bool possible = node.Available && score is >= 0;
-        if (!possible && reasons.Count == 0)
+        if (node.Available && score is >= 0)
         {
-            reasons.Add(score is null
-                ? "no rule allows it, and the cluster runs resources only where one does" : "other rules exclude it");
+            return new NodeVerdict(node.Name, "possible, but less wanted", Praise(node, notes), text);
         }
 
-        return new NodeVerdict(node.Name, possible ? "possible, but less wanted" : "impossible",
-            possible ? Praise(node, notes) : reasons, text);
+        if (reasons.Count == 0)
+        {
+            reasons.Add(score is null
+                ? "no rule allows it, and the cluster runs resources only where one does"
+                : "other rules exclude it");
+        }
+
+        return new NodeVerdict(node.Name, "impossible", reasons, text);
     }
 
     private List<string> Praise(Node node, PlacementNote[] notes)
@@ -302,7 +317,8 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
     private static string? Reason(PlannedAction action) => DescribeReason(action.Reason!);
 
     /// <summary>
-    /// The reasons of the transition summary in whole words; null for those that the placement tells better.
+    /// Turns a reason of the transition summary into a sentence. Returns null for reasons that the placement explains
+    /// better.
     /// </summary>
     private static string? DescribeReason(string reason)
     {

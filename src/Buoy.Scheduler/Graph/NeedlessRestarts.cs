@@ -8,7 +8,7 @@ internal sealed class NeedlessRestarts
 {
     private readonly HashSet<string> _clones = new(StringComparer.Ordinal);
 
-    /// <summary>Tells a run what the earlier ones found.</summary>
+    /// <summary>Applies the findings of the earlier runs to a new run.</summary>
     public void Prepare(Cluster cluster)
     {
         foreach (string id in _clones)
@@ -17,7 +17,7 @@ internal sealed class NeedlessRestarts
         }
     }
 
-    /// <summary>Whether the plan has such restarts, which another run leaves out.</summary>
+    /// <summary>Returns whether the plan has new needless restarts, which another run will leave out.</summary>
     public bool Find(Cluster cluster)
     {
         int known = _clones.Count;
@@ -27,11 +27,19 @@ internal sealed class NeedlessRestarts
         return _clones.Count > known;
     }
 
-    private static bool RestartsOthers(PlannedAction done) =>
-        done is { Optional: false, Runnable: true } && (done.Confirms ?? done.Task) == "running"
-        && done.Outputs.Exists(o => o.Has(OrderKinds.NeedThen) && o.Then.Resource is { } other
-            && Changes(other).Any(a => a.Task == "start" && a.Resource!.ActiveOn.Contains(a.Node!)
-                && a.Reason == $"required {done.Name}"));
+    private static bool RestartsOthers(PlannedAction done)
+    {
+        if (done is not { Optional: false, Runnable: true } || (done.Confirms ?? done.Task) != "running")
+        {
+            return false;
+        }
+
+        return done.Outputs.Exists(o =>
+            o.Has(OrderKinds.NeedThen) && o.Then.Resource is { } other && Changes(other).Any(IsCausedRestart));
+
+        bool IsCausedRestart(PlannedAction a) =>
+            a.Task == "start" && a.Resource!.ActiveOn.Contains(a.Node!) && a.Reason == $"required {done.Name}";
+    }
 
     /// <summary>The starts and stops that will happen.</summary>
     private static IEnumerable<PlannedAction> Changes(Resource resource) => resource.Leafs().Where(l => l.Managed)

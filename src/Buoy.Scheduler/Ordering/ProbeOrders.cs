@@ -2,9 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Buoy.Scheduler;
 
-/// <summary>
-/// Probes come before what stops as a consequence of what they may find (scheduler.md, "Probe orders").
-/// </summary>
+/// <summary>Orders probes before the stops that depend on their results (scheduler.md, "Probe orders").</summary>
 internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
 {
     private readonly List<PlannedAction> _stops = [];
@@ -24,7 +22,8 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
     }
 
     /// <summary>
-    /// A start that a probe makes needless restarts nothing: so nothing stops for it before the answer.
+    /// Orders a resource's probes before the restarts that its start would cause. A probe may show that the start is
+    /// needless, so nothing stops for it before the result.
     /// </summary>
     private void BeforeRestarts(Resource leaf)
     {
@@ -50,7 +49,8 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
     }
 
     /// <summary>
-    /// A node that cannot be asked may have an instance: no further one starts, and those that run go on.
+    /// Keeps further instances of a clone from starting, because a node that cannot be probed may already run one.
+    /// Running instances continue.
     /// </summary>
     private void BeforeNewInstances(PlannedAction probe, Resource clone)
     {
@@ -67,19 +67,29 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
     {
         Resource? a = order.First.Resource;
         Resource? b = order.Then.Resource;
-        if (a is null || ActionFactory.Find(a, "monitor", null, exact: false) is null
-            || a == b || order.Then.Action is { IsFencing: true }
-            || (b is not null && a.Container == b && order.Then.Task != "migrate_to"))
+        if (a is null || ActionFactory.Find(a, "monitor", null, exact: false) is null)
+        {
+            return;
+        }
+
+        bool isOwnContainer = b is not null && a.Container == b && order.Then.Task != "migrate_to";
+        if (a == b || order.Then.Action is { IsFencing: true } || isOwnContainer)
         {
             return;
         }
 
         OrderKinds kinds = (order.Kinds == OrderKinds.Anti ? OrderKinds.None : OrderKinds.Sequence)
             | (order.Kinds & (OrderKinds.IfUnmigratable | OrderKinds.SameNode | OrderKinds.Anti | OrderKinds.Load));
-        PlannedAction[] thens = order.Then.Action is { } single
-            ? [single]
-            : b is null
-            ? [] : [.. b.Actions.Where(x => x.Task == order.Then.Task && x.IntervalMs == 0)];
+        PlannedAction[] thens = [];
+        if (order.Then.Action is { } single)
+        {
+            thens = [single];
+        }
+        else if (b is not null)
+        {
+            thens = [.. b.Actions.Where(x => x.Task == order.Then.Task && x.IntervalMs == 0)];
+        }
+
         foreach (PlannedAction probe in a.Actions.Where(IsProbe))
         {
             foreach (PlannedAction then in thens)
@@ -94,7 +104,9 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
         }
     }
 
-    /// <summary>Collects what stops because other leafs start as a required consequence of an action.</summary>
+    /// <summary>
+    /// Collects the stops and demotes of other primitives that restart as a required consequence of an action.
+    /// </summary>
     private void Follow(Resource probed, PlannedAction after)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
@@ -115,19 +127,31 @@ internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)
             }
         }
 
-        // An interleaved instance depends on its neighbour alone.
+        // An interleaved instance depends only on its partner in the other clone.
         bool interleaved = after.Resource?.Clone is { Interleave: true };
         Resource? neighbour = interleaved ? NodeChoice.Partner(cluster, probed, after.Resource!) : null;
         foreach (Relation relation in after.Outputs)
         {
-            // What is inside a bundle is reached through its container.
-            bool toPart = relation.Then.Resource is { Parent: { } parent } part && parent == after.Resource
-                && part != parent.Bundle?.Inner && parent != probed.Parent && (!interleaved || part == neighbour)
-                && relation.Then is not { Node: null, Pseudo: false, Optional: true, Shown: false };
-            if (toPart || relation.Has(OrderKinds.NeedThen))
+            if (IsFollowedPart(relation.Then) || relation.Has(OrderKinds.NeedThen))
             {
                 Follow(probed, relation.Then);
             }
+        }
+
+        bool IsFollowedPart(PlannedAction then)
+        {
+            if (then.Resource is not { Parent: { } parent } part || parent != after.Resource)
+            {
+                return false;
+            }
+
+            // The resource inside a bundle is reached through its container.
+            if (part == parent.Bundle?.Inner || parent == probed.Parent || (interleaved && part != neighbour))
+            {
+                return false;
+            }
+
+            return then is not { Node: null, Pseudo: false, Optional: true, Shown: false };
         }
     }
 

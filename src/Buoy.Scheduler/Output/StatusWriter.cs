@@ -16,7 +16,7 @@ internal sealed record StatusResult(
 /// Writes into the status section what a simulated cluster would: node states, results, fail counts (scheduler.md,
 /// "Simulation").
 /// </summary>
-/// <param name="brief">Leave out what only people read: nobody will see this CIB.</param>
+/// <param name="brief">Whether to leave out what only people read, because nobody will see this CIB.</param>
 internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief = false)
 {
     private const string Origin = "crm_simulate";
@@ -36,9 +36,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
 
     private XElement Status => Child(cib, "status");
 
-    /// <summary>
-    /// The state of a node, made where there is none; a node that the configuration lacks is added to it.
-    /// </summary>
+    /// <summary>Returns a node's <c>node_state</c> element, and creates it if there is none.</summary>
     public XElement NodeState(string name, string? id = null)
     {
         if (_states.TryGetValue(name, out XElement? known))
@@ -82,7 +80,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         state.SetAttributeValue("crm-debug-origin", Origin);
     }
 
-    /// <summary>The node is gone, and with it all that it told.</summary>
+    /// <summary>Marks a node as down, and removes its operation history and transient attributes.</summary>
     public void TakeDown(XElement state)
     {
         SetMembership(state, "false", "offline", "down", "down");
@@ -91,7 +89,10 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         _histories.Remove(state);
     }
 
-    /// <summary>The history of a resource on a node: by its long id, else by its id; a new one takes the id.</summary>
+    /// <summary>
+    /// Returns the history of a resource on a node, found by its long id or else by its id. If there is none, one is
+    /// created with the id.
+    /// </summary>
     public XElement History(XElement state, GraphResource resource)
     {
         Dictionary<string, XElement?> known = Histories(state);
@@ -116,9 +117,10 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
     {
         if (!_histories.TryGetValue(state, out Dictionary<string, XElement?>? known))
         {
-            // One written twice is as good as none, so a new one is made.
+            // A history that appears twice is treated as missing, so a new one is made.
             IEnumerable<XElement> all = Resources(state).Elements("lrm_resource");
-            _histories[state] = known = new Dictionary<string, XElement?>(all.Count());
+            known = new Dictionary<string, XElement?>(all.Count());
+            _histories[state] = known;
             foreach (XElement e in all)
             {
                 string id = (string?)e.Attribute(Id) ?? "";
@@ -129,7 +131,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         return known;
     }
 
-    /// <summary>Records a result; failures also stand by themselves.</summary>
+    /// <summary>Records a result. A failure is also recorded as the resource's <c>last_failure</c> entry.</summary>
     public void Record(XElement history, StatusResult result)
     {
         (string task, long intervalMs, int rc, int expected, string node, string digest, int action) = result;
@@ -151,9 +153,16 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         }
 
         call++;
-        string[] ids = failed
-            ? intervalMs > 0 ? [$"{name}_last_failure_0"] : [$"{name}_last_0", $"{name}_last_failure_0"]
-            : [own ? key : $"{name}_last_0"];
+        string[] ids;
+        if (failed)
+        {
+            ids = intervalMs > 0 ? [$"{name}_last_failure_0"] : [$"{name}_last_0", $"{name}_last_failure_0"];
+        }
+        else
+        {
+            ids = [own ? key : $"{name}_last_0"];
+        }
+
         string transition = string.Create(
             CultureInfo.InvariantCulture, $"{action}:-1:{expected}:00000000-0000-0000-0000-000000000000");
         string? End(string name) => result.More.FirstOrDefault(a => a.Name.LocalName == name)?.Value;
@@ -203,7 +212,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
         }
     }
 
-    /// <summary>Counts a failure. Returns the lines that tell of it.</summary>
+    /// <summary>Raises the fail count. Returns the lines that report that.</summary>
     public IReadOnlyList<string> CountFailure(XElement state, string resource, string task, long intervalMs, bool fatal)
     {
         string id = state.Id ?? "";
