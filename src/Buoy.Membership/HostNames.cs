@@ -3,14 +3,14 @@ using Buoy.Linux;
 namespace Buoy.Membership;
 
 /// <summary>
-/// What a node is called that corosync.conf gives no name: as with Corosync and Pacemaker, what uname -n says.
+/// Names a node that has no name in corosync.conf. As in Corosync and Pacemaker, the name is the output of uname -n.
 /// </summary>
 internal static class HostNames
 {
-    /// <summary>This host's name, whole: with its domain where it has one.</summary>
+    /// <summary>This host's full name, including its domain if it has one.</summary>
     public static string Own => HostName.Full;
 
-    /// <summary>A node's name from its ring0_addr; empty for an address, which names no node.</summary>
+    /// <summary>Returns the node name that a ring0_addr gives, or an empty string if it is an IP address.</summary>
     public static string InAddress(string? ring0)
     {
         if (ring0 is null || UdpAddress.Parse(ring0) is not null)

@@ -2,7 +2,7 @@ using Buoy.Membership.Links;
 
 namespace Buoy.Membership;
 
-/// <summary>Ring id (Seq, Rep): names a ring for ever.</summary>
+/// <summary>Identifies a ring by its sequence number and its representative's node ID. An ID is never reused.</summary>
 public readonly record struct RingId(ulong Seq, uint Rep)
 {
     /// <summary>As corosync-quorumtool prints it: rep in hex, dot, seq in hex.</summary>
@@ -12,40 +12,43 @@ public readonly record struct RingId(ulong Seq, uint Rep)
 /// <summary>A member of a view.</summary>
 /// <param name="NodeId">32-bit non-zero id.</param>
 /// <param name="Name">
-/// From the node list; null where none is configured (the layer above learns it from the member).
+/// The name from the node list, or null if none is configured. The layer above then learns it from the member.
 /// </param>
 /// <param name="Joined">
-/// The view in which it came in, as the ring seq: the lowest has been there longest. The same on all members.
+/// The ring sequence number of the view in which it joined, so the oldest member has the lowest. All members see the
+/// same value.
 /// </param>
 public sealed record ViewMember(uint NodeId, string? Name, ulong Joined);
 
-/// <summary>A regular configuration with its quorum: what the layers above work on.</summary>
+/// <summary>A membership (Totem's "regular configuration") and its quorum state, as the higher layers see it.</summary>
 /// <param name="RingId">The ring.</param>
 /// <param name="Members">Ascending by id.</param>
-/// <param name="Left">Members of the view before that are gone.</param>
-/// <param name="Came">Members that were not in the view before.</param>
-/// <param name="Quorate">Quorum in this view.</param>
+/// <param name="Left">The members of the previous view that are gone.</param>
+/// <param name="Came">The members that were not in the previous view.</param>
+/// <param name="Quorate">Whether this view has quorum.</param>
 /// <param name="FirstSign">
-/// Monotonic ms of the first sign of the change (a late token, a leave, a join): a failover's time zero.
+/// The monotonic time, in ms, of the first sign of the change (a late token, a leave or a join). A failover is timed
+/// from this moment.
 /// </param>
 public sealed record ClusterView(
     RingId RingId, IReadOnlyList<ViewMember> Members, IReadOnlyList<uint> Left, IReadOnlyList<uint> Came, bool Quorate,
     long FirstSign);
 
-/// <summary>Signs between this node and another, ms of the loops' clock.</summary>
-/// <param name="ReceivedAt">When something of it came last.</param>
+/// <summary>The times of the last contact with another node, in ms of the event loop's clock.</summary>
+/// <param name="ReceivedAt">When this node last received anything from the peer.</param>
 /// <param name="RespondedAt">
-/// When this node sent what the other has answered last. Only answers of a member of this node's ring count.
+/// When this node sent the latest packet that the peer has responded to. Only responses from a member of this node's
+/// ring count.
 /// </param>
 public readonly record struct PeerLiveness(long ReceivedAt, long RespondedAt)
 {
-    /// <summary>There were none.</summary>
+    /// <summary>The value for a peer with which there has been no contact.</summary>
     public static readonly PeerLiveness None = new(long.MinValue / 2, long.MinValue / 2);
 }
 
 /// <summary>
-/// Membership, total order and quorum, whoever provides them: our ring, or the real Corosync. All calls and all
-/// callbacks happen on the thread of the loop it was made with.
+/// Provides membership, totally ordered messages and quorum, either from Buoy's own ring or from a running Corosync.
+/// All calls and callbacks happen on the thread of the event loop that the engine was created with.
 /// </summary>
 public interface IClusterEngine : IDisposable
 {
@@ -73,43 +76,54 @@ public interface IClusterEngine : IDisposable
     /// <summary>Effective token time-out, ms.</summary>
     int TokenMs { get; }
 
-    /// <summary>Nobody can read on the wire what is sent now.</summary>
+    /// <summary>True if messages are currently encrypted on the wire.</summary>
     bool IsEncrypted => false;
 
-    /// <summary>Begins; the first view (at least this node alone) follows through <paramref name="sink"/>.</summary>
+    /// <summary>
+    /// Starts the engine. The first view, which contains at least this node, is then delivered to
+    /// <paramref name="sink"/>.
+    /// </summary>
     void Start(IClusterEngineSink sink);
 
     /// <summary>
-    /// Originates a message to all members, this node included, in agreed order. Any size up to 1 MB (fragmented by the
-    /// engine). False: the queue is full, try again later.
+    /// Sends a message of up to 1 MB to all members, including this node, in agreed order. The engine fragments it.
+    /// Returns false if the queue is full, and the caller should then try again later.
     /// </summary>
     bool TrySend(ReadOnlySpan<byte> message);
 
-    /// <summary>Clean leave: tells the others, who need not wait for the token time-out, and stops.</summary>
+    /// <summary>
+    /// Leaves the cluster and stops. The other nodes are notified, so they need not wait for the token timeout.
+    /// </summary>
     void Leave();
 
-    /// <summary>The addresses that the cluster moves between its nodes, as its configuration has them.</summary>
+    /// <summary>Gives the engine the floating addresses that the cluster's configuration contains.</summary>
     void UseFloating(IReadOnlyCollection<FloatingAddress> addresses)
     {
     }
 
-    /// <summary>All members of this ring request a token that rests as soon as all is delivered.</summary>
+    /// <summary>
+    /// Called when all members of this ring have requested that the token be held as soon as all messages are
+    /// delivered.
+    /// </summary>
     void RestEarly(RingId ring)
     {
     }
 
-    /// <summary>Signs between this node and another; null: this engine does not know them.</summary>
+    /// <summary>
+    /// Returns the times of the last contact with a node, or null if this engine does not track them.
+    /// </summary>
     PeerLiveness? SignsOf(uint node) => null;
 
     /// <summary>
-    /// The latest moment at which enough members for quorum were still on this node's ring, ms of the loop's clock;
-    /// <see cref="long.MaxValue"/>: it needs nobody, has no quorum, or this engine does not know.
+    /// The last time at which enough members for quorum were known to be on this node's ring, in ms of the event loop's
+    /// clock. It is <see cref="long.MaxValue"/> if this node needs no other for quorum, has no quorum, or the engine
+    /// does not track it.
     /// </summary>
     long BackedAt => long.MaxValue;
 
     /// <summary>
-    /// When this node last left a ring with a node that it still hears, in the same clock; long ago: there is none, or
-    /// this engine does not know.
+    /// When this node last left a ring that it shared with a node from which it still receives packets, in ms of the
+    /// event loop's clock. It is far in the past if there is no such node, or the engine does not track it.
     /// </summary>
     long PartedAt => long.MinValue / 2;
 
@@ -117,16 +131,19 @@ public interface IClusterEngine : IDisposable
     EngineStatus Status { get; }
 
     /// <summary>
-    /// Reads corosync.conf anew and takes what may change at run time; returns an error for people, or null.
+    /// Reads corosync.conf again and applies the settings that may change at run time. Returns an error message, or
+    /// null on success.
     /// </summary>
     string? Reload();
 
-    /// <summary>corosync-quorumtool -e; returns an error for people, or null.</summary>
+    /// <summary>
+    /// Sets the expected votes, like corosync-quorumtool -e. Returns an error message, or null on success.
+    /// </summary>
     string? SetExpectedVotes(int votes);
 
     /// <summary>
-    /// wait_for_all waits no longer, on all members (cmap: quorum.cancel_wait_for_all); returns an error for people, or
-    /// null.
+    /// Cancels wait_for_all on all members (cmap: quorum.cancel_wait_for_all). Returns an error message, or null on
+    /// success.
     /// </summary>
     string? CancelWaitForAll() => "this membership engine does not support that";
 }
@@ -141,15 +158,15 @@ public interface IClusterEngineSink
     void OnQuorum(bool quorate);
 
     /// <summary>
-    /// The ring has been silent for longer than it should be (a token is overdue), or is heard again. It may come to
-    /// nothing; a view follows otherwise.
+    /// Called with true when the token is overdue, and with false when the ring's traffic resumes. It may be a false
+    /// alarm. If it is not, a new view follows.
     /// </summary>
     void OnSilence(bool silent)
     {
     }
 
     /// <summary>
-    /// A message, in the same order on every member. The memory is the receiver's only during the call.
+    /// Delivers a message, in the same order on every member. The payload is valid only during the call.
     /// </summary>
     void OnMessage(uint sender, ReadOnlySpan<byte> payload);
 }
@@ -181,7 +198,9 @@ public sealed record EngineStatus
     /// <inheritdoc cref="Membership.Quorum.VoteQuorum.Dispensable"/>
     public IReadOnlyList<uint>? Dispensable { get; init; }
 
-    /// <summary>The link that is not configured; null: there is none.</summary>
+    /// <summary>
+    /// The number of the spare link, which Buoy adds to the configured links, or null if there is none.
+    /// </summary>
     public int? SpareLink { get; init; }
 
     /// <summary>Bytes of data one packet carries to a peer over a link, where it is known.</summary>
@@ -191,15 +210,18 @@ public sealed record EngineStatus
     /// <summary>config_version of the members, where it is known.</summary>
     public IReadOnlyDictionary<uint, ulong> ConfigVersions { get; init; } = new Dictionary<uint, ulong>();
 
-    /// <summary>The quorum device, in short and in full; null: there is none.</summary>
+    /// <summary>The short and the long status text of the quorum device, or null if there is no device.</summary>
     public (string Short, string Long)? Device { get; init; }
 
-    /// <summary>wait_for_all still waits; null where it is not configured.</summary>
+    /// <summary>Whether wait_for_all is still waiting, or null if it is not configured.</summary>
     public bool? WaitsForAll { get; init; }
 
-    /// <summary>Drop reasons and other counters by name; those that begin with stats. are Corosync's names.</summary>
+    /// <summary>Drop reasons and other counters, by name. Names that begin with "stats." are Corosync's.</summary>
     public required IReadOnlyDictionary<string, long> Counters { get; init; }
 
-    /// <summary>Hosts that have just sent datagrams with another key, or else another cluster name or cipher.</summary>
+    /// <summary>
+    /// Hosts whose recent datagrams were refused, because of a different key (IsKey) or else a different cluster name
+    /// or cipher.
+    /// </summary>
     public IReadOnlyList<(string Address, bool IsKey)> Refused { get; init; } = [];
 }

@@ -4,22 +4,22 @@ using System.Text;
 namespace Buoy.Metrics;
 
 /// <summary>
-/// Metrics in Prometheus' text format, version 0.0.4. The format wants all samples of a name in one piece under its
-/// HELP and TYPE; sources may add theirs in any order. Metrics appear in the order of their first sample.
+/// Builds Prometheus' text format, version 0.0.4. The format requires all samples of a metric to be together under its
+/// HELP and TYPE lines, but sources may add theirs in any order. Metrics appear in the order of their first sample.
 /// </summary>
 public sealed class MetricText
 {
-    /// <summary>The format's media type, for the answer's <c>Content-Type</c>.</summary>
+    /// <summary>The format's media type, for the response's <c>Content-Type</c>.</summary>
     public const string MediaType = "text/plain; version=0.0.4";
 
     private readonly Dictionary<string, StringBuilder> _byName = [];
     private readonly List<StringBuilder> _inOrder = [];
 
-    /// <summary>Gets a metric's name. The samples of other metrics are dropped.</summary>
+    /// <summary>Selects metrics by name. The samples of a metric for which it returns false are dropped.</summary>
     public Func<string, bool> Includes { get; init; } = static _ => true;
 
     /// <summary>Adds a sample.</summary>
-    /// <param name="metric">What is told.</param>
+    /// <param name="metric">The metric that the sample belongs to.</param>
     /// <param name="value">Its value, in the unit that its name ends with.</param>
     /// <param name="labels">A value for each of the metric's labels.</param>
     public void Add(Metric metric, long value, params ReadOnlySpan<string> labels) =>
@@ -33,7 +33,7 @@ public sealed class MetricText
                 : value.ToString("R", CultureInfo.InvariantCulture),
             labels);
 
-    /// <summary>Adds a sample whose value is written already, as Prometheus reads numbers.</summary>
+    /// <summary>Adds a sample whose value is already formatted as a Prometheus number.</summary>
     /// <inheritdoc cref="Add(Metric, long, ReadOnlySpan{string})"/>
     public void AddWritten(Metric metric, string value, params ReadOnlySpan<string> labels)
     {
@@ -59,7 +59,7 @@ public sealed class MetricText
         text.Append(labels.Length > 0 ? "} " : " ").Append(value).Append('\n');
     }
 
-    /// <summary>All that was added.</summary>
+    /// <summary>Returns the text of all metrics.</summary>
     public override string ToString()
     {
         var all = new StringBuilder(_inOrder.Sum(t => t.Length));
@@ -71,7 +71,7 @@ public sealed class MetricText
         return all.ToString();
     }
 
-    /// <summary>The text of a metric, begun with its head.</summary>
+    /// <summary>Returns the text of a metric, which is created with its HELP and TYPE lines on first use.</summary>
     private StringBuilder Of(Metric metric)
     {
         if (!_byName.TryGetValue(metric.Name, out var text))
@@ -84,11 +84,11 @@ public sealed class MetricText
         return text;
     }
 
-    /// <summary>The lines HELP and TYPE, which stand before a metric's samples.</summary>
+    /// <summary>Returns the HELP and TYPE lines that precede a metric's samples.</summary>
     public static string Header(Metric metric) => $"# HELP {metric.Name} {Escape(metric.Help)}\n"
         + $"# TYPE {metric.Name} {(metric.Kind == MetricKind.Counter ? "counter" : "gauge")}\n";
 
-    /// <summary>A label's value as it stands between its quotes.</summary>
+    /// <summary>Escapes a label's value for use between quotes.</summary>
     public static string LabelValue(string text) => Escape(text).Replace("\"", "\\\"", StringComparison.Ordinal);
 
     private static string Escape(string text) =>

@@ -2,26 +2,26 @@ using System.Net;
 
 namespace Buoy.Network;
 
-/// <summary>What a probe came to.</summary>
+/// <summary>The result of an ARP probe.</summary>
 public enum ProbeVerdict
 {
-    /// <summary>Still asking.</summary>
+    /// <summary>The probe is still running.</summary>
     Pending,
 
-    /// <summary>Nobody answered.</summary>
+    /// <summary>No host has responded.</summary>
     Free,
 
-    /// <summary>Somebody answered for the address.</summary>
+    /// <summary>Another host has responded for the address.</summary>
     Taken,
 
-    /// <summary>A probe could not be sent: nothing is known.</summary>
+    /// <summary>A probe could not be sent, so the result is unknown.</summary>
     Failed,
 }
 
 /// <summary>
-/// Asks the segment whether somebody answers for an IPv4 address (RFC 5227 section 2.1.1, with the shorter times that
-/// a takeover needs): three probes 40 ms apart, "free" 80 ms after the last. Pure: the host sends when
-/// <see cref="OnTime"/> says so and feeds what it hears.
+/// Probes whether another host on the segment uses an IPv4 address (RFC 5227 section 2.1.1, with the shorter times that
+/// a takeover needs). It sends three probes 40 ms apart, and the address is free 80 ms after the last. It is pure: the
+/// caller sends a probe when <see cref="OnTime"/> returns true, and passes in the ARP packets that it receives.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -37,25 +37,27 @@ public sealed class AddressProbe(
     private int _sent;
     private long _next = now;
 
-    /// <summary>The address asked for.</summary>
+    /// <summary>The address being probed.</summary>
     public IPAddress Address { get; } = address;
 
-    /// <summary>So far.</summary>
     public ProbeVerdict Verdict { get; private set; }
 
-    /// <summary>Who answered; null: nobody.</summary>
+    /// <summary>The MAC address of the host that responded, or null if none did.</summary>
     public byte[]? OwnerMac { get; private set; }
 
-    /// <summary>Who else probes for it; null: nobody.</summary>
+    /// <summary>The MAC address of another host that is probing for the same address, or null.</summary>
     public byte[]? RivalMac { get; private set; }
 
-    /// <summary>When <see cref="OnTime"/> wants to be called next, in the clock of <c>now</c>.</summary>
+    /// <summary>When <see cref="OnTime"/> must be called next, in the clock of <c>now</c>.</summary>
     public long NextAt => _next;
 
     /// <summary>The probe to send.</summary>
     public ArpPacket Packet => ArpPacket.Probe(ownMac, Address);
 
-    /// <summary>True: send a probe now. The verdict may have become <see cref="ProbeVerdict.Free"/>.</summary>
+    /// <summary>
+    /// Returns true if a probe must be sent now. After the last wait, it sets the verdict to
+    /// <see cref="ProbeVerdict.Free"/>.
+    /// </summary>
     public bool OnTime(long now)
     {
         if (Verdict != ProbeVerdict.Pending || now < _next)
@@ -69,7 +71,8 @@ public sealed class AddressProbe(
             return false;
         }
 
-        // Counted from the sending, not from the plan: a late host must not crowd its probes.
+        // Count from the actual sending, not from the planned time, so that a late host does not send its probes in a
+        // burst.
         _sent++;
         _next = now + (_sent == probes ? waitMs : intervalMs);
         return true;
@@ -78,7 +81,7 @@ public sealed class AddressProbe(
     /// <summary>The probe could not be sent (link down): the verdict is <see cref="ProbeVerdict.Failed"/>.</summary>
     public void OnSendFailed() => Verdict = Verdict == ProbeVerdict.Pending ? ProbeVerdict.Failed : Verdict;
 
-    /// <summary>Feeds an ARP packet heard on the segment.</summary>
+    /// <summary>Handles an ARP packet received on the segment.</summary>
     public void OnPacket(ArpPacket packet)
     {
         if (Verdict != ProbeVerdict.Pending || packet.SenderMac.AsSpan().SequenceEqual(ownMac))

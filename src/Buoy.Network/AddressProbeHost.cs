@@ -3,7 +3,9 @@ using Buoy.Linux;
 
 namespace Buoy.Network;
 
-/// <summary>Runs an <see cref="AddressProbe"/> on an interface; disposing ends it without a verdict.</summary>
+/// <summary>
+/// Runs an <see cref="AddressProbe"/> on an interface. Disposing it cancels the probe without a verdict.
+/// </summary>
 public sealed class AddressProbeHost : IDisposable
 {
     private readonly EventLoop _loop;
@@ -24,7 +26,7 @@ public sealed class AddressProbeHost : IDisposable
         OnTime();
     }
 
-    /// <summary>A link address as people write it.</summary>
+    /// <summary>Formats a MAC address as hex bytes separated by colons.</summary>
     public static string MacText(byte[] mac) => string.Join(':', mac.Select(static b => b.ToString("x2")));
 
     /// <inheritdoc/>

@@ -5,15 +5,17 @@ using Buoy.Linux;
 namespace Buoy.Network;
 
 /// <summary>
-/// When a new holder announces its address. Neighbours that miss the first packet wait for the next, so the first ones
-/// come close together: at once and after 50, 100, 200, 500 and 1000 ms; further ones each interval. Pure.
+/// The times at which a new active node announces its address. A neighbour that misses the first packet must wait for
+/// the next, so the first ones are close together: at once, and after 50, 100, 200, 500 and 1000 ms. Further ones
+/// follow at a fixed interval.
 /// </summary>
 public static class AnnouncementSchedule
 {
     private static readonly int[] Burst = [0, 50, 100, 200, 500, 1000];
 
     /// <summary>
-    /// Milliseconds after the start at which number <paramref name="i"/> (from 0) is sent; null: no more.
+    /// Returns the ms after the start at which announcement <paramref name="i"/> (from 0) is sent, or null if there are
+    /// no more.
     /// </summary>
     public static int? Offset(int i, int count, int intervalMs)
     {
@@ -32,7 +34,7 @@ public static class AnnouncementSchedule
 }
 
 /// <summary>
-/// Sends the announcements of one address in the background of a loop until they are done or it is disposed.
+/// Sends the announcements of one address from an event loop's timers, until all are sent or it is disposed.
 /// </summary>
 public sealed class Announcer : IDisposable
 {
@@ -49,13 +51,17 @@ public sealed class Announcer : IDisposable
     private EventLoop.LoopTimer? _timer;
 
     /// <summary>
-    /// Sends the first announcement now. IPv4: gratuitous ARP as request and as reply, or replies only.
+    /// Sends the first announcement at once. For IPv4 that is a gratuitous ARP request and reply, or only the reply.
     /// </summary>
-    /// <param name="sender">Of the address's protocol (<see cref="ProtocolFor"/>); stays the caller's.</param>
-    /// <param name="count">How many times in all; 0 = none.</param>
-    /// <param name="intervalMs">Between those after the sixth.</param>
-    /// <param name="may">Asked before each; null: always.</param>
-    /// <param name="packet">What is sent beside the reply (IPv4) or alone (IPv6); null: the plain announcement.</param>
+    /// <param name="sender">
+    /// A socket for the address's protocol (<see cref="ProtocolFor"/>). The caller still owns it.
+    /// </param>
+    /// <param name="count">The total number of announcements, which may be 0.</param>
+    /// <param name="intervalMs">The interval between announcements after the sixth.</param>
+    /// <param name="may">Called before each announcement. If it returns false, announcing stops.</param>
+    /// <param name="packet">
+    /// Replaces the default ARP request (IPv4) or neighbour advertisement (IPv6), unless it is null.
+    /// </param>
     public Announcer(
         EventLoop loop, PacketSocket sender, LinkInfo link, IPAddress address, int count, int intervalMs,
         Action<string> log, bool repliesOnly = false, Func<bool>? may = null, byte[]? packet = null)
@@ -90,7 +96,7 @@ public sealed class Announcer : IDisposable
     /// <summary>Announcements sent so far.</summary>
     public int Sent { get; private set; }
 
-    /// <summary>All are sent.</summary>
+    /// <summary>True once all announcements are sent, or announcing was stopped.</summary>
     public bool Done { get; private set; }
 
     /// <summary>The protocol that announcements of an address are sent in.</summary>

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 namespace Buoy.Network;
 
 /// <summary>An ARP packet for IPv4 over Ethernet (RFC 826), without the link header.</summary>
-/// <param name="IsReply">Operation 2; else 1, a request.</param>
+/// <param name="IsReply">True for a reply (operation 2), and false for a request (operation 1).</param>
 public sealed record ArpPacket(
     bool IsReply, byte[] SenderMac, IPAddress SenderAddress, byte[] TargetMac, IPAddress TargetAddress)
 {
@@ -20,13 +20,16 @@ public sealed record ArpPacket(
     /// <summary>RFC 5227 section 1.1, ARP Probe: sender address all zero.</summary>
     public static ArpPacket Probe(byte[] mac, IPAddress address) => new(false, mac, IPAddress.Any, NoMac, address);
 
-    /// <summary>RFC 5227 section 1.1, ARP Announcement: a request with both addresses ours.</summary>
+    /// <summary>
+    /// RFC 5227 section 1.1, ARP Announcement: a request whose sender and target are both the announced address.
+    /// </summary>
     public static ArpPacket AnnounceRequest(byte[] mac, IPAddress address) => new(false, mac, address, NoMac, address);
 
-    /// <summary>The reply form, for neighbours that heed only that (RFC 5944 section 4.6).</summary>
+    /// <summary>
+    /// The announcement as an ARP reply, for neighbours that accept only that form (RFC 5944 section 4.6).
+    /// </summary>
     public static ArpPacket AnnounceReply(byte[] mac, IPAddress address) => new(true, mac, address, mac, address);
 
-    /// <summary>To the wire.</summary>
     public byte[] ToBytes()
     {
         byte[] b = new byte[Bytes];
@@ -42,7 +45,7 @@ public sealed record ArpPacket(
         return b;
     }
 
-    /// <summary>From the wire; null: not ARP for IPv4 over Ethernet, or cut short.</summary>
+    /// <summary>Parses a packet. Returns null if it is truncated, or is not ARP for IPv4 over Ethernet.</summary>
     public static ArpPacket? Read(ReadOnlySpan<byte> b)
     {
         if (b.Length < Bytes || BinaryPrimitives.ReadUInt16BigEndian(b) != 1
@@ -60,12 +63,12 @@ public sealed record ArpPacket(
 /// <summary>An unsolicited Neighbour Advertisement (RFC 4861 sections 4.4 and 7.2.6) as a whole IPv6 packet.</summary>
 public static class NeighbourAdvertisement
 {
-    /// <summary>The link address of all nodes (ff02::1).</summary>
+    /// <summary>The MAC address of the all-nodes group (ff02::1).</summary>
     public static ReadOnlySpan<byte> AllNodesMac => [0x33, 0x33, 0, 0, 0, 1];
 
     /// <summary>
-    /// Whether this node is a router on an interface. Its advertisements have to say so (RFC 4861 section 7.2.5): hosts
-    /// take one that does not off their list of default routers.
+    /// Returns true if this node is a router on an interface. Its advertisements must then set the Router flag (RFC
+    /// 4861 section 7.2.5), or hosts remove it from their list of default routers.
     /// </summary>
     public static bool IsRouter(LinkInfo link)
     {
@@ -80,8 +83,11 @@ public static class NeighbourAdvertisement
         }
     }
 
-    /// <summary>Override flag set, target link-layer option given, from the address itself to ff02::1.</summary>
-    /// <param name="option">A further option, of a multiple of eight bytes; empty: none.</param>
+    /// <summary>
+    /// Builds an advertisement from the address itself to ff02::1, with the Override flag and the target link-layer
+    /// address option.
+    /// </summary>
+    /// <param name="option">An optional further option, whose length is a multiple of eight bytes.</param>
     public static byte[] ToBytes(byte[] mac, IPAddress address, bool router, ReadOnlySpan<byte> option = default)
     {
         if (address.AddressFamily != AddressFamily.InterNetworkV6)

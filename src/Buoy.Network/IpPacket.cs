@@ -21,7 +21,7 @@ internal static class IpPacket
         return [.. header, .. payload];
     }
 
-    /// <summary>RFC 1071, of an even number of bytes.</summary>
+    /// <summary>Computes the Internet checksum (RFC 1071) of an even number of bytes.</summary>
     public static ushort Checksum(ReadOnlySpan<byte> bytes)
     {
         int sum = 0;

@@ -4,18 +4,22 @@ using Buoy.Linux;
 namespace Buoy.Network;
 
 /// <summary>
-/// A socket for rtnetlink requests. A dump takes as long as other programs' containers, addresses and routes make it,
-/// so only <see cref="NetworkView"/> may call one; a test holds that. Throws <see cref="LinuxException"/>.
+/// A socket for rtnetlink requests. The time that a dump takes depends on other programs' containers, addresses and
+/// routes, so only <see cref="NetworkView"/> may request one. A test enforces that. Throws
+/// <see cref="LinuxException"/>.
 /// </summary>
 internal sealed class KernelTables : IDisposable
 {
-    /// <summary>Under constant change all tries together have to do: what stays is missing in few.</summary>
+    /// <summary>
+    /// The most times that a dump is repeated. If the table keeps changing, the union of these dumps must do: a lasting
+    /// entry is missing from only a few of them.
+    /// </summary>
     private const int DumpTries = 10;
 
-    /// <summary>A table that does not change needs so many.</summary>
+    /// <summary>The number of dumps that a table needs if it does not change.</summary>
     private const int QuietTries = 2;
 
-    /// <summary>A step is the size of several addresses.</summary>
+    /// <summary>Each step by which the read size shrinks is as large as several address messages.</summary>
     private const int BufferSize = 32 * 1024, ReadSizeStep = 512;
 
     private readonly NetlinkSocket _socket = NetlinkSocket.Open();
@@ -32,7 +36,9 @@ internal sealed class KernelTables : IDisposable
         static s => NetlinkCodec.DumpAddresses(s, AddressFamily.Unspecified),
         static m => m.Address, static a => a.Place);
 
-    /// <summary>Default routes, host routes with a high metric as Buoy's own have, and one for each gateway.</summary>
+    /// <summary>
+    /// Returns the default routes, the host routes with a metric as high as Buoy's own, and one route for each gateway.
+    /// </summary>
     public RouteInfo[] DumpRoutes()
     {
         Dictionary<object, RouteInfo> found = [];
@@ -50,7 +56,9 @@ internal sealed class KernelTables : IDisposable
         return [.. found.Values];
     }
 
-    /// <summary>The response to a request for one entry; without content if there is none.</summary>
+    /// <summary>
+    /// Sends a request for one entry and returns the response, which has no content if there is no such entry.
+    /// </summary>
     public NetlinkMessage Get(Func<uint, byte[]> request)
     {
         NetlinkMessage response = default;
@@ -81,7 +89,10 @@ internal sealed class KernelTables : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
-    /// <summary>A new socket, because parts never shrink. Null: there is none, as without free descriptors.</summary>
+    /// <summary>
+    /// Opens a new socket with a smaller read size, because the parts of a dump never shrink on an existing one.
+    /// Returns null on failure, for example if no descriptor is free.
+    /// </summary>
     private static KernelTables? WithParts(int size)
     {
         try
@@ -95,8 +106,9 @@ internal sealed class KernelTables : IDisposable
     }
 
     /// <summary>
-    /// A dump skips entries when others go meanwhile, and the kernel does not always say so. So it is repeated until it
-    /// finds nothing new. Entries that have gone are in the result, and their notices remove them.
+    /// A dump can skip entries when others are removed during it, and the kernel does not always report that. So it is
+    /// repeated until it finds nothing new. The result may include entries that were removed meanwhile. Their netlink
+    /// notifications remove them later.
     /// </summary>
     private Dictionary<object, T>.ValueCollection Dump<T>(
         Func<uint, byte[]> request, Func<NetlinkMessage, T?> entry, Func<T, object> key)

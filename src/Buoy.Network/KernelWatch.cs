@@ -4,8 +4,8 @@ using Buoy.Linux;
 namespace Buoy.Network;
 
 /// <summary>
-/// The kernel's notices that somebody has removed a local route or an announced one. A network manager removes routes
-/// that it does not know.
+/// Watches the kernel's notifications that a local route or an announced route was removed. A network manager removes
+/// routes that it does not know.
 /// </summary>
 public sealed class KernelWatch : IDisposable
 {

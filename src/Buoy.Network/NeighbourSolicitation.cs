@@ -3,18 +3,22 @@ using System.Net;
 
 namespace Buoy.Network;
 
-/// <summary>A host's question who has an IPv6 address, and the answers to it (RFC 4861 sections 4.3, 4.4).</summary>
+/// <summary>
+/// Builds IPv6 Neighbour Solicitations, and parses the advertisements that answer them (RFC 4861 sections 4.3, 4.4).
+/// </summary>
 public static class NeighbourSolicitation
 {
     private const int HeaderBytes = 40, FixedBytes = 24, OptionBytes = 8;
     private const byte Type = 135, Advertisement = 136, Solicited = 0x40, SourceLink = 1, TargetLink = 2;
 
-    /// <summary>Where it is sent: the link address of the solicited-node group that the owner listens to.</summary>
+    /// <summary>
+    /// Returns the destination of a solicitation: the MAC address of the target's solicited-node multicast group.
+    /// </summary>
     public static byte[] Everybody(IPAddress target) => [0x33, 0x33, 0xFF, .. target.GetAddressBytes().AsSpan(13)];
 
-    /// <summary>The question, with its IPv6 header.</summary>
-    /// <param name="mac">Link address of this host.</param>
-    /// <param name="own">Its IPv6 address, to which answers go.</param>
+    /// <summary>Builds a solicitation, including its IPv6 header.</summary>
+    /// <param name="mac">This host's MAC address.</param>
+    /// <param name="own">This host's IPv6 address, to which responses are sent.</param>
     /// <param name="target">The address that is asked for.</param>
     public static byte[] ToBytes(byte[] mac, IPAddress own, IPAddress target)
     {
@@ -36,7 +40,9 @@ public static class NeighbourSolicitation
         return p;
     }
 
-    /// <summary>The target's link address as a packet tells it to this host; null: it is no such answer.</summary>
+    /// <summary>
+    /// Returns the target's MAC address from a solicited advertisement to this host, or null for any other packet.
+    /// </summary>
     public static byte[]? ReadResponse(ReadOnlySpan<byte> p, IPAddress own, IPAddress target)
     {
         if (p.Length >= HeaderBytes + FixedBytes + OptionBytes && p[0] >> 4 == 6 && p[6] == 58 && p[40] == Advertisement

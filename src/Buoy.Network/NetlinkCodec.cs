@@ -7,8 +7,8 @@ using Buoy.Linux;
 namespace Buoy.Network;
 
 /// <summary>
-/// rtnetlink messages to bytes and back (netlink(7), rtnetlink(7)). Pure. Reading never trusts a length: what does not
-/// fit ends the datagram, and what lies outside its message is not looked at.
+/// Encodes and decodes rtnetlink messages (netlink(7), rtnetlink(7)), without I/O. Decoding checks every length: it
+/// stops at a message that does not fit into the datagram, and never reads outside a message.
 /// </summary>
 public static class NetlinkCodec
 {
@@ -88,12 +88,14 @@ public static class NetlinkCodec
     }
 
     /// <summary>
-    /// From now on the removal of an interface's primary IPv4 address makes the next one of its subnet primary instead
-    /// of removing them all (promote_secondaries, kernel ip-sysctl).
+    /// Sets promote_secondaries (kernel ip-sysctl). Removing an interface's primary IPv4 address then promotes the next
+    /// address of its subnet, instead of removing them all.
     /// </summary>
     public static byte[] PromoteSecondaries(uint sequence, int index) => ConfigureIPv4(sequence, index, 20, 1);
 
-    /// <summary>From now on an interface's ARP requests name its primary address (arp_announce=2).</summary>
+    /// <summary>
+    /// Sets arp_announce=2, so that an interface's ARP requests use its primary address as the sender.
+    /// </summary>
     public static byte[] AnnouncePrimary(uint sequence, int index) => ConfigureIPv4(sequence, index, 18, 2);
 
     /// <summary>With 1, an interface accepts packets from this node's own addresses (accept_local).</summary>
@@ -173,13 +175,13 @@ public static class NetlinkCodec
     }
 
     /// <summary>
-    /// Adds or removes a route of kind "local": packets to <paramref name="address"/> are for this node, though no
-    /// interface has it as its address. It lies beside the kernel's own, under a metric of ours.
+    /// Adds or removes a route of type "local", with which this node accepts packets to <paramref name="address"/>
+    /// although no interface has that address. Its own metric keeps it separate from the kernel's local route.
     /// </summary>
-    /// <param name="link">The interface of the route; 0: of any, to remove it.</param>
+    /// <param name="link">The route's interface. For a removal, 0 matches any interface.</param>
     /// <param name="metric">With 0, an IPv4 route goes before the kernel's own instead of replacing it.</param>
-    /// <param name="source">Of this node's own connections to the address.</param>
-    /// <param name="protocol">Who has made the route; 4 is "static".</param>
+    /// <param name="source">The source address of this node's own connections to the address.</param>
+    /// <param name="protocol">The routing protocol that identifies the route's creator. 4 is "static".</param>
     public static byte[] LocalRoute(
         uint sequence, IPAddress address, int link, uint metric, bool add, IPAddress? source = null, byte protocol = 4)
     {
@@ -207,7 +209,7 @@ public static class NetlinkCodec
     }
 
     /// <summary>Adds a route to one address through an interface, or removes one of any metric.</summary>
-    /// <param name="link">0: it is removed.</param>
+    /// <param name="link">The route's interface, or 0 to remove the route.</param>
     public static byte[] HostRoute(uint sequence, IPAddress address, int link, byte table, byte protocol, uint metric)
     {
         const byte linkScope = 253, anyScope = 255, unicast = 1;
@@ -304,7 +306,8 @@ public static class NetlinkCodec
 
     private static LinkInfo? ReadLink(ReadOnlySpan<byte> body)
     {
-        // A bridge sends such notices about its ports, also RTM_DELLINK for one that only leaves it.
+        // Ignore messages with an address family. A bridge sends those about its ports, including RTM_DELLINK for a
+        // port that only leaves the bridge.
         if (body.Length < LinkBodyBytes || body[0] != 0)
         {
             return null;

@@ -4,15 +4,15 @@ using System.Net.Sockets;
 namespace Buoy.Network;
 
 /// <summary>A network interface as RTM_NEWLINK describes it.</summary>
-/// <param name="Index">The kernel's number of it.</param>
+/// <param name="Index">The interface index.</param>
 /// <param name="Name">IFLA_IFNAME.</param>
 /// <param name="Flags">IFF_* of linux/if.h.</param>
-/// <param name="Mtu">Bytes.</param>
+/// <param name="Mtu">The MTU, in bytes.</param>
 /// <param name="HardwareType">ARPHRD_* of linux/if_arp.h; 1 = Ethernet.</param>
-/// <param name="Mac">Link address; empty where it has none.</param>
+/// <param name="Mac">The MAC address, or empty if the interface has none.</param>
 public sealed record LinkInfo(int Index, string Name, LinkFlags Flags, int Mtu, ushort HardwareType, byte[] Mac)
 {
-    /// <summary>It is a port of a bridge, a bond or Open vSwitch, which takes its packets.</summary>
+    /// <summary>True if it is a port of a bridge, a bond or Open vSwitch, which then receives its packets.</summary>
     public bool IsPort { get; init; }
 
     /// <summary>Administratively up.</summary>
@@ -53,12 +53,12 @@ public enum AddressFlags : uint
 }
 
 /// <summary>An address of an interface as RTM_NEWADDR describes it, or as it shall be added.</summary>
-/// <param name="Interface">The interface's number.</param>
+/// <param name="Interface">The interface index.</param>
 /// <param name="Address">The address itself (IFA_LOCAL, or IFA_ADDRESS where there is no IFA_LOCAL).</param>
 /// <param name="PrefixLength">Bits of the network part.</param>
 public sealed record AddressInfo(int Interface, IPAddress Address, byte PrefixLength)
 {
-    /// <summary>No end of a lifetime.</summary>
+    /// <summary>The lifetime of an address that never expires.</summary>
     public const uint Forever = uint.MaxValue;
 
     /// <summary>IPv4 broadcast address, or none.</summary>
@@ -84,7 +84,7 @@ public sealed record AddressInfo(int Interface, IPAddress Address, byte PrefixLe
     /// <summary>Seconds it exists.</summary>
     public uint ValidLifetime { get; init; } = Forever;
 
-    /// <summary>What there is only once.</summary>
+    /// <summary>The key that identifies an address entry: its interface, address and prefix length.</summary>
     internal object Place => (Interface, Address, PrefixLength);
 
     internal bool IsIPv4 => Address.AddressFamily == AddressFamily.InterNetwork;
@@ -103,8 +103,10 @@ public sealed record RouteInfo(
     public bool Covers(IPAddress address) => new AddressInfo(Interface, Destination, PrefixLength).Covers(address);
 }
 
-/// <summary>A station that has answered for an address (ARP, neighbour discovery).</summary>
-/// <param name="IsFresh">It has done so lately.</param>
+/// <summary>
+/// An entry of the kernel's neighbour table: a host that has responded to ARP or neighbour discovery.
+/// </summary>
+/// <param name="IsFresh">True unless the entry is stale (NUD_STALE).</param>
 public sealed record NeighbourInfo(int Interface, IPAddress Address, Guard.MacAddress Station, bool IsFresh);
 
 /// <summary>One message of a netlink datagram: <see cref="Kind"/> says what it is, and which member holds it.</summary>
@@ -119,19 +121,19 @@ public readonly record struct NetlinkMessage(NetlinkKind Kind, uint Sequence)
     public NeighbourInfo? Neighbour { get; init; }
 
     /// <summary>
-    /// Of a dump that something changed during: entries may be missing, so it has to be asked for again
-    /// (NLM_F_DUMP_INTR).
+    /// True if the table changed during the dump (NLM_F_DUMP_INTR). Entries may then be missing, so the dump must be
+    /// repeated.
     /// </summary>
     public bool Interrupted { get; init; }
 
-    /// <summary>errno(3) of an <see cref="NetlinkKind.Ack"/>; 0 = done.</summary>
+    /// <summary>The errno(3) of an <see cref="NetlinkKind.Ack"/>, or 0 for success.</summary>
     public int Errno { get; init; }
 }
 
 /// <summary>What a netlink message is.</summary>
 public enum NetlinkKind
 {
-    /// <summary>Of no interest here (also an RTM message whose content is not whole).</summary>
+    /// <summary>Any other message, or an RTM message whose content is incomplete.</summary>
     Other,
     Ack,
     DumpDone,

@@ -3,8 +3,8 @@ using Buoy.Linux;
 namespace Buoy.Network;
 
 /// <summary>
-/// The kernel's notices about interfaces and addresses of this network namespace, delivered on an event loop as they
-/// happen: a lost carrier or a removed address is known in the same millisecond.
+/// Delivers the kernel's notifications about interfaces and addresses of this network namespace on an event loop. A
+/// lost carrier or a removed address is known within the same millisecond.
 /// </summary>
 public sealed class NetworkMonitor : IDisposable
 {
@@ -12,7 +12,7 @@ public sealed class NetworkMonitor : IDisposable
     private readonly NetlinkSocket _socket;
     private readonly byte[] _buffer = new byte[64 * 1024];
 
-    /// <summary>Subscribes.</summary>
+    /// <summary>Subscribes to the notifications.</summary>
     public NetworkMonitor(EventLoop loop)
     {
         _loop = loop;
@@ -20,13 +20,16 @@ public sealed class NetworkMonitor : IDisposable
         _loop.Add(_socket.Fd, PollEvents.Readable, OnReadable);
     }
 
-    /// <summary>An interface is new or changed (carrier, up or down, name); true: it is gone.</summary>
+    /// <summary>
+    /// Raised when an interface is added, changed (carrier, up or down, name) or removed. The flag is true if it was
+    /// removed.
+    /// </summary>
     public event Action<LinkInfo, bool>? LinkChanged;
 
-    /// <summary>An address is new or changed; true: it is gone.</summary>
+    /// <summary>Raised when an address is added, changed or removed. The flag is true if it was removed.</summary>
     public event Action<AddressInfo, bool>? AddressChanged;
 
-    /// <summary>Notices were lost: look at everything afresh.</summary>
+    /// <summary>Raised when notifications were lost, so that all state must be read again.</summary>
     public event Action? Overrun;
 
     /// <inheritdoc/>

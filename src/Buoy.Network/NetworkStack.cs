@@ -5,8 +5,9 @@ using Buoy.Linux;
 namespace Buoy.Network;
 
 /// <summary>
-/// Interfaces, addresses and routes of the network namespace it was made in, by rtnetlink requests. The kernel answers
-/// such a request while it is being sent, so nothing here waits. Failures are <see cref="LinuxException"/>.
+/// Reads and changes interfaces, addresses and routes by rtnetlink, in the network namespace in which it was created.
+/// The kernel handles a request during the send call, so nothing here waits. Failures throw
+/// <see cref="LinuxException"/>.
 /// </summary>
 public sealed class NetworkStack : IDisposable
 {
@@ -14,27 +15,36 @@ public sealed class NetworkStack : IDisposable
     private const uint LocalTable = 255;
     private const byte Unicast = 1, Local = 2, LinkScope = 253;
 
-    /// <summary>Tells routes of <see cref="KeepLocal"/> from the kernel's own: any number but 0 would do.</summary>
+    /// <summary>
+    /// The metric that distinguishes the routes of <see cref="KeepLocal"/> from the kernel's own. Any number but 0
+    /// would do.
+    /// </summary>
     internal const uint KeptMetric = 5415;
 
-    /// <summary>Of the kernel's own routes, and of those of <see cref="KeepSource"/>.</summary>
+    /// <summary>
+    /// The routing protocol numbers of the kernel's own routes, and of the routes of <see cref="KeepSource"/>.
+    /// </summary>
     private const byte KernelProtocol = 2, SourceProtocol = 215;
     private readonly KernelTables _kernel = new();
 
     public NetworkView View { get; } = NetworkView.Share();
 
-    /// <summary>Tells floating IPs from the node's own addresses.</summary>
+    /// <summary>The floating IPs, so that they can be distinguished from the node's own addresses.</summary>
     public HashSet<IPAddress> Floating { get; } = [];
 
-    /// <summary>An interface, as the kernel has it now: a notice of its carrier can be a second late.</summary>
+    /// <summary>
+    /// Queries an interface from the kernel directly, because the notification of a carrier change can be a second
+    /// late.
+    /// </summary>
     public LinkInfo? Link(int index) => _kernel.Get(s => NetlinkCodec.LookupLink(s, index, null)).Link;
 
     /// <inheritdoc cref="Link(int)"/>
     public LinkInfo? Link(string name) => _kernel.Get(s => NetlinkCodec.LookupLink(s, 0, name)).Link;
 
     /// <summary>
-    /// The most specific network on a link itself that covers an address: the interface and prefix length that an
-    /// address of that network gets. Neither the default route nor one behind a gateway says where an address belongs.
+    /// Returns the most specific directly connected network that covers an address. It gives the interface and prefix
+    /// length for that address. The default route and routes through a gateway do not count, because they do not show
+    /// where an address belongs.
     /// </summary>
     public RouteInfo? ConnectedRoute(IPAddress address, int? onInterface = null)
     {
@@ -52,7 +62,9 @@ public sealed class NetworkStack : IDisposable
             .MaxBy(static r => r!.PrefixLength);
     }
 
-    /// <summary>Hosts that have responded on an interface, or with 0 on any. One may be missing.</summary>
+    /// <summary>
+    /// Returns the neighbours on an interface, or with 0 on all interfaces. The dump may miss an entry.
+    /// </summary>
     public IReadOnlyList<NeighbourInfo> Neighbours(int link = 0)
     {
         List<NeighbourInfo?> all = [];
@@ -64,25 +76,30 @@ public sealed class NetworkStack : IDisposable
         return [.. all.OfType<NeighbourInfo>()];
     }
 
-    /// <summary>The route that the kernel would take to an address; null: it is unreachable.</summary>
+    /// <summary>Returns the route that the kernel would take to an address, or null if it is unreachable.</summary>
     public RouteInfo? RouteTo(IPAddress address, IPAddress? source = null, uint mark = 0) =>
         _kernel.Get(s => NetlinkCodec.LookupRoute(s, address, source, mark)).Route;
 
-    /// <summary>The route to any client.</summary>
+    /// <summary>Returns the route that the kernel would take to an arbitrary remote client.</summary>
     public RouteInfo? DefaultRoute(AddressFamily family) => RouteTo(AnyClient(family));
 
-    /// <summary>The routers that this node reaches through an interface: its default ones, if it has any.</summary>
+    /// <summary>
+    /// Returns the gateways that this node reaches through an interface. If there are default gateways in an address
+    /// family, only those are returned for it.
+    /// </summary>
     public IReadOnlyList<IPAddress> Gateways(int link) =>
         [.. View.Routes().Where(r => r.Gateway is not null && r.Interface == link)
             .GroupBy(static r => r.Destination.AddressFamily)
             .SelectMany(static f => f.GroupBy(static r => r.PrefixLength > 0).MinBy(static g => g.Key)!)
             .Select(static r => r.Gateway!).Except([IPAddress.Any, IPAddress.IPv6Any])];
 
-    /// <summary>Adds an address; false: it is there already with that prefix length.</summary>
+    /// <summary>Adds an address. Returns false if it already exists with that prefix length.</summary>
     public bool Add(AddressInfo address) =>
         !Do(s => NetlinkCodec.AddAddress(s, address, false), "RTM_NEWADDR", 17);
 
-    /// <summary>Adds an address, or changes its lifetime, and removes its other entries but those on lo.</summary>
+    /// <summary>
+    /// Adds an address or changes its lifetime, and removes all other entries of that address except those on lo.
+    /// </summary>
     public void Set(AddressInfo address)
     {
         Do(s => NetlinkCodec.AddAddress(s, address, address.ValidLifetime != AddressInfo.Forever), "RTM_NEWADDR", 17);
@@ -95,8 +112,8 @@ public sealed class NetworkStack : IDisposable
             && (!IsOnlyOfItsLink(a) || a.Interface == address.Interface)).ForEach(a => Delete(a));
 
     /// <summary>
-    /// The same address on another interface is another one: it is link-local, or on a dummy that is down, where
-    /// kube-proxy keeps those of Services.
+    /// Returns true if an address is unrelated to the same address on another interface. That is so if it is
+    /// link-local, or is on a dummy interface that is down, where kube-proxy keeps the addresses of Services.
     /// </summary>
     public bool IsOnlyOfItsLink(AddressInfo a) => a.Address.IsIPv6LinkLocal || (a.PrefixLength is 32 or 128
         && Link(a.Interface) is { IsUp: false } link && link.Flags.HasFlag(LinkFlags.NoArp));
@@ -106,7 +123,8 @@ public sealed class NetworkStack : IDisposable
         Do(s => NetlinkCodec.AddAddress(s, address, true), "RTM_NEWADDR", 0);
 
     /// <summary>
-    /// Removes an address; false: it was not there. Others of its subnet stay, also where it was the primary one.
+    /// Removes an address. Returns false if it did not exist. The other addresses of its subnet stay, even if it was
+    /// the primary one.
     /// </summary>
     public bool Delete(AddressInfo address)
     {
@@ -122,13 +140,15 @@ public sealed class NetworkStack : IDisposable
     }
 
     /// <summary>
-    /// From now on packets to an address are for this node also where no interface has it: connections with it go on
-    /// when it is taken off.
+    /// Adds a local route, so that this node accepts packets to an address even if no interface has it. Its connections
+    /// then survive the removal of the address.
     /// </summary>
     public void KeepLocal(IPAddress address, int link) =>
         AddLocalRoute(address, link, OwnAddress(address, link));
 
-    /// <summary>The address from which this node would reach a floating IP on another node; null: it has none.
+    /// <summary>
+    /// Returns the source address from which this node would reach a floating IP on another node, or null if it has
+    /// none.
     /// </summary>
     public IPAddress? OwnAddress(IPAddress floating, int link) => View.Addresses(link)
         .Where(a => a.IsIPv4 == floating.IsIPv4() && a.Scope == 0 && !a.Flags.HasFlag(AddressFlags.Tentative)
@@ -136,17 +156,20 @@ public sealed class NetworkStack : IDisposable
         .MinBy(a => (!a.Covers(floating), a.PreferredLifetime == 0, a.Flags.HasFlag(AddressFlags.Secondary)))?.Address;
 
     /// <summary>
-    /// Whether an interface has handed its work to another one: it has no own address, and it is a port, or its former
-    /// address is elsewhere. A floating IP there would bring a subnet route that cuts the whole node off.
+    /// Returns true if another interface has taken over from this one: it has no address of its own, and either it is a
+    /// port, or its former address is on another interface. A floating IP on it would add a subnet route that cuts the
+    /// whole node off.
     /// </summary>
     public bool IsReplaced(LinkInfo link, IPAddress floating, IPAddress? formerOwn = null) =>
         OwnAddress(floating, link.Index) is null && (link.IsPort || (formerOwn is not null
             && View.Find(formerOwn).Exists(a => a.Interface != link.Index && a.Covers(floating))));
 
-    /// <summary>This node's own connections to one of its addresses come from <paramref name="source"/>.</summary>
+    /// <summary>
+    /// Makes this node's own connections to one of its addresses use <paramref name="source"/> as their source.
+    /// </summary>
     internal void KeepSource(AddressInfo to, IPAddress source)
     {
-        // An IPv6 route loses its source when that is away for a moment, so it is replaced.
+        // An IPv6 route loses its source address if that is briefly removed, so the route is replaced.
         uint metric = to.IsIPv4 ? 0u : 1u;
         Do(s => NetlinkCodec.LocalRoute(s, to.Address, to.Interface, metric, add: true, source, SourceProtocol),
             "RTM_NEWROUTE", 17);
@@ -157,7 +180,9 @@ public sealed class NetworkStack : IDisposable
         }
     }
 
-    /// <summary>IPv6 sockets keep their route to an address that has become local, until the main table changes.
+    /// <summary>
+    /// IPv6 sockets keep their cached route to an address that has become local, until the main table changes. This
+    /// adds and removes a route to force that.
     /// </summary>
     internal void RerouteSockets(AddressInfo to)
     {
@@ -165,7 +190,7 @@ public sealed class NetworkStack : IDisposable
         DeleteHostRoute(to.Address, (byte)MainTable, SourceProtocol);
     }
 
-    /// <summary>Ends <see cref="KeepSource"/>, of a previous daemon too.</summary>
+    /// <summary>Removes the route of <see cref="KeepSource"/>, even if a previous daemon added it.</summary>
     public void EndSource(IPAddress address) => DeleteLocalRoute(address, SourceProtocol);
 
     private void AddLocalRoute(IPAddress address, int link, IPAddress? source) =>
@@ -174,11 +199,16 @@ public sealed class NetworkStack : IDisposable
     private void DeleteLocalRoute(IPAddress address, byte protocol) =>
         Do(s => NetlinkCodec.LocalRoute(s, address, 0, 0, add: false, null, protocol), "RTM_DELROUTE", 3);
 
-    /// <summary>Ends <see cref="KeepLocal"/>, of a former daemon too; false: it was not so.</summary>
+    /// <summary>
+    /// Removes the route of <see cref="KeepLocal"/>, even if a previous daemon added it. Returns false if there was
+    /// none.
+    /// </summary>
     public bool EndLocal(IPAddress address) =>
         !Do(s => NetlinkCodec.LocalRoute(s, address, 0, KeptMetric, add: false), "RTM_DELROUTE", 3);
 
-    /// <summary>Addresses that are kept by <see cref="KeepLocal"/>, by a former daemon too.</summary>
+    /// <summary>
+    /// Returns the addresses that have a route of <see cref="KeepLocal"/>, including those of a previous daemon.
+    /// </summary>
     public IReadOnlyList<IPAddress> KeptLocal() =>
         [.. View.Routes().Where(static r => r is { Table: LocalTable, Kind: Local, Metric: KeptMetric })
             .Select(static r => r.Destination)];
@@ -187,7 +217,7 @@ public sealed class NetworkStack : IDisposable
     public void AddHostRoute(IPAddress address, int link, byte table, byte protocol, uint metric) =>
         Do(s => NetlinkCodec.HostRoute(s, address, link, table, protocol, metric), "RTM_NEWROUTE", 17);
 
-    /// <summary>Removes one of <see cref="AddHostRoute"/>; false: there is none.</summary>
+    /// <summary>Removes one route of <see cref="AddHostRoute"/>. Returns false if there is none.</summary>
     public bool DeleteHostRoute(IPAddress address, byte table, byte protocol) =>
         _kernel.Run(s => NetlinkCodec.HostRoute(s, address, 0, table, protocol, 0)) switch
         {
@@ -199,8 +229,8 @@ public sealed class NetworkStack : IDisposable
         };
 
     /// <summary>
-    /// The Ethernet interfaces with addresses, through which clients behind a router may come. That of the default
-    /// route is the first.
+    /// Returns the Ethernet interfaces with addresses, through which clients behind a router may arrive. The default
+    /// route's interface is first.
     /// </summary>
     public IReadOnlyList<LinkInfo> Uplinks(AddressFamily family)
     {
@@ -211,7 +241,7 @@ public sealed class NetworkStack : IDisposable
             .OrderBy(l => (l.Index != first, l.Index))];
     }
 
-    /// <summary>Carries out a request that is made with its sequence number.</summary>
+    /// <summary>Builds a request from its sequence number and runs it.</summary>
     internal void Change(Func<uint, byte[]> request, string what) => Do(request, what, 0);
 
     /// <inheritdoc cref="NetlinkCodec.AnnouncePrimary"/>
@@ -232,13 +262,19 @@ public sealed class NetworkStack : IDisposable
         View.Release();
     }
 
-    /// <summary>An address of RFC 5737 or RFC 3849 stands for one; nothing is sent.</summary>
+    /// <summary>
+    /// Returns a documentation address (RFC 5737, RFC 3849) that stands for any client in a route lookup. Nothing is
+    /// sent to it.
+    /// </summary>
     private static IPAddress AnyClient(AddressFamily family) =>
         IPAddress.Parse(family == AddressFamily.InterNetwork ? "203.0.113.213" : "2001:db8:fa2::1");
 
     private RouteInfo? EntryFor(IPAddress to) => _kernel.Get(s => NetlinkCodec.LookupRoute(s, to, asEntry: true)).Route;
 
-    /// <summary>True: the kernel answered <paramref name="expected"/>; false: it was done.</summary>
+    /// <summary>
+    /// Runs a request. Returns false on success and true if it failed with the errno <paramref name="expected"/>, and
+    /// throws for any other errno.
+    /// </summary>
     private bool Do(Func<uint, byte[]> request, string call, int expected)
     {
         int errno = _kernel.Run(request);

@@ -4,13 +4,14 @@ using Buoy.Linux;
 namespace Buoy.Network;
 
 /// <summary>
-/// The interfaces and addresses of a network namespace, kept up to date by the kernel's notices. Each call reads those
-/// first, so it is as current as a dump, and another program's change costs one look-up. Lifetimes are not current.
-/// All stacks that one thread has made share a view, and any thread may use it.
+/// A cache of the interfaces and addresses of a network namespace, kept up to date by the kernel's notifications. Each
+/// call reads the pending notifications first, so it is as current as a dump, and another program's change costs only
+/// one lookup. Address lifetimes are not kept current. All <see cref="NetworkStack"/> objects created on one thread
+/// share a view, and any thread may use it.
 /// </summary>
 public sealed class NetworkView
 {
-    /// <summary>Routes that have changed are read again, but for no more than this part of the time.</summary>
+    /// <summary>Routes are read again after a change, but that may take at most 1/CostPart of the time.</summary>
     private const int CostPart = 200, MinPauseMs = 100;
 
     [ThreadStatic]
@@ -32,18 +33,18 @@ public sealed class NetworkView
 
     public List<LinkInfo> Links() => Read(() => _links.Values.ToList());
 
-    /// <summary>Those of one interface, in the kernel's order.</summary>
+    /// <summary>Returns the addresses of one interface, in the kernel's order.</summary>
     public List<AddressInfo> Addresses(int link) => Read(() => (_byLink.GetValueOrDefault(link) ?? [])
         .OrderBy(static a => a.IsIPv4 && a.Flags.HasFlag(AddressFlags.Secondary)).ToList());
 
-    /// <summary>Those of some interfaces.</summary>
+    /// <summary>Returns the addresses of the interfaces that match a predicate.</summary>
     public List<(LinkInfo Link, AddressInfo Address)> Addresses(Func<LinkInfo, bool> links) => Read(() => _links.Values
         .Where(links).SelectMany(l => _byLink.GetValueOrDefault(l.Index) ?? [], static (l, a) => (l, a)).ToList());
 
     /// <summary>All entries of one address.</summary>
     public List<AddressInfo> Find(IPAddress address) => Read(() =>
     {
-        // IPv6 sends its notice only when the address is ready.
+        // For IPv6 the kernel sends its notification only when the address is ready, so query it directly.
         Apply(address.IsIPv4() ? default : _tables.Get(s => NetlinkCodec.LookupAddress(s, address)));
         return _byAddress.GetValueOrDefault(address)?.ConvertAll(static n => n.Value) ?? [];
     });
@@ -59,8 +60,8 @@ public sealed class NetworkView
     });
 
     /// <summary>
-    /// Some routes, as <see cref="KernelTables.DumpRoutes"/> chooses them. The first call reads them. After a change a
-    /// thread reads them again, and a later call has the result.
+    /// Returns the routes that <see cref="KernelTables.DumpRoutes"/> selects. The first call reads them. After a
+    /// change, a background thread reads them again, and a later call returns the new result.
     /// </summary>
     public RouteInfo[] Routes()
     {
@@ -76,7 +77,7 @@ public sealed class NetworkView
         }
     }
 
-    /// <summary>Reads the notices, before so many wait that the kernel drops some.</summary>
+    /// <summary>Reads the pending notifications, before so many queue up that the kernel drops some.</summary>
     public void Follow() => Read(static () => 0);
 
     internal static NetworkView Share()
@@ -99,7 +100,7 @@ public sealed class NetworkView
         }
         catch (LinuxException)
         {
-            // The daemon reports its want of descriptors. The known routes serve until the next change.
+            // The daemon reports a shortage of descriptors elsewhere. The cached routes are used until the next change.
         }
 
         Volatile.Write(ref _routesAt, began + Math.Max(MinPauseMs, CostPart * (EventLoop.Now - began)));

@@ -9,10 +9,10 @@ using Buoy.Network.Guard;
 namespace Buoy.Network;
 
 /// <summary>TCP connections with one of this node's addresses.</summary>
-/// <param name="All">All that the kernel knows, half open and half closed ones too.</param>
-/// <param name="Alive">Of these, those that are open here or still have something to send.</param>
-/// <param name="Clients">Of those that are alive, one of each client, of a few clients.</param>
-/// <param name="Open">Those whose client does not know of an end.</param>
+/// <param name="All">All connections that the kernel knows, including half-open and half-closed ones.</param>
+/// <param name="Alive">The number of those that this node has not closed, or that still have data to send.</param>
+/// <param name="Clients">One live connection for each client, for a limited number of clients.</param>
+/// <param name="Open">The connections that their client still considers open.</param>
 public readonly record struct SocketFlows(
     IReadOnlyList<FlowKey> All, int Alive, IReadOnlyList<FlowKey> Clients, IReadOnlyList<FlowKey> Open)
 {
@@ -21,23 +21,25 @@ public readonly record struct SocketFlows(
 }
 
 /// <summary>A connection that carries nothing at the moment.</summary>
-/// <param name="Inode">As /proc/PID/fd names it.</param>
-/// <param name="Identity">Family, then what the kernel finds it by (struct inet_diag_sockid).</param>
+/// <param name="Inode">The socket's inode number, as in /proc/PID/fd.</param>
+/// <param name="Identity">
+/// The address family, followed by the kernel's key for the socket (struct inet_diag_sockid).
+/// </param>
 public readonly record struct IdleSocket(uint Inode, byte[] Identity);
 
-/// <summary>Where somebody listens, on all interfaces.</summary>
+/// <summary>The address of a listening socket that is not bound to an interface.</summary>
 /// <param name="EndPoint">The address and its port.</param>
 /// <param name="OnlyIPv6">An IPv6 socket that IPv4 clients do not reach.</param>
 public readonly record struct ListeningAt(IPEndPoint EndPoint, bool OnlyIPv6);
 
 /// <summary>
-/// Who is connected to an address, and which ports are open at it, by sock_diag(7), in the network namespace it was
-/// made in. The kernel answers while it is being asked. Failures are <see cref="LinuxException"/>.
+/// Lists the TCP connections and listening ports of an address with sock_diag(7), in the network namespace in which it
+/// was created. The kernel handles a request during the send call. Failures throw <see cref="LinuxException"/>.
 /// </summary>
 public sealed class SocketTable : IDisposable
 {
     private const byte FamilyIPv4 = 2, FamilyIPv6 = 10, Tcp = 6;
-    /// <summary>Clients that <see cref="SocketFlows.Clients"/> names at most.</summary>
+    /// <summary>The most clients in <see cref="SocketFlows.Clients"/>.</summary>
     public const int MaxClients = 16;
 
     private const ushort ByFamily = 20;
@@ -45,7 +47,10 @@ public sealed class SocketTable : IDisposable
     private const int Established = 1, SynSent = 2, SynReceived = 3, FinWait1 = 4, FinWait2 = 5, CloseWait = 8;
     private const int LastAck = 9, Listen = 10, Closing = 11, NewSynReceived = 12;
 
-    /// <summary>Each state is named: for the next higher bit, Linux 6.8 also walks the table of bound ports.</summary>
+    /// <summary>
+    /// The states are listed one by one instead of setting all bits, because the next higher bit makes Linux 6.8 also
+    /// walk the table of bound ports.
+    /// </summary>
     private const uint Connected = (1 << Established) | (1 << SynSent) | (1 << SynReceived) | (1 << FinWait1)
         | (1 << FinWait2) | (1 << CloseWait) | (1 << LastAck) | (1 << Closing) | (1 << NewSynReceived);
 
@@ -59,12 +64,12 @@ public sealed class SocketTable : IDisposable
     private delegate void Visitor(int state, ReadOnlySpan<byte> socket);
 
     /// <summary>
-    /// Connections whose own end is the address. Those in TIME-WAIT are left out: the client may have used its port
-    /// again on another node since, and this socket would swallow the packets.
+    /// Returns the connections whose local address is this one. Those in TIME-WAIT are left out: the client may have
+    /// reused its port on another node since, and this socket would swallow the packets.
     /// </summary>
     public SocketFlows Flows(IPAddress address) => Flows([address])[address];
 
-    /// <summary>TCP's PassiveOpens and CurrEstab (RFC 1213); null: /proc does not have them.</summary>
+    /// <summary>Returns TCP's PassiveOpens and CurrEstab (RFC 1213), or null if /proc does not provide them.</summary>
     public (long Accepted, long Open)? Counters()
     {
         try
@@ -95,7 +100,7 @@ public sealed class SocketTable : IDisposable
             (state, s) => found.GetValueOrDefault(Number(Own(s)))?.Add(state, s, Peer(s)));
         return found.Values.ToDictionary(static c => c.Address, static c => c.Flows);
 
-        // An IPv4 address as IPv6 sockets have it.
+        // An IPv4 address becomes its IPv4-mapped form, as IPv6 sockets have it.
         static UInt128 Number(ReadOnlySpan<byte> address)
         {
             if (address.Length == 4)
@@ -108,8 +113,9 @@ public sealed class SocketTable : IDisposable
     }
 
     /// <summary>
-    /// Open connections with the address that have carried nothing in either direction for <paramref name="ms"/>, and
-    /// have nothing on its way or waiting to be read. Null: all that this node has not closed.
+    /// Returns the established connections of the address that have carried no data in either direction for
+    /// <paramref name="ms"/>, and have nothing in flight or unread. If <paramref name="ms"/> is null, returns all that
+    /// this node has not closed.
     /// </summary>
     public IReadOnlyList<IdleSocket> Idle(IPAddress address, int? ms)
     {
@@ -132,7 +138,9 @@ public sealed class SocketTable : IDisposable
         return idle;
     }
 
-    /// <summary>The connections with some peers that can still carry bytes, each with this node's end.</summary>
+    /// <summary>
+    /// Returns the connections to a network of peers that can still carry data, each with its local endpoint.
+    /// </summary>
     public List<(IPEndPoint Own, IdleSocket Socket)> With(IPNetwork peers)
     {
         List<(IPEndPoint, IdleSocket)> found = [];
@@ -149,7 +157,9 @@ public sealed class SocketTable : IDisposable
         static IPAddress Plain(IPAddress a) => a.IsIPv4MappedToIPv6 ? a.MapToIPv4() : a;
     }
 
-    /// <summary>Ends a connection with a reset (SOCK_DESTROY); false: it is over, or the kernel cannot.</summary>
+    /// <summary>
+    /// Resets a connection (SOCK_DESTROY). Returns false if it is already closed, or the kernel does not support this.
+    /// </summary>
     public bool Reset(IdleSocket socket)
     {
         const ushort destroy = 21, acknowledge = 4;
@@ -196,7 +206,7 @@ public sealed class SocketTable : IDisposable
         }
     }
 
-    /// <summary>The ports at which somebody listens, by the addresses that they are bound to.</summary>
+    /// <summary>Returns the listening ports, grouped by the address that they are bound to.</summary>
     internal ILookup<IPAddress, ushort> Listeners()
     {
         HashSet<(IPAddress At, ushort Port)> all = [];
@@ -205,7 +215,9 @@ public sealed class SocketTable : IDisposable
         return all.ToLookup(static l => l.At.IsIPv4MappedToIPv6 ? l.At.MapToIPv4() : l.At, static l => l.Port);
     }
 
-    /// <summary>Ports at which somebody listens who is reached at the address.</summary>
+    /// <summary>
+    /// Returns the listening ports that are reachable at the address, including those bound to a wildcard.
+    /// </summary>
     internal static SortedSet<ushort> PortsAt(IPAddress address, ILookup<IPAddress, ushort> listeners) =>
     [
         .. listeners[address], .. listeners[IPAddress.IPv6Any],
@@ -228,7 +240,9 @@ public sealed class SocketTable : IDisposable
         return all;
     }
 
-    /// <summary>Where a process has <see cref="ListenersByInode"/>, each place once.</summary>
+    /// <summary>
+    /// Returns the distinct addresses at which a process listens, from <see cref="ListenersByInode"/>.
+    /// </summary>
     public IReadOnlyList<ListeningAt> ListenersOf(int pid)
     {
         var all = ListenersByInode();
@@ -257,7 +271,8 @@ public sealed class SocketTable : IDisposable
         {
             foreach (string fd in Directory.GetFiles($"/proc/{pid}/fd"))
             {
-                // Null for one that was closed meanwhile, as a busy balancer does all the time.
+                // The link target is null for a descriptor that was closed meanwhile, which is common in a busy
+                // balancer.
                 if (new FileInfo(fd).LinkTarget is { } name
                     && name.StartsWith("socket:[", StringComparison.Ordinal)
                     && uint.TryParse(name.AsSpan(8, name.Length - 9), CultureInfo.InvariantCulture, out uint inode))
@@ -268,14 +283,14 @@ public sealed class SocketTable : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // It has ended, or is another user's.
+            // The process has exited, or belongs to another user.
             return [];
         }
 
         return found;
     }
 
-    /// <summary>INET_DIAG_SKV6ONLY, which the kernel tells of every IPv6 socket that listens.</summary>
+    /// <summary>Reads INET_DIAG_SKV6ONLY, which the kernel reports for every listening IPv6 socket.</summary>
     private static bool IsOnlyIPv6(ReadOnlySpan<byte> attributes)
     {
         const ushort onlyIPv6 = 11;
@@ -296,8 +311,9 @@ public sealed class SocketTable : IDisposable
     private static ReadOnlySpan<byte> Peer(ReadOnlySpan<byte> s) => s.Slice(24, Own(s).Length);
 
     /// <summary>
-    /// struct inet_diag_req and inet_diag_msg (linux/inet_diag.h). The newer request would take one walk through the
-    /// table for each family. <paramref name="own"/>: only sockets with that address, an IPv4 one also in IPv6 sockets.
+    /// Dumps TCP sockets with struct inet_diag_req and inet_diag_msg (linux/inet_diag.h). The newer request type would
+    /// need one walk through the table for each family. If <paramref name="own"/> is given, only sockets with that
+    /// local address are visited, and an IPv4 address also matches IPv6 sockets.
     /// </summary>
     private void Dump(uint states, byte[]? own, Visitor visit, int extension = 0)
     {
@@ -338,7 +354,8 @@ public sealed class SocketTable : IDisposable
     }
 
     /// <summary>
-    /// One condition: "the own address is this one". What fails it jumps behind the end, which rejects.
+    /// Builds inet_diag bytecode with one condition: the local address equals this one. On a mismatch it jumps past the
+    /// end, which rejects the socket.
     /// </summary>
     private static byte[] Filter(ReadOnlySpan<byte> own)
     {

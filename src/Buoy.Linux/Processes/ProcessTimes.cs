@@ -3,16 +3,22 @@ using System.Globalization;
 namespace Buoy.Linux;
 
 /// <summary>One thread as the kernel sees it.</summary>
-/// <param name="State">As in proc(5): R runs or is ready to, D waits in the kernel, S sleeps, T is stopped.</param>
-/// <param name="RanNs">Time on a processor since it began.</param>
-/// <param name="WaitedNs">Time it was ready and had no processor. A wait counts only when it is over.</param>
-/// <param name="Channel">The kernel's function in which it waits; empty where that is not told.</param>
+/// <param name="State">
+/// The state as in proc(5): R is running or runnable, D waits in the kernel, S sleeps, T is stopped.
+/// </param>
+/// <param name="RanNs">The CPU time that the thread has used since it started.</param>
+/// <param name="WaitedNs">The time that it was runnable but had no CPU. A wait is counted only when it is over.</param>
+/// <param name="Channel">
+/// The kernel function in which it waits (wchan), or empty if the kernel does not report one.
+/// </param>
 public readonly record struct ThreadTimes(int Id, string Name, char State, long RanNs, long WaitedNs, string Channel);
 
-/// <summary>What the kernel tells of another process's scheduling (proc(5)).</summary>
+/// <summary>Reads the scheduling statistics of another process from /proc (proc(5)).</summary>
 public static class ProcessTimes
 {
-    /// <summary>The threads of a process; none where it is gone or not ours to see.</summary>
+    /// <summary>
+    /// Returns the threads of a process. The list is empty if the process is gone or access is denied.
+    /// </summary>
     public static List<ThreadTimes> Threads(int pid)
     {
         List<ThreadTimes> threads = [];
@@ -20,7 +26,7 @@ public static class ProcessTimes
         {
             foreach (string task in Directory.EnumerateDirectories($"/proc/{pid}/task"))
             {
-                // The name stands in brackets and may have some itself.
+                // The name is in parentheses and may itself contain parentheses.
                 string stat = Read(task + "/stat");
                 int open = stat.IndexOf('(', StringComparison.Ordinal), close = stat.LastIndexOf(')');
                 if (open < 0 || close < open || close + 2 >= stat.Length)
@@ -37,13 +43,13 @@ public static class ProcessTimes
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The process ended while we read: what was read so far counts.
+            // The process exited during the read. Return the threads that were read so far.
         }
 
         return threads;
     }
 
-    /// <summary>A debugger or tracer is attached.</summary>
+    /// <summary>Returns true if a debugger or tracer is attached.</summary>
     public static bool IsTraced(int pid)
     {
         try
@@ -72,7 +78,7 @@ public static class ProcessTimes
         return 0;
     }
 
-    /// <summary>Empty where the thread has ended, or the kernel was built without this file.</summary>
+    /// <summary>Returns an empty string if the thread has exited, or the kernel was built without this file.</summary>
     private static string Read(string path)
     {
         try

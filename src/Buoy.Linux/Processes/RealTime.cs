@@ -3,31 +3,35 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// What a process that must never be late asks of the kernel (sched(7), mlockall(2)). Calls return 0 or the errno(3) of
-/// the refusal: not being granted it is everyday.
+/// Real-time scheduling and memory locking (sched(7), mlockall(2)), for a process that must never be late. The calls
+/// return 0 or an errno(3) and do not throw, because the kernel often refuses them.
 /// </summary>
 public static unsafe partial class RealTime
 {
     private const int Fifo = 1, RoundRobin = 2, ResetOnFork = 0x40000000;
 
     /// <summary>
-    /// MCL_CURRENT, MCL_FUTURE, MCL_ONFAULT: only pages that were used, so that nothing more becomes resident.
+    /// MCL_CURRENT, MCL_FUTURE and MCL_ONFAULT. Only pages that were used are locked, so the resident size does not
+    /// grow.
     /// </summary>
     private const int UsedPages = 1 | 2 | 4;
 
     /// <summary>
-    /// The calling thread goes before every ordinary one (SCHED_FIFO). Children and threads made later are ordinary.
+    /// Gives the calling thread priority over all ordinary threads (SCHED_FIFO). Child processes and threads that are
+    /// created later do not inherit it.
     /// </summary>
     /// <param name="priority">1 to 99; the kernel's own interrupt threads have 50.</param>
     public static int UseFifo(int priority) => Schedule(Fifo, priority);
 
-    /// <summary>The same by turns with others of its priority (SCHED_RR), with the highest there is.</summary>
+    /// <summary>
+    /// Like <see cref="UseFifo"/>, but with SCHED_RR at the highest priority, so threads of equal priority take turns.
+    /// </summary>
     public static int UseRoundRobin() => Schedule(RoundRobin, sched_get_priority_max(RoundRobin));
 
-    /// <summary>What the process has touched, and what it will, is never paged out.</summary>
+    /// <summary>Keeps every page that the process has touched, or touches later, from being paged out.</summary>
     public static int LockMemory() => mlockall(UsedPages) == 0 ? 0 : Marshal.GetLastPInvokeError();
 
-    /// <summary>Waits until something can be read, or the other side is gone; false after so many ms.</summary>
+    /// <summary>Waits until the descriptor is readable or the peer has closed it. Returns false on timeout.</summary>
     public static bool WaitReadable(int fd, int milliseconds)
     {
         PollFd p = new() { Fd = fd, Events = 1 };

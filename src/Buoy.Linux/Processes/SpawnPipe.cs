@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>An end of a pipe that we hold: non-blocking, closed on exec.</summary>
+/// <summary>
+/// A pipe to or from a child process. Both ends are closed on exec, and the read end is non-blocking.
+/// </summary>
 public sealed unsafe partial class SpawnPipe : IDisposable
 {
     private const int Cloexec = 0x80000, Nonblock = 0x800, SetFl = 4, Eagain = 11, Eintr = 4;
@@ -13,13 +15,13 @@ public sealed unsafe partial class SpawnPipe : IDisposable
         WriteFd = write;
     }
 
-    /// <summary>Our end; -1 once closed.</summary>
+    /// <summary>The read end, or -1 once it is closed.</summary>
     public int ReadFd { get; private set; }
 
-    /// <summary>The end for the child; -1 once closed.</summary>
+    /// <summary>The write end, or -1 once it is closed.</summary>
     public int WriteFd { get; private set; }
 
-    /// <summary>pipe2(2); only the reading end does not block.</summary>
+    /// <summary>Creates a pipe with pipe2(2). Only the read end is non-blocking.</summary>
     public static SpawnPipe Create()
     {
         int* ends = stackalloc int[2];
@@ -32,10 +34,12 @@ public sealed unsafe partial class SpawnPipe : IDisposable
         return new SpawnPipe(ends[0], ends[1]);
     }
 
-    /// <summary>The kernel's default size of a pipe (pipe(7)): so much can be written before anybody reads.</summary>
+    /// <summary>
+    /// The kernel's default pipe size (pipe(7)). This many bytes can be written before anything is read.
+    /// </summary>
     public const int Capacity = 64 << 10;
 
-    /// <summary>Writes all of it, at most <see cref="Capacity"/>, for a child that reads it later.</summary>
+    /// <summary>Writes all the data, at most <see cref="Capacity"/> bytes, for a child that reads it later.</summary>
     public void Write(ReadOnlySpan<byte> data)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(data.Length, Capacity);
@@ -57,7 +61,9 @@ public sealed unsafe partial class SpawnPipe : IDisposable
         }
     }
 
-    /// <summary>Reads what is there. 0: the other side closed it. -1: nothing now.</summary>
+    /// <summary>
+    /// Returns the number of bytes read, 0 if the writer has closed the pipe, or -1 if no data is available yet.
+    /// </summary>
     public int Read(Span<byte> buffer)
     {
         while (true)
@@ -86,7 +92,7 @@ public sealed unsafe partial class SpawnPipe : IDisposable
         }
     }
 
-    /// <summary>Closes the end that the child has by now.</summary>
+    /// <summary>Closes this process's copy of the write end, for example after the child has inherited it.</summary>
     public void CloseWrite()
     {
         if (WriteFd >= 0)

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Buoy.Linux;
 
 /// <summary>
-/// Starts programs with posix_spawn(3): no fork of our address space, a session and process group of their own, default
-/// signals, and no descriptor of ours but those named.
+/// Starts programs with posix_spawn(3), which does not copy this process's address space. The child gets its own
+/// session and process group and default signal handling, and inherits only the descriptors that the caller names.
 /// </summary>
 public static unsafe partial class SpawnedProcess
 {
@@ -12,17 +12,23 @@ public static unsafe partial class SpawnedProcess
     private const short SetSigDef = 0x04, SetSigMask = 0x08, SetSid = 0x80;
     private const int FDupFdCloexec = 1030, NoKnownFormat = 8, TextBusy = 26;
 
-    /// <summary>Ms before the last try to start a program that is being written; 31 in all.</summary>
+    /// <summary>
+    /// The longest wait, in ms, between attempts to start a program whose file is being written (ETXTBSY). The waits
+    /// add up to 31 ms.
+    /// </summary>
     private const int MaxWait = 16;
 
     /// <summary>Held while a child has copies of our descriptors.</summary>
     private static readonly Lock Copies = new();
 
-    /// <summary>Looked up by name, since glibc has it only from 2.34 on; 0: it is missing.</summary>
+    /// <summary>
+    /// The address of posix_spawn_file_actions_addclosefrom_np, or 0 if it is missing. It is looked up by name, because
+    /// glibc has it only from 2.34 on.
+    /// </summary>
     private static readonly nint AddCloseFrom = NativeLibrary.TryGetExport(
         NativeLibrary.GetMainProgramHandle(), "posix_spawn_file_actions_addclosefrom_np", out nint found) ? found : 0;
 
-    /// <summary>Returns when no child of <see cref="Start"/> is between its beginning and its program.</summary>
+    /// <summary>Waits until no child of <see cref="Start"/> is between its creation and its exec.</summary>
     internal static void WaitForExec()
     {
         lock (Copies)
@@ -31,13 +37,15 @@ public static unsafe partial class SpawnedProcess
     }
 
     /// <summary>
-    /// Starts <paramref name="path"/> (absolute) in our working directory. Standard input is <paramref name="stdin"/>,
-    /// or /dev/null where none is given; <paramref name="stdout"/> and <paramref name="stderr"/> are descriptors of
-    /// ours; <paramref name="extra"/>[i] becomes descriptor 3 + i of the child. Returns the child; throws <see
-    /// cref="LinuxException"/> with the errno of the exec when it cannot be started (ENOENT, EACCES, ENOEXEC).
-    /// <paramref name="name"/> is its argv[0]; null: the path.
+    /// Starts the program at the absolute <paramref name="path"/> in the current working directory, and returns the
+    /// child. Standard input is <paramref name="stdin"/>, or /dev/null if that is null. <paramref name="stdout"/> and
+    /// <paramref name="stderr"/> are descriptors of this process, and <paramref name="extra"/>[i] becomes descriptor 3
+    /// + i of the child. <paramref name="name"/> is argv[0] and defaults to the path. If the program cannot be started,
+    /// throws <see cref="LinuxException"/> with the errno of the exec (ENOENT, EACCES, ENOEXEC).
     /// </summary>
-    /// <param name="setsOwnLimit">It sets its own limit of open files, which a change from here could undo.</param>
+    /// <param name="setsOwnLimit">
+    /// True if the child sets its own limit of open files, which a change by this process could undo.
+    /// </param>
     public static PidFd Start(
         string path, IReadOnlyList<string> arguments, IReadOnlyList<string> environment, int stdout, int stderr,
         IReadOnlyList<int>? extra = null, int? stdin = null, string? name = null, bool setsOwnLimit = false)
@@ -89,7 +97,8 @@ public static unsafe partial class SpawnedProcess
                 {
                     if (wait > 0)
                     {
-                        // Somebody is writing the program at this moment: an agent that is edited has not failed.
+                        // The program's file is being written. Retry, because an agent that is being edited has not
+                        // failed.
                         Thread.Sleep(wait);
                     }
 
@@ -103,7 +112,7 @@ public static unsafe partial class SpawnedProcess
 
                 if (error == NoKnownFormat)
                 {
-                    // A script without "#!" is the shell's, as with execvp.
+                    // A script without "#!" is run by the shell, as execvp does.
                     fixed (nint* script = Vector([path, .. arguments], strings, "sh"))
                     {
                         lock (Copies)
@@ -149,7 +158,8 @@ public static unsafe partial class SpawnedProcess
             return;
         }
 
-        // A descriptor that is closed meanwhile is no error, and those that we open meanwhile close on exec.
+        // It is no error if a listed descriptor is closed before the spawn. Descriptors that are opened after the
+        // listing are closed on exec.
         foreach (string name in ProcSelf.List("fd"))
         {
             if (int.TryParse(name, out int fd) && fd >= first)

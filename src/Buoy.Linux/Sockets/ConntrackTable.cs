@@ -15,7 +15,10 @@ public sealed class ConntrackTable : IDisposable
     private readonly byte[] _buffer = new byte[4096];
     private bool _isRefused;
 
-    /// <summary>False: a request would load the modules on a node that has no use for them.</summary>
+    /// <summary>
+    /// Whether connection tracking is loaded. If not, a request would load the kernel modules on a node that does not
+    /// need them.
+    /// </summary>
     public static bool IsLoaded => File.Exists(CountFile);
 
     public static bool HasEntries => IsLoaded && File.ReadAllText(CountFile).Trim() != "0";
@@ -24,7 +27,7 @@ public sealed class ConntrackTable : IDisposable
     public void Delete(IPEndPoint from, IPEndPoint to) =>
         _ = Request(Remove, Acknowledge, Original, from, to).Ask(_socket);
 
-    /// <summary>Sets the time after which a connection's entry expires. False: it has none.</summary>
+    /// <summary>Sets the time after which a connection's entry expires. Returns false if it has no entry.</summary>
     public bool Renew(IPEndPoint from, IPEndPoint to, ushort seconds)
     {
         const ushort timeout = 7;
@@ -32,7 +35,9 @@ public sealed class ConntrackTable : IDisposable
             .Attribute(timeout, [0, 0, (byte)(seconds >> 8), (byte)seconds]).Ask(_socket) == 0;
     }
 
-    /// <summary>The port that a socket's client has connected to, before NAT; null: it has no such entry.</summary>
+    /// <summary>
+    /// Returns the port that a socket's client connected to before NAT, or null if there is no such entry.
+    /// </summary>
     public ushort? OriginalPort(IPEndPoint local, IPEndPoint client)
     {
         if (_isRefused)

@@ -4,12 +4,12 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>Which addresses a connection has.</summary>
+/// <summary>Reads the local and remote addresses of a connection.</summary>
 public static unsafe partial class ControlSocket
 {
     private const int MaxAddress = 28;
 
-    /// <summary>getsockname(2); null where the socket has no IP address.</summary>
+    /// <summary>Calls getsockname(2). Returns null if the socket has no IP address.</summary>
     public static IPEndPoint? LocalEndPoint(int fd)
     {
         byte* a = stackalloc byte[MaxAddress];
@@ -22,7 +22,7 @@ public static unsafe partial class ControlSocket
         return EndPoint(new ReadOnlySpan<byte>(a, Math.Min(length, MaxAddress)));
     }
 
-    /// <summary>getpeername(2); null where the socket has no IP address or no peer.</summary>
+    /// <summary>Calls getpeername(2). Returns null if the socket has no IP address or no peer.</summary>
     public static IPEndPoint? RemoteEndPoint(int fd)
     {
         byte* a = stackalloc byte[MaxAddress];

@@ -1,12 +1,14 @@
 namespace Buoy.Linux;
 
-/// <summary>Who is at the other end of a Unix socket.</summary>
+/// <summary>Identifies the peer of a Unix socket.</summary>
 public static unsafe partial class ControlSocket
 {
-    /// <summary>Process id of the peer as it connected (SO_PEERCRED); 0 where the kernel does not tell.</summary>
+    /// <summary>
+    /// Returns the peer's process ID at the time it connected (SO_PEERCRED), or 0 if it is not available.
+    /// </summary>
     public static uint PeerProcess(int fd) => Credentials(fd)?.Process ?? 0;
 
-    /// <summary>User id of the peer as it connected; null where the kernel does not tell.</summary>
+    /// <summary>Returns the peer's user ID at the time it connected, or null if it is not available.</summary>
     public static uint? PeerUser(int fd) => Credentials(fd)?.User;
 
     private static (uint Process, uint User)? Credentials(int fd)

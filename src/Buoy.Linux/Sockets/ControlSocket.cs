@@ -7,23 +7,25 @@ using System.Text;
 namespace Buoy.Linux;
 
 /// <summary>
-/// The sockets of the balancer's control plane: non-blocking, by descriptor, without the runtime's own socket engine,
-/// so that they live on an <see cref="EventLoop"/>. Calls return a negated errno(3) instead of throwing where a failure
-/// is everyday.
+/// The sockets of the balancer's control plane. They are non-blocking raw descriptors that bypass .NET's socket engine,
+/// so that an <see cref="EventLoop"/> can drive them. Where failure is common, a call returns a negated errno(3)
+/// instead of throwing.
 /// </summary>
 public static unsafe partial class ControlSocket
 {
-    /// <summary>errno values that callers tell apart.</summary>
+    /// <summary>The errno values that callers distinguish.</summary>
     public const int EAgain = 11, EInProgress = 115, EConnRefused = 111, ENotConn = 107, EInvalid = 22, EIntr = 4;
 
     private const int CloExec = 0x80000, NonBlock = 0x800, NoSignal = 0x4000, DontWait = 0x40;
 
-    /// <summary>A TCP connection attempt; the result arrives as writability, then <see cref="ConnectError"/>.</summary>
+    /// <summary>
+    /// Starts a TCP connection attempt. When the socket becomes writable, <see cref="ConnectError"/> gives the result.
+    /// </summary>
     /// <returns>The descriptor, or a negated errno when it failed at once.</returns>
     public static int ConnectTcp(IPEndPoint to, NetworkNamespace? from = null) => ConnectTcp(to, from, null, out _);
 
-    /// <summary>As above, from an address of our own.</summary>
-    /// <param name="refused">The address could not be had: there was no attempt.</param>
+    /// <summary>Starts a TCP connection attempt, optionally from a given source address.</summary>
+    /// <param name="refused">True if the source address could not be bound, so that no attempt was made.</param>
     /// <param name="holdAck">
     /// Delays the handshake's last ACK (TCP_QUICKACK off). If a reset follows, the server's accept(2) sees nothing.
     /// </param>
@@ -72,7 +74,7 @@ public static unsafe partial class ControlSocket
         return fd;
     }
 
-    /// <summary>Makes the coming close a reset that leaves no TIME_WAIT behind.</summary>
+    /// <summary>Makes the later close send a TCP reset, which leaves no TIME_WAIT behind.</summary>
     public static void ResetOnClose(int fd)
     {
         long linger = 1;
@@ -122,7 +124,8 @@ public static unsafe partial class ControlSocket
     }
 
     /// <summary>
-    /// A socket connected to a Unix path, or to an abstract name behind a NUL; a negated errno.
+    /// Connects to a Unix path, or to an abstract name if the path starts with a NUL. Returns the socket or a negated
+    /// errno.
     /// </summary>
     /// <param name="packets">SOCK_SEQPACKET instead of a stream.</param>
     public static int ConnectUnix(string path, bool packets = false)
@@ -173,14 +176,14 @@ public static unsafe partial class ControlSocket
         return fd < 0 ? fd : BindListen(fd, UnixAddress(path), backlog);
     }
 
-    /// <summary>A new client, non-blocking, or a negated errno.</summary>
+    /// <summary>Accepts a connection. Returns its non-blocking socket, or a negated errno.</summary>
     public static int Accept(int listener)
     {
         int fd = accept4(listener, null, null, CloExec | NonBlock);
         return fd >= 0 ? fd : -Marshal.GetLastPInvokeError();
     }
 
-    /// <summary>Bytes received, 0 at the end, or a negated errno.</summary>
+    /// <summary>Returns the number of bytes received, 0 at the end of the stream, or a negated errno.</summary>
     public static int Receive(int fd, Span<byte> into)
     {
         fixed (byte* b = into)
@@ -190,7 +193,7 @@ public static unsafe partial class ControlSocket
         }
     }
 
-    /// <summary>Bytes sent, or a negated errno; never waits, raises no SIGPIPE.</summary>
+    /// <summary>Returns the number of bytes sent, or a negated errno. Never blocks and raises no SIGPIPE.</summary>
     public static int Send(int fd, ReadOnlySpan<byte> data)
     {
         fixed (byte* b = data)
@@ -201,8 +204,8 @@ public static unsafe partial class ControlSocket
     }
 
     /// <summary>
-    /// write(2) to a descriptor that may be a pipe, a terminal or a file, only if it is ready: -EAGAIN where it is not.
-    /// A line of at most PIPE_BUF bytes does not block then.
+    /// Calls write(2) on a pipe, terminal or file only if it is ready, and otherwise returns -EAGAIN. A line of at most
+    /// PIPE_BUF bytes therefore does not block.
     /// </summary>
     public static int WriteIfReady(int fd, ReadOnlySpan<byte> data)
     {
@@ -220,20 +223,23 @@ public static unsafe partial class ControlSocket
         }
     }
 
-    /// <summary>Blocks until one of the events or a signal. False: the time (ms) is over; null = no limit.</summary>
+    /// <summary>
+    /// Blocks until one of the events occurs or a signal arrives. Returns false after <paramref name="timeout"/> ms. A
+    /// null timeout means no limit.
+    /// </summary>
     public static bool Wait(int fd, PollEvents events, int? timeout)
     {
         PollFd p = new() { Fd = fd, Events = (short)events };
         return poll(&p, 1, timeout > 0 ? timeout.Value : -1) != 0;
     }
 
-    /// <summary>No more output from our side: shutdown(SHUT_WR).</summary>
+    /// <summary>Closes the sending direction with shutdown(SHUT_WR).</summary>
     public static void ShutdownWrite(int fd) => _ = shutdown(fd, 1);
 
     /// <summary>close(2).</summary>
     public static void Close(int fd) => _ = close(fd);
 
-    /// <summary>Makes an inherited descriptor non-blocking and not inherited further. 0 or a negated errno.</summary>
+    /// <summary>Makes an inherited descriptor non-blocking and close-on-exec. Returns 0 or a negated errno.</summary>
     public static int Adopt(int fd)
     {
         int flags = fcntl(fd, 3, 0);
@@ -251,7 +257,7 @@ public static unsafe partial class ControlSocket
     public static int ChangeMode(string path, int mode) =>
         chmod(path, (uint)mode) < 0 ? -Marshal.GetLastPInvokeError() : 0;
 
-    /// <summary>chown(2), -1 leaves an id as it is; 0 or a negated errno.</summary>
+    /// <summary>Calls chown(2), where an ID of -1 means no change. Returns 0 or a negated errno.</summary>
     public static int ChangeOwner(string path, int uid, int gid) =>
         chown(path, uid, gid) < 0 ? -Marshal.GetLastPInvokeError() : 0;
 
@@ -294,7 +300,7 @@ public static unsafe partial class ControlSocket
 
     private static void Set(int fd, int level, int option, int value) => _ = setsockopt(fd, level, option, &value, 4);
 
-    /// <summary>Interface and address of a socket that is to connect; 0 or an errno.</summary>
+    /// <summary>Binds an outgoing socket to its source interface and address. Returns 0 or an errno.</summary>
     private static int Bind(int fd, SourceBinding source)
     {
         const int BindToDevice = 25, NoPort = 24, ReuseAddress = 2;
@@ -302,7 +308,8 @@ public static unsafe partial class ControlSocket
         {
             fixed (byte* p = Encoding.UTF8.GetBytes(name + "\0"))
             {
-                // One that is missing is no reason to call a server dead: connect tells whether it can be reached.
+                // A missing interface is no reason to mark a server as down. The connect shows whether the server is
+                // reachable.
                 _ = setsockopt(fd, 1, BindToDevice, p, Encoding.UTF8.GetByteCount(name) + 1);
             }
         }

@@ -17,12 +17,14 @@ public unsafe record struct DatagramAddress
 
     public readonly bool IsV6 => Family == AF_INET6;
 
-    /// <summary>What system calls are given as its length.</summary>
+    /// <summary>The address length to pass to system calls.</summary>
     public readonly uint Length => IsV6 ? 28u : 16u;
 
     public readonly int Port => BinaryPrimitives.ReverseEndianness(NetworkPort);
 
-    /// <summary>An IPv6 socket reports IPv4 addresses as ::ffff:a.b.c.d. This is the address on the wire.</summary>
+    /// <summary>
+    /// Returns the address as it is on the wire. An IPv6 socket reports IPv4 addresses as ::ffff:a.b.c.d.
+    /// </summary>
     public readonly DatagramAddress Unmapped()
     {
         if (IsV6 && V6First == 0 && (uint)V6Last == 0xffff0000)
@@ -61,7 +63,9 @@ public record struct DatagramPath
     public DatagramAddress Local, Remote;
 }
 
-/// <summary>One thread's buffers for batches of datagrams, and the calls for sockets that do not block.</summary>
+/// <summary>
+/// One thread's buffers for batches of datagrams, and the calls that receive and send on non-blocking sockets.
+/// </summary>
 public sealed unsafe partial class DatagramIo : IDisposable
 {
     /// <summary>The kernel's limits for one send with segments (UDP GSO).</summary>
@@ -75,8 +79,8 @@ public sealed unsafe partial class DatagramIo : IDisposable
     private readonly Slot* _slots;
     private readonly byte* _bytes;
 
-    /// <param name="count">Datagrams in a batch.</param>
-    /// <param name="size">Bytes of the longest one.</param>
+    /// <param name="count">The maximum number of datagrams in a batch.</param>
+    /// <param name="size">The maximum size of a datagram, in bytes.</param>
     public DatagramIo(int count, int size)
     {
         _count = count;
@@ -99,7 +103,7 @@ public sealed unsafe partial class DatagramIo : IDisposable
     /// <summary>A datagram of the last batch.</summary>
     public Span<byte> this[int index] => new(_bytes + (index * _size), (int)_messages[index].Received);
 
-    /// <summary>It was longer than the buffer, and its end is lost.</summary>
+    /// <summary>Returns true if the datagram was longer than the buffer, so that its end is lost.</summary>
     public bool IsTruncated(int index) => (_messages[index].Flags & Truncated) != 0;
 
     public ref readonly DatagramPath PathOf(int index) => ref _slots[index].Path;
@@ -148,7 +152,9 @@ public sealed unsafe partial class DatagramIo : IDisposable
     }
 
     /// <summary>Sends from the path's local address. Returns 0, or a negated errno.</summary>
-    /// <param name="segment">Cuts the bytes into datagrams of this size; 0 = they are one datagram.</param>
+    /// <param name="segment">
+    /// Splits the bytes into datagrams of this size. With 0 they are sent as one datagram.
+    /// </param>
     public static int Send(int fd, in DatagramPath path, ReadOnlySpan<byte> bytes, int segment = 0)
     {
         bool cuts = segment > 0 && bytes.Length > segment;

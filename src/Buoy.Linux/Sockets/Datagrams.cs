@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>Many datagrams in one system call.</summary>
+/// <summary>Sends many datagrams in one system call.</summary>
 public static unsafe partial class Datagrams
 {
     private const int MaxBatch = 64, DontWait = 0x40, NoSignal = 0x4000;
@@ -18,7 +18,9 @@ public static unsafe partial class Datagrams
         public nint VectorLength;
     }
 
-    /// <summary>Sends on a connected socket without waiting. Returns how many went out, or a negated errno.</summary>
+    /// <summary>
+    /// Sends on a connected socket without blocking. Returns the number of datagrams sent, or a negated errno.
+    /// </summary>
     /// <param name="bounds">Where each datagram starts in the buffer, and where the last one ends.</param>
     public static int Send(int fd, ReadOnlySpan<byte> buffer, ReadOnlySpan<int> bounds)
     {
@@ -39,7 +41,7 @@ public static unsafe partial class Datagrams
         }
     }
 
-    /// <summary>Is each write to this descriptor a message of its own?</summary>
+    /// <summary>Returns true if each write to this descriptor is a separate message.</summary>
     public static bool KeepsBoundaries(int fd)
     {
         const int SocketType = 3, Stream = 1;

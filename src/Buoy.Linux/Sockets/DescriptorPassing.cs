@@ -4,8 +4,8 @@ using System.Text;
 namespace Buoy.Linux;
 
 /// <summary>
-/// Descriptors on their way between processes (unix(7), SCM_RIGHTS), and what a listening socket that came from another
-/// process says about itself. Calls return a negated errno(3) where a failure is everyday.
+/// Passes descriptors between processes (unix(7), SCM_RIGHTS), and inspects listening sockets that were received from
+/// another process. Where failure is common, a call returns a negated errno(3).
 /// </summary>
 public static unsafe partial class DescriptorPassing
 {
@@ -23,7 +23,7 @@ public static unsafe partial class DescriptorPassing
     /// <summary>
     /// A pair of connected stream sockets that children do not inherit. Throws <see cref="LinuxException"/>.
     /// </summary>
-    /// <param name="packets">Each sending is received as one, or not at all (SOCK_SEQPACKET).</param>
+    /// <param name="packets">Uses SOCK_SEQPACKET, where each message is received whole or not at all.</param>
     public static (int One, int Other) SocketPair(bool packets = false)
     {
         int* ends = stackalloc int[2];
@@ -35,7 +35,7 @@ public static unsafe partial class DescriptorPassing
         return (ends[0], ends[1]);
     }
 
-    /// <summary>Sends bytes and, with their first one, up to <see cref="MaxPerMessage"/> descriptors.</summary>
+    /// <summary>Sends bytes, with up to <see cref="MaxPerMessage"/> descriptors attached to the first byte.</summary>
     /// <returns>Bytes sent, or a negated errno.</returns>
     public static int Send(int fd, ReadOnlySpan<byte> data, ReadOnlySpan<int> descriptors)
     {
@@ -64,8 +64,8 @@ public static unsafe partial class DescriptorPassing
 
     /// <summary>Receives bytes and the descriptors that came with them, which children will not inherit.</summary>
     /// <param name="fd">The socket.</param>
-    /// <param name="into">Where bytes go.</param>
-    /// <param name="descriptors">Where descriptors are added.</param>
+    /// <param name="into">The buffer for the received bytes.</param>
+    /// <param name="descriptors">The list to which received descriptors are added.</param>
     /// <param name="all">Wait until <paramref name="into"/> is full.</param>
     /// <returns>Bytes received, 0 at the end, or a negated errno.</returns>
     public static int Receive(int fd, Span<byte> into, List<int> descriptors, bool all = false)
@@ -79,7 +79,7 @@ public static unsafe partial class DescriptorPassing
             nint n;
             while ((n = recvmsg(fd, &m, CmsgCloseOnExec | (all ? WaitAll : 0))) < 0)
             {
-                // With a time limit the kernel does not take up an interrupted call again by itself.
+                // If the socket has a receive timeout, the kernel does not restart an interrupted call.
                 int errno = Marshal.GetLastPInvokeError();
                 if (errno != DataSyscalls.EINTR)
                 {
@@ -110,7 +110,7 @@ public static unsafe partial class DescriptorPassing
         }
     }
 
-    /// <summary>A receive that waits longer fails with EAGAIN. Milliseconds.</summary>
+    /// <summary>Sets the receive timeout, in milliseconds. A receive that waits longer fails with EAGAIN.</summary>
     public static void LimitReceive(int fd, int ms)
     {
         long* time = stackalloc long[2];
@@ -119,10 +119,10 @@ public static unsafe partial class DescriptorPassing
         _ = setsockopt(fd, SolSocket, ReceiveTimeout, time, 16);
     }
 
-    /// <summary>Lets children inherit a descriptor, or not. False: it is not open.</summary>
+    /// <summary>Sets whether child processes inherit a descriptor. Returns false if it is not open.</summary>
     public static bool SetInheritable(int fd, bool inheritable) => fcntl(fd, 2, inheritable ? 0 : 1) >= 0;
 
-    /// <summary>A stream socket connected to a Unix path, which waits (blocking), or a negated errno.</summary>
+    /// <summary>Connects a blocking stream socket to a Unix path. Returns the socket or a negated errno.</summary>
     public static int ConnectUnix(string path)
     {
         byte[] name = Encoding.UTF8.GetBytes(path);
@@ -152,7 +152,8 @@ public static unsafe partial class DescriptorPassing
     }
 
     /// <summary>
-    /// The address that a socket is bound to, as the kernel writes it (struct sockaddr); empty: it is no socket.
+    /// Returns the address that a socket is bound to, as a struct sockaddr. The result is empty if the descriptor is
+    /// not a socket.
     /// </summary>
     public static byte[] LocalAddress(int fd)
     {
@@ -166,7 +167,7 @@ public static unsafe partial class DescriptorPassing
         return new ReadOnlySpan<byte>(address, Math.Min(length, 128)).ToArray();
     }
 
-    /// <summary>Is it a stream socket?</summary>
+    /// <summary>Returns true if the descriptor is a stream socket.</summary>
     public static bool IsStream(int fd) => Option(fd, SocketType) == Stream;
 
     private static int Option(int fd, int option)

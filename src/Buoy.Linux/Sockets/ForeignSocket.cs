@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>Connections of other processes, by way of pidfd_getfd(2) (Linux 5.6).</summary>
+/// <summary>Shuts down connections of other processes, by way of pidfd_getfd(2) (Linux 5.6).</summary>
 public static partial class ForeignSocket
 {
     private const int PidfdGetFd = 438, Both = 2, ReceiveTimeout = 20;
@@ -11,8 +11,9 @@ public static partial class ForeignSocket
     private const long BusyMark = 424_243;
 
     /// <summary>
-    /// Tells other processes that a request is under way on a non-blocking socket, however silent it is. The mark is a
-    /// timeout, which has no effect there. It needs no link between the processes, so it outlives a daemon.
+    /// Marks a non-blocking socket so that other processes can see that a request is in progress, even if no data
+    /// flows. The mark is a receive timeout, which has no effect on such a socket. It needs no channel between the
+    /// processes, so it survives the exit of a daemon.
     /// </summary>
     public static unsafe void MarkBusy(int fd, bool isBusy = true)
     {
@@ -21,13 +22,13 @@ public static partial class ForeignSocket
     }
 
     /// <summary>
-    /// Shuts sockets down in both directions (shutdown(2)): the peer reads the end of the stream, and so does the
-    /// process that has the socket, which then closes it as it always does. Looks through all processes, so not for a
-    /// loop's thread.
+    /// Shuts sockets down in both directions (shutdown(2)). The peer reads the end of the stream, and so does the
+    /// process that owns the socket, which then closes it as usual. This scans all processes, so do not call it on an
+    /// event loop's thread.
     /// </summary>
-    /// <param name="inodes">Their numbers, as sock_diag(7) and /proc/PID/fd name them.</param>
-    /// <param name="sparesBusy">Those with the mark of <see cref="MarkBusy"/> stay open.</param>
-    /// <returns>Those that were shut down or spared.</returns>
+    /// <param name="inodes">The sockets' inode numbers, as in sock_diag(7) and /proc/PID/fd.</param>
+    /// <param name="sparesBusy">If true, sockets that were marked with <see cref="MarkBusy"/> stay open.</param>
+    /// <returns>The inodes of the sockets that were shut down or spared.</returns>
     public static HashSet<uint> ShutDown(IReadOnlySet<uint> inodes, bool sparesBusy = false)
     {
         var done = new HashSet<uint>();

@@ -3,12 +3,15 @@ using System.Net;
 namespace Buoy.Linux;
 
 /// <summary>
-/// The kernel's IPsec policies that depend on the source address. A connection from another address than the node's
-/// own could pass them by, and travel in clear text.
+/// The kernel's IPsec policies that depend on the source address. A connection from an address other than the node's
+/// own could bypass them and travel in clear text.
 /// </summary>
 public sealed class IpsecPolicies : IDisposable
 {
-    /// <summary>Each new connection is compared with the list. A longer one counts as covering all servers.</summary>
+    /// <summary>
+    /// The limit of the list, with which each new connection is compared. A longer list is treated as covering all
+    /// servers.
+    /// </summary>
     private const int MaxNetworks = 256;
 
     private const ushort NewPolicy = 0x13, GetPolicy = 0x15, Dump = 0x300, Templates = 5;
@@ -33,7 +36,7 @@ public sealed class IpsecPolicies : IDisposable
         }
     }
 
-    /// <summary>Readable after a change. Null: there can be no policies.</summary>
+    /// <summary>A descriptor that becomes readable when a policy changes, or null if the kernel has no IPsec.</summary>
     public int? Fd => _notices?.Fd;
 
     /// <summary>The networks that such policies cover for outgoing TCP. If they cannot be read, all networks.</summary>

@@ -10,7 +10,9 @@ public static class LocalSockets
     private const ushort ByFamily = 20;
     private const int RequestBytes = 56, Listening = 10;
 
-    /// <summary>Whether a socket here has this connection. False also if the kernel does not say.</summary>
+    /// <summary>
+    /// Returns true if a local socket has this connection. Returns false if not, or if the lookup fails.
+    /// </summary>
     public static bool HasConnection(IPEndPoint local, IPEndPoint remote)
     {
         var request = new NetlinkWriter(ByFamily, 0, 0, RequestBytes);
@@ -31,7 +33,7 @@ public static class LocalSockets
             byte[] buffer = new byte[1024];
             ReadOnlySpan<byte> response = buffer.AsSpan(0, Math.Max(0, socket.Receive(buffer)));
 
-            // Without such a connection the kernel names the port's listener.
+            // If there is no such connection, the kernel returns the port's listening socket.
             return NetlinkFrame.Next(ref response, out var frame) && frame.Type == ByFamily
                 && frame.Body[1] != Listening;
         }

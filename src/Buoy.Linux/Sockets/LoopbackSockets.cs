@@ -5,15 +5,15 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Linux;
 
 /// <summary>
-/// TCP sockets, on 127.0.0.0/8 where no address is named, and an epoll for the two ends of a benchmark: one thread,
-/// edge-triggered, calls that never wait.
+/// Non-blocking TCP sockets and an edge-triggered epoll for the client and the server of a benchmark, used by one
+/// thread. The sockets are on 127.0.0.0/8 unless an address is given.
 /// </summary>
 public sealed unsafe class LoopbackSockets : IDisposable
 {
-    /// <summary>Calls for one stream in a turn.</summary>
+    /// <summary>The maximum number of calls for one stream in one pass of the loop.</summary>
     public const int Burst = 16;
 
-    /// <summary>An event will tell when it is worth another try.</summary>
+    /// <summary>The call would block. Try again after the next event.</summary>
     public const int Later = -1;
 
     /// <summary>The connection is lost.</summary>
@@ -44,7 +44,7 @@ public sealed unsafe class LoopbackSockets : IDisposable
 
     private const int SizeOfIn6 = 28;
 
-    /// <summary>A listener on 127.0.0.1; throws <see cref="LinuxException"/> where the port is taken.</summary>
+    /// <summary>Listens on 127.0.0.1. Throws <see cref="LinuxException"/> if the port is in use.</summary>
     public int Listen(int port)
     {
         int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), one = 1;
@@ -59,7 +59,7 @@ public sealed unsafe class LoopbackSockets : IDisposable
         return fd;
     }
 
-    /// <summary>A listener at an address of this host; throws <see cref="LinuxException"/> where it is taken.</summary>
+    /// <summary>Listens on an address of this host. Throws <see cref="LinuxException"/> if it is in use.</summary>
     public int Listen(IPEndPoint at)
     {
         var a = Address(at);
@@ -73,7 +73,7 @@ public sealed unsafe class LoopbackSockets : IDisposable
         return Watch(fd);
     }
 
-    /// <summary>Begins a connection; <see cref="Broken"/>: it cannot be.</summary>
+    /// <summary>Starts a connection. Returns its descriptor, or <see cref="Broken"/> if it fails at once.</summary>
     public int Connect(IPEndPoint to)
     {
         var a = Address(to);
@@ -87,7 +87,7 @@ public sealed unsafe class LoopbackSockets : IDisposable
         return Broken;
     }
 
-    /// <summary>The next waiting connection, watched; -1: none.</summary>
+    /// <summary>Accepts a connection and adds it to the epoll set. Returns -1 if none is waiting.</summary>
     public int Accept(int listener)
     {
         int fd = accept4(listener, null, null, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -95,8 +95,8 @@ public sealed unsafe class LoopbackSockets : IDisposable
     }
 
     /// <summary>
-    /// Begins a connection to 127.0.0.1, from one of 64 addresses in turn, so that no port has to rest before it is
-    /// used again; -1: no descriptor.
+    /// Starts a connection to 127.0.0.1, and returns -1 on failure. It rotates through 64 source addresses, so that it
+    /// need not wait for a source port to become reusable.
     /// </summary>
     public int Connect(int port)
     {
@@ -121,7 +121,8 @@ public sealed unsafe class LoopbackSockets : IDisposable
     }
 
     /// <summary>
-    /// Bytes received, 0 at the end, <see cref="Later"/> where nothing is there, <see cref="Broken"/> after an error.
+    /// Returns the number of bytes received, 0 at the end of the stream, <see cref="Later"/> if no data is available,
+    /// or <see cref="Broken"/> after an error.
     /// </summary>
     public int Receive(int fd, Span<byte> buffer)
     {
@@ -131,7 +132,10 @@ public sealed unsafe class LoopbackSockets : IDisposable
         }
     }
 
-    /// <summary>Bytes taken, <see cref="Later"/> where there is no room, <see cref="Broken"/> after an error.</summary>
+    /// <summary>
+    /// Returns the number of bytes sent, <see cref="Later"/> if the send buffer is full, or <see cref="Broken"/> after
+    /// an error.
+    /// </summary>
     public int Send(int fd, ReadOnlySpan<byte> data)
     {
         fixed (byte* p = data)
@@ -154,8 +158,8 @@ public sealed unsafe class LoopbackSockets : IDisposable
     }
 
     /// <summary>
-    /// From now on <paramref name="fd"/> is told level-triggered, for sending or receiving only: streams share the
-    /// thread fairly.
+    /// Switches <paramref name="fd"/> to level-triggered events, for either sending or receiving, so that streams share
+    /// the thread fairly.
     /// </summary>
     public void Stream(int fd, bool sends)
     {
@@ -185,7 +189,10 @@ public sealed unsafe class LoopbackSockets : IDisposable
         return Broken;
     }
 
-    /// <summary>A sockaddr_in lies within: its address stands where the other has its flow.</summary>
+    /// <summary>
+    /// Builds a sockaddr_in6 or, in the same struct, a sockaddr_in, whose address is at the offset of the IPv6 flow
+    /// field.
+    /// </summary>
     private static SockaddrIn6 Address(IPEndPoint e)
     {
         byte[] bytes = e.Address.GetAddressBytes();

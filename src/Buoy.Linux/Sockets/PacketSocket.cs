@@ -32,10 +32,10 @@ public sealed unsafe partial class PacketSocket : IDisposable
     /// <summary>The descriptor, for an event loop.</summary>
     public int Fd { get; private set; }
 
-    /// <summary>A packet that it has sent still waits in the interface's queue (SIOCOUTQ).</summary>
+    /// <summary>True if a packet that this socket sent is still in the interface's queue (SIOCOUTQ).</summary>
     public bool HasUnsent => TcpSequenceState.Unacknowledged(Fd) > 0;
 
-    /// <summary>The firewall mark of what it sends (SO_MARK). Throws <see cref="LinuxException"/>.</summary>
+    /// <summary>The firewall mark of outgoing packets (SO_MARK). Throws <see cref="LinuxException"/>.</summary>
     public uint Mark
     {
         set
@@ -46,9 +46,11 @@ public sealed unsafe partial class PacketSocket : IDisposable
     }
 
     /// <summary>
-    /// Opens it on interface <paramref name="index"/>. <paramref name="receive"/> false: it only sends.
+    /// Opens a socket on interface <paramref name="index"/>. If <paramref name="receive"/> is false, it only sends.
     /// </summary>
-    /// <param name="filter">Steps of <see cref="Filter"/>, which apply from the first packet on.</param>
+    /// <param name="filter">
+    /// BPF instructions made by <see cref="Filter"/>, which apply from the first packet on.
+    /// </param>
     public static PacketSocket Open(int index, ushort protocol, bool receive, ReadOnlySpan<ulong> filter = default)
     {
         int fd = socket(AfPacket, SockDgram | SockCloexec | SockNonblock, 0);
@@ -77,10 +79,10 @@ public sealed unsafe partial class PacketSocket : IDisposable
     }
 
     /// <summary>
-    /// Opens one that receives the TCP SYNs to the addresses (4 or 16 bytes) that match under a mask, on all
-    /// interfaces. Those behind IPv6 extension headers are left out.
+    /// Opens a socket that receives, on all interfaces, the TCP SYNs whose destination matches an address (4 or 16
+    /// bytes) under a mask. SYNs behind IPv6 extension headers are not matched.
     /// </summary>
-    /// <param name="withResets">Also every other segment with SYN or RST.</param>
+    /// <param name="withResets">If true, every segment with SYN or RST set is received.</param>
     public static PacketSocket OpenForSyns(ReadOnlySpan<byte> address, ReadOnlySpan<byte> mask, bool withResets = false)
     {
         const ushort Word = 0x20, Half = 0x28, Byte = 0x30, ByteBehind = 0x50, HeaderLength = 0xB1, And = 0x54;
@@ -108,13 +110,16 @@ public sealed unsafe partial class PacketSocket : IDisposable
     }
 
     /// <summary>
-    /// Opens one that only sends, on whatever interface each packet names. One for all is better than many: each close
-    /// of a packet socket costs its closer, or a child being spawned meanwhile, milliseconds.
+    /// Opens a send-only socket, for which each send names the interface. One shared socket is better than many,
+    /// because closing a packet socket blocks the caller, or a child that is being spawned at that time, for
+    /// milliseconds.
     /// </summary>
     public static PacketSocket OpenSender(ushort protocol) => Open(0, protocol, receive: false);
 
-    /// <summary>Sends a packet to a link address, on <paramref name="index"/> or else its own interface.
-    /// Returns 0, or the errno(3) of a packet that could not go.</summary>
+    /// <summary>
+    /// Sends a packet to a MAC address, on interface <paramref name="index"/> or, if that is 0, on the socket's own
+    /// interface. Returns 0 or an errno(3).
+    /// </summary>
     public int Send(ReadOnlySpan<byte> packet, ReadOnlySpan<byte> destination, int index = 0, ushort? protocol = null)
     {
         SockaddrLl address = Address(protocol ?? _protocol, destination);
@@ -131,8 +136,8 @@ public sealed unsafe partial class PacketSocket : IDisposable
     }
 
     /// <summary>
-    /// Of IPv6 only neighbour solicitations and advertisements are received from now on; what else the interface
-    /// carries stays in the kernel. Throws <see cref="LinuxException"/>.
+    /// Attaches a filter so that the socket receives only IPv6 neighbour solicitations and advertisements. Other
+    /// traffic is not copied out of the kernel. Throws <see cref="LinuxException"/>.
     /// </summary>
     public void OnlyNeighbourDiscovery()
     {
@@ -148,7 +153,7 @@ public sealed unsafe partial class PacketSocket : IDisposable
     public void SetReceiveBuffer(int bytes) =>
         _ = setsockopt(Fd, 1, 33, &bytes, sizeof(int)) == 0 ? 0 : setsockopt(Fd, 1, 8, &bytes, sizeof(int));
 
-    /// <summary>A socket receives only what the program of <see cref="Filter"/> steps lets through.</summary>
+    /// <summary>Attaches a classic BPF program, made of <see cref="Filter"/> instructions, to a socket.</summary>
     internal static void Attach(int fd, ReadOnlySpan<ulong> program, int option = AttachFilter)
     {
         fixed (ulong* p = program)
@@ -159,8 +164,8 @@ public sealed unsafe partial class PacketSocket : IDisposable
     }
 
     /// <summary>
-    /// Joins an IPv6 group on the interface until the result is disposed: the kernel reports it (MLD, RFC 3810), and
-    /// a switch that looks at these reports passes the group's packets on. Where IPv6 is off, nothing happens.
+    /// Joins an IPv6 multicast group on the interface until the result is disposed. The kernel reports the membership
+    /// (MLD, RFC 3810), so that a switch with MLD snooping forwards the group's packets. Does nothing if IPv6 is off.
     /// </summary>
     public IDisposable JoinGroup(ReadOnlySpan<byte> group)
     {
@@ -174,13 +179,13 @@ public sealed unsafe partial class PacketSocket : IDisposable
     }
 
     /// <summary>
-    /// Receives one packet; -1 when there is none. A link that went down also reads as none. What was not said to this
-    /// host or on this segment is passed over, as the kernel's own ARP does: frames of a VLAN that has no device here,
-    /// and those to other stations that a promiscuous interface takes in (PACKET_OTHERHOST).
+    /// Receives one packet. Returns -1 if none is waiting or the link went down. Like the kernel's own ARP, it skips
+    /// frames that are not meant for this host or segment (PACKET_OTHERHOST): those of a VLAN that has no device here,
+    /// and those to other MAC addresses that a promiscuous interface accepts.
     /// </summary>
     public int Receive(Span<byte> buffer) => Receive(buffer, out _);
 
-    /// <summary>The same with the sender's link address as a number (Ethernet's six bytes).</summary>
+    /// <summary>Receives one packet, and also returns the sender's MAC address as a 48-bit number.</summary>
     public int Receive(Span<byte> buffer, out ulong from)
     {
         SockaddrLl sender = default;
@@ -219,9 +224,10 @@ public sealed unsafe partial class PacketSocket : IDisposable
     }
 
     /// <summary>
-    /// Closes it on another thread: the kernel makes the closer of a packet socket wait until every processor has let
-    /// go of it (15 ms measured), which is longer than a whole takeover of an address. Not while a program is being
-    /// started: the child would hold it last and wait in our place, and the loop for the child.
+    /// Closes the socket on another thread. Closing a packet socket blocks until every CPU has released it (15 ms
+    /// measured), which is longer than a whole takeover of an address. The close is delayed while a program is being
+    /// spawned. Otherwise the child would hold the last reference and block, and the event loop would wait for the
+    /// child.
     /// </summary>
     public void Dispose()
     {
@@ -252,7 +258,7 @@ public sealed unsafe partial class PacketSocket : IDisposable
         return a;
     }
 
-    /// <summary>One step of classic BPF.</summary>
+    /// <summary>Encodes one instruction of classic BPF.</summary>
     internal static ulong Filter(ushort code, byte yes, byte no, uint value) =>
         code | ((ulong)yes << 16) | ((ulong)no << 24) | ((ulong)value << 32);
 

@@ -5,7 +5,10 @@ namespace Buoy.Linux;
 /// <summary>Connections that travel over a Unix socket as descriptors: HAProxy's <c>sockpair@</c>.</summary>
 public static unsafe class PassedConnections
 {
-    /// <summary>Sends one end of a new pair, and gives the other one or a negated errno. It never blocks.</summary>
+    /// <summary>
+    /// Creates a socket pair and sends one end over the channel. Returns the other end or a negated errno. Never
+    /// blocks.
+    /// </summary>
     public static int Connect(int channel)
     {
         try
@@ -23,7 +26,9 @@ public static unsafe class PassedConnections
         }
     }
 
-    /// <summary>As accept4(2), with its errno. EPIPE: the channel's other end is closed.</summary>
+    /// <summary>
+    /// Works like accept4(2), and sets errno likewise. EPIPE means that the channel's other end is closed.
+    /// </summary>
     public static int Accept(int channel, void* address, uint* length)
     {
         List<int> found = [];

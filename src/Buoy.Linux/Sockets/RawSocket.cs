@@ -17,9 +17,9 @@ public sealed unsafe partial class RawSocket : IDisposable
     private readonly bool _inbound;
     private int _fd;
 
-    /// <summary>Opens it as <paramref name="from"/>. Throws <see cref="LinuxException"/>.</summary>
+    /// <summary>Opens a socket that sends from <paramref name="from"/>. Throws <see cref="LinuxException"/>.</summary>
     /// <param name="inbound">The segments go to this node's own sockets, as if from their clients.</param>
-    /// <param name="isUdp">For <see cref="SendDatagram"/>.</param>
+    /// <param name="isUdp">Opens it for UDP, as <see cref="SendDatagram"/> requires.</param>
     public RawSocket(IPAddress from, bool inbound = false, bool isUdp = false)
     {
         _from = from.GetAddressBytes();
@@ -32,7 +32,7 @@ public sealed unsafe partial class RawSocket : IDisposable
         }
 
         int one = 1;
-        // A socket that only sends: of what comes in for TCP the kernel shall keep as little as it can.
+        // The socket only sends, so make its receive buffer (SO_RCVBUF) as small as possible.
         _ = setsockopt(_fd, 1, 8, &one, sizeof(int));
 
         // A passive node sends as the floating IP too. IPv4 needs the second option to find a route then.
@@ -50,8 +50,8 @@ public sealed unsafe partial class RawSocket : IDisposable
     }
 
     /// <summary>
-    /// Sends a segment with nothing but ACK that lies outside of any window: whoever has that connection answers with
-    /// where it stands (RFC 9293 section 3.10.7.4). Returns 0 or an errno(3).
+    /// Sends a bare ACK that is outside any window. The host that has this connection responds with its current
+    /// sequence numbers (RFC 9293 section 3.10.7.4). Returns 0 or an errno(3).
     /// </summary>
     /// <param name="withSyn">
     /// Linux's NAT does not translate an ACK outside the window, but it passes a SYN-ACK. The client responds to that
@@ -60,10 +60,12 @@ public sealed unsafe partial class RawSocket : IDisposable
     public int Provoke(ushort port, IPAddress client, ushort clientPort, bool withSyn = false) =>
         Send(port, client, clientPort, (byte)(AckFlag | (withSyn ? SynFlag : 0)));
 
-    /// <summary>Returns 0 or an errno(3). The kernel resets the response.</summary>
+    /// <summary>Sends a SYN. Returns 0 or an errno(3). The kernel answers the response with a reset.</summary>
     public int SendSyn(ushort port, IPAddress to, ushort toPort) => Send(port, to, toPort, SynFlag);
 
-    /// <summary>Returns 0 or an errno(3). The port may be another program's.</summary>
+    /// <summary>
+    /// Sends a UDP datagram, from a port that may belong to another program. Returns 0 or an errno(3).
+    /// </summary>
     /// <param name="payload">An even number of bytes.</param>
     public int SendDatagram(ushort port, IPEndPoint client, ReadOnlySpan<byte> payload)
     {
@@ -98,7 +100,10 @@ public sealed unsafe partial class RawSocket : IDisposable
         return SendTo(to, packet[..(before + HeaderBytes)]);
     }
 
-    /// <summary>Sends a whole packet of an inbound socket along the route to another address than its own.</summary>
+    /// <summary>
+    /// Sends a complete IP packet along the route to <paramref name="via"/> instead of the route to the packet's
+    /// destination. The socket must have been opened as inbound.
+    /// </summary>
     /// <param name="link">The interface of a link-local <paramref name="via"/>.</param>
     public void SendPacket(ReadOnlySpan<byte> packet, IPAddress via, int link, uint mark)
     {
@@ -133,7 +138,9 @@ public sealed unsafe partial class RawSocket : IDisposable
         }
     }
 
-    /// <summary>Its length. The kernel fills in the length and checksum of IPv4.</summary>
+    /// <summary>
+    /// Writes the IP header and returns its length. For IPv4 the kernel fills in the length and checksum.
+    /// </summary>
     private static int WriteIPHeader(Span<byte> packet, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
     {
         ReadOnlySpan<byte> header = from.Length == 4 ? [0x45, 0, 0, 0, 0, 0, 0, 0, Ttl, Tcp, 0, 0, .. from, .. to]
@@ -142,7 +149,7 @@ public sealed unsafe partial class RawSocket : IDisposable
         return header.Length;
     }
 
-    /// <summary>RFC 9293 section 3.1, over the pseudo-header and the segment.</summary>
+    /// <summary>Computes the checksum over the pseudo-header and the segment (RFC 9293 section 3.1).</summary>
     private static ushort Checksum(
         uint protocol, ReadOnlySpan<byte> segment, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
     {
@@ -166,7 +173,7 @@ public sealed unsafe partial class RawSocket : IDisposable
         }
     }
 
-    /// <summary>struct sockaddr_in or sockaddr_in6 without a port; its length.</summary>
+    /// <summary>Writes a struct sockaddr_in or sockaddr_in6 without a port, and returns its length.</summary>
     private static int Address(byte* into, byte[] address)
     {
         var s = new Span<byte>(into, 28);

@@ -3,14 +3,15 @@ using System.Globalization;
 namespace Buoy.Linux;
 
 /// <summary>
-/// Which processes have a socket open, as /proc tells (proc(5)); those of other users and containers cannot be seen.
+/// Finds the processes that have a socket open, from /proc (proc(5)). Processes of other users and containers are not
+/// visible.
 /// </summary>
 internal static class SocketOwners
 {
     private const string LinkPrefix = "socket:[";
 
-    /// <summary>Looks through all processes, so not for a loop's thread.</summary>
-    /// <param name="inodes">The sockets' numbers, as sock_diag(7) and /proc/net name them.</param>
+    /// <summary>Scans all processes, so do not call it on an event loop's thread.</summary>
+    /// <param name="inodes">The sockets' inode numbers, as in sock_diag(7) and /proc/net.</param>
     public static IEnumerable<(int Process, int Descriptor, uint Inode)> Of(IReadOnlySet<uint> inodes)
     {
         foreach (string directory in Directory.EnumerateDirectories("/proc"))
@@ -46,7 +47,7 @@ internal static class SocketOwners
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The process has ended, or is none of ours.
+            // The process has exited, or belongs to another user.
         }
 
         return found;

@@ -4,7 +4,7 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Linux;
 
 /// <summary>
-/// What TCP knows of a connection beside its bytes: sequence numbers, clock, windows. Reading the numbers takes
+/// Reads a connection's TCP state: sequence numbers, timestamp clock and windows. Reading the sequence numbers requires
 /// CAP_NET_ADMIN (TCP_REPAIR, tcp(7)).
 /// </summary>
 public static unsafe partial class TcpSequenceState
@@ -15,8 +15,8 @@ public static unsafe partial class TcpSequenceState
     private const nuint InputQueue = 0x541B, OutputQueue = 0x5411;
 
     /// <summary>
-    /// The numbers of the next byte that will be written and of the next one that will be read. False where they cannot
-    /// be had.
+    /// Gets the sequence numbers of the next byte to be written and the next byte to be read. Returns false if they are
+    /// not available.
     /// </summary>
     public static bool Read(int fd, out uint write, out uint read)
     {
@@ -26,7 +26,7 @@ public static unsafe partial class TcpSequenceState
             return false;
         }
 
-        // What is sent while the queue to send is chosen stays here: the other one is chosen at once.
+        // The kernel does not transmit data while the send queue is selected, so select the receive queue right away.
         bool good = Set(fd, RepairQueue, SendQueue) == 0 && Get(fd, QueueSequence, out write)
             && Set(fd, RepairQueue, ReceiveQueue) == 0;
         uint again = 0;
@@ -46,10 +46,12 @@ public static unsafe partial class TcpSequenceState
         return good;
     }
 
-    /// <summary>The clock that the peer sees in this connection's segments; 0 where it has none.</summary>
+    /// <summary>
+    /// Returns the TCP timestamp that the peer sees in this connection's segments, or 0 if there is none.
+    /// </summary>
     public static uint Clock(int fd) => Get(fd, Timestamp, out uint value) ? value : 0;
 
-    /// <summary>Asks the peer for a sign of life: an acknowledgement with its newest numbers.</summary>
+    /// <summary>Sends a window probe, which the peer acknowledges with its current sequence numbers.</summary>
     public static void Ask(int fd)
     {
         if (Set(fd, TCP_REPAIR, On) == 0)
@@ -59,8 +61,8 @@ public static unsafe partial class TcpSequenceState
     }
 
     /// <summary>
-    /// Closes the socket without a word to its peer. False where the kernel does not allow it; it is closed all the
-    /// same.
+    /// Closes the socket without sending a FIN or reset. Returns false if the kernel does not allow that. The socket is
+    /// closed in either case.
     /// </summary>
     public static bool CloseSilently(int fd)
     {
@@ -75,7 +77,7 @@ public static unsafe partial class TcpSequenceState
     /// <summary>Bytes that were written and are not acknowledged.</summary>
     public static int Unacknowledged(int fd) => Queue(fd, OutputQueue);
 
-    /// <summary>TCP_INFO. False where the socket has none.</summary>
+    /// <summary>Reads TCP_INFO. Returns false if the socket has none.</summary>
     public static bool Info(int fd, out TcpInfo info)
     {
         info = default;
@@ -86,7 +88,7 @@ public static unsafe partial class TcpSequenceState
         }
     }
 
-    /// <summary>A socket option that is a number; 0 where it cannot be read.</summary>
+    /// <summary>Returns an integer socket option, or 0 if it cannot be read.</summary>
     public static int Option(int fd, int level, int name)
     {
         int value = 0;
@@ -94,10 +96,13 @@ public static unsafe partial class TcpSequenceState
         return getsockopt(fd, level, name, &value, &length) == 0 ? value : 0;
     }
 
-    /// <summary>The socket takes no more while so many bytes wait to be sent; 0: the system's limit.</summary>
+    /// <summary>
+    /// Sets TCP_NOTSENT_LOWAT: the socket accepts no more data while this many bytes are unsent. With 0, the system's
+    /// limit applies.
+    /// </summary>
     public static void LimitUnsent(int fd, int bytes) => _ = Set(fd, UnsentLimit, bytes);
 
-    /// <summary>Both ends' addresses; null: it is not connected.</summary>
+    /// <summary>Returns the local and remote addresses, or null if the socket is not connected.</summary>
     public static (System.Net.IPEndPoint Local, System.Net.IPEndPoint Remote)? EndsOf(int fd)
     {
         byte* address = stackalloc byte[28];
@@ -116,7 +121,10 @@ public static unsafe partial class TcpSequenceState
         return null;
     }
 
-    /// <summary>Where a socket listens (null: not by IP), and how many connections wait for accept(2).</summary>
+    /// <summary>
+    /// Returns the address that a socket listens on (null if it is not an IP address), and the number of connections
+    /// that wait for accept(2).
+    /// </summary>
     public static (System.Net.IPEndPoint? At, uint Waiting) Listener(int fd)
     {
         byte* address = stackalloc byte[28];
@@ -125,13 +133,15 @@ public static unsafe partial class TcpSequenceState
             ? (Read(address), waiting) : default;
     }
 
-    /// <summary>How many connections wait for accept(2); null: it is no TCP socket.</summary>
+    /// <summary>
+    /// Returns the number of connections that wait for accept(2), or null if this is not a TCP socket.
+    /// </summary>
     public static uint? Waiting(int fd) => InfoAt(fd, 24);
 
-    /// <summary>How many segments have arrived, a reset too.</summary>
+    /// <summary>Returns the number of segments received, including resets.</summary>
     public static uint SegmentsIn(int fd) => InfoAt(fd, 140) ?? 0;
 
-    /// <summary>How many of those had data, also data that cannot be read yet.</summary>
+    /// <summary>Returns the number of segments received with data, even if that data cannot be read yet.</summary>
     public static uint DataSegmentsIn(int fd) => InfoAt(fd, 152) ?? 0;
 
     private static uint? InfoAt(int fd, uint offset)
@@ -162,7 +172,8 @@ public static unsafe partial class TcpSequenceState
     private static void Leave(int fd, int how)
     {
         _ = Set(fd, TCP_REPAIR, how);
-        // Leaving clears it, and the next listener could not bind while this connection lives.
+        // Leaving repair mode clears SO_REUSEADDR. Without it, the next listener could not bind while this connection
+        // exists.
         int one = 1;
         _ = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(int));
     }
@@ -188,7 +199,7 @@ public static unsafe partial class TcpSequenceState
 }
 
 /// <summary>
-/// struct tcp_info of linux/tcp.h, as far as it is read here; what an older kernel does not know is 0.
+/// The fields of struct tcp_info (linux/tcp.h) that Buoy reads. A field that an older kernel does not provide is 0.
 /// </summary>
 [StructLayout(LayoutKind.Explicit, Size = 144)]
 public struct TcpInfo
@@ -216,13 +227,13 @@ public struct TcpInfo
     [FieldOffset(136)] public uint SegmentsOut;
     [FieldOffset(140)] public uint SegmentsIn;
 
-    /// <summary>What the timestamps take of each segment. Both MSS are without it.</summary>
+    /// <summary>The bytes that the timestamp option takes in each segment. Both MSS fields exclude them.</summary>
     public readonly uint OptionBytes => (Options & Timestamps) != 0 ? 12u : 0;
 
-    /// <summary>Its FIN has arrived (TCP_CLOSE_WAIT and what follows from it).</summary>
+    /// <summary>True if the peer's FIN has arrived (TCP_CLOSE_WAIT and the states that follow from it).</summary>
     public readonly bool PeerHasEnded => State is 6 or 7 or 8 or 9 or 11;
 
-    /// <summary>How far the peer's window is to be shifted, and ours.</summary>
+    /// <summary>The window scale: SendScale shifts the peer's window, and ReceiveScale the local one.</summary>
     public readonly int SendScale => Scales & 15;
 
     /// <inheritdoc cref="SendScale"/>

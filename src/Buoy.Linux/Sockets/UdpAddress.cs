@@ -13,7 +13,7 @@ public readonly record struct UdpAddress(UInt128 Bits, bool IsV6, uint Scope = 0
     /// <summary>An IPv4 address in host byte order.</summary>
     public static UdpAddress V4(uint address) => new(address, false);
 
-    /// <summary>No address.</summary>
+    /// <summary>True for the default value, which stands for no address.</summary>
     public bool IsNone => Bits == 0 && !IsV6;
 
     /// <summary>127/8 or ::1.</summary>
@@ -22,13 +22,14 @@ public readonly record struct UdpAddress(UInt128 Bits, bool IsV6, uint Scope = 0
     /// <summary>224/4 or ff00::/8.</summary>
     public bool IsMulticast => IsV6 ? (byte)(Bits >> 120) == 0xFF : (uint)Bits >> 28 == 14;
 
-    /// <summary>The low 32 bits: an IPv4 address whole.</summary>
+    /// <summary>The low 32 bits, which are the whole address for IPv4.</summary>
     public uint Low => (uint)Bits;
 
-    /// <summary>Reads a literal (an IPv6 one may end in %interface); null for anything else.</summary>
+    /// <summary>
+    /// Parses an address literal, which for IPv6 may end in %interface. Returns null for anything else.
+    /// </summary>
     public static UdpAddress? Parse(string text) => IPAddress.TryParse(text, out var ip) ? Of(ip) : null;
 
-    /// <summary>From the library's type.</summary>
     public static UdpAddress Of(IPAddress ip)
     {
         Span<byte> bytes = stackalloc byte[16];
@@ -42,14 +43,14 @@ public readonly record struct UdpAddress(UInt128 Bits, bool IsV6, uint Scope = 0
             ip.AddressFamily is AddressFamily.InterNetworkV6 ? (uint)ip.ScopeId : 0);
     }
 
-    /// <summary>The same address, whatever the scope.</summary>
+    /// <summary>Compares two addresses and ignores their scope.</summary>
     public bool IsSame(UdpAddress other) => Bits == other.Bits && IsV6 == other.IsV6;
 
-    /// <summary>Within the network of another address with this mask?</summary>
+    /// <summary>Returns true if both addresses are in the same network under the mask.</summary>
     public bool SameNetwork(UdpAddress other, UdpAddress mask) =>
         IsV6 == other.IsV6 && (Bits & mask.Bits) == (other.Bits & mask.Bits);
 
-    /// <summary>The address in the kernel's byte order.</summary>
+    /// <summary>Writes the address in network byte order.</summary>
     public void Write(Span<byte> to)
     {
         if (IsV6)
@@ -62,7 +63,6 @@ public readonly record struct UdpAddress(UInt128 Bits, bool IsV6, uint Scope = 0
         }
     }
 
-    /// <summary>The usual text.</summary>
     public override string ToString()
     {
         if (!IsV6)
@@ -85,7 +85,7 @@ public readonly record struct UdpEndpoint(UdpAddress Address, ushort Port)
     {
     }
 
-    /// <summary>Address and port as people write them.</summary>
+    /// <summary>Formats the endpoint as address:port, with an IPv6 address in brackets.</summary>
     public override string ToString() => Address.IsV6 ? $"[{Address}]:{Port}" : $"{Address}:{Port}";
 
     /// <summary>Dotted notation of an IPv4 address in host byte order.</summary>

@@ -21,7 +21,9 @@ public static unsafe partial class UdpInterfaces
         }
     }
 
-    /// <summary>All of interfaces that are up, in the kernel's order. Throws <see cref="LinuxException"/>.</summary>
+    /// <summary>
+    /// Returns the addresses of all interfaces that are up, in the kernel's order. Throws <see cref="LinuxException"/>.
+    /// </summary>
     public static IReadOnlyList<UdpInterface> List()
     {
         IfAddrs* first;

@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Buoy.Linux;
 
-/// <summary>Who has a UDP port that cannot be bound, as /proc tells it (proc(5)).</summary>
+/// <summary>Finds the process that owns a UDP port that cannot be bound, from /proc (proc(5)).</summary>
 public static class UdpPortOwner
 {
     /// <summary>
-    /// The program that stands in the way of <paramref name="at"/>, as "corosync (process 812)"; null where it cannot
-    /// be seen, which is so for a process of another user or of another container.
+    /// Returns the program that has bound <paramref name="at"/>, such as "corosync (process 812)". Returns null if it
+    /// is not visible, as with a process of another user or container.
     /// </summary>
     public static string? Find(UdpEndpoint at)
     {
@@ -53,7 +53,7 @@ public static class UdpPortOwner
         }
     }
 
-    /// <summary>As the kernel writes it there: each 32 bits as a number of this machine.</summary>
+    /// <summary>Formats an address as /proc/net/udp does: each 32 bits as a hex number in host byte order.</summary>
     private static string Hex(UdpAddress address)
     {
         Span<byte> bytes = stackalloc byte[16];

@@ -31,12 +31,13 @@ public sealed unsafe partial class UdpSocket : IDisposable
     /// <summary>Descriptor, for an event loop; -1 when closed.</summary>
     public int Fd { get; private set; }
 
-    /// <summary>Of IPv6; else of IPv4.</summary>
     public bool IsV6 => _v6;
 
     /// <summary>Opens and binds. Throws <see cref="LinuxException"/>.</summary>
     /// <param name="receiveBuffer">SO_RCVBUF, bytes; the kernel may give less.</param>
-    /// <param name="reuseAddress">Others on this host may bind the same.</param>
+    /// <param name="reuseAddress">
+    /// Sets SO_REUSEADDR, so that other sockets on this host may bind the same address.
+    /// </param>
     public static UdpSocket Open(UdpEndpoint bind, int receiveBuffer, bool reuseAddress) =>
         Open(bind, receiveBuffer, reuseAddress, sharesPort: false);
 
@@ -60,7 +61,7 @@ public sealed unsafe partial class UdpSocket : IDisposable
 
         filter.AddRange([PacketSocket.Filter(Return, 0, 0, 1), PacketSocket.Filter(Return, 0, 0, 0)]);
 
-        // The first bind did not share the port, so it has failed if another process had it.
+        // The first bind was made without SO_REUSEPORT, so it would have failed if another process had the port.
         SetInt(1, ReusePort, 1);
         var second = Open(bound, receiveBuffer, reuseAddress: false, sharesPort: true);
         try
@@ -84,7 +85,7 @@ public sealed unsafe partial class UdpSocket : IDisposable
             socket.SetInt(1, 8, receiveBuffer);
             socket.SetInt(1, 7, receiveBuffer);
 
-            // SO_RCVBUFFORCE, SO_SNDBUFFORCE: beyond rmem_max and wmem_max, where this process may.
+            // SO_RCVBUFFORCE and SO_SNDBUFFORCE can exceed rmem_max and wmem_max, if this process has the privilege.
             _ = setsockopt(socket.Fd, 1, 33, &receiveBuffer, 4);
             _ = setsockopt(socket.Fd, 1, 32, &receiveBuffer, 4);
             if (reuseAddress)
@@ -114,7 +115,7 @@ public sealed unsafe partial class UdpSocket : IDisposable
         }
     }
 
-    /// <summary>A socket that another process opened and passed on; it is closed with this object.</summary>
+    /// <summary>Takes ownership of a socket that another process opened and passed to this one.</summary>
     public static UdpSocket Adopt(int fd, bool v6) => new(fd, v6);
 
     /// <summary>
@@ -136,7 +137,7 @@ public sealed unsafe partial class UdpSocket : IDisposable
     }
 
     /// <summary>
-    /// How this socket's multicasts leave: interface by its address, TTL, and whether this host gets them too.
+    /// Configures outgoing multicast: the interface (by its address), the TTL, and whether this host receives a copy.
     /// </summary>
     public void SetMulticast(uint local, int ttl, bool loop)
     {
@@ -146,7 +147,10 @@ public sealed unsafe partial class UdpSocket : IDisposable
         SetInt(0, 34, loop ? 1 : 0);
     }
 
-    /// <summary>The same over IPv6: interface by its index, hop limit.</summary>
+    /// <summary>
+    /// Configures outgoing IPv6 multicast: the interface (by its index), the hop limit, and whether this host receives
+    /// a copy.
+    /// </summary>
     public void SetMulticast6(uint interfaceIndex, int hops, bool loop)
     {
         SetInt(41, 17, (int)interfaceIndex);
@@ -154,16 +158,16 @@ public sealed unsafe partial class UdpSocket : IDisposable
         SetInt(41, 19, loop ? 1 : 0);
     }
 
-    /// <summary>This host's broadcast address may be sent to (SO_BROADCAST).</summary>
+    /// <summary>Allows sending to a broadcast address (SO_BROADCAST).</summary>
     public void AllowBroadcast() => SetInt(1, 6, 1);
 
     /// <summary>The class that routers see in every datagram (DSCP, RFC 2474): 0 to 63, 0 = none.</summary>
     public void SetPriority(int dscp) => SetInt(_v6 ? 41 : 0, _v6 ? 67 : 1, dscp << 2);
 
     /// <summary>
-    /// Whether datagrams that follow may be cut into pieces on their way (the default here: what the path no longer
-    /// takes whole still arrives), or are sent with "don't fragment" and without the kernel's memory of the path's
-    /// MTU, to measure it (IP_PMTUDISC_PROBE).
+    /// Sets whether the following datagrams may be fragmented. Buoy allows that by default, so that a datagram still
+    /// arrives if the path MTU has shrunk. To measure the path MTU, datagrams are sent with "don't fragment" and
+    /// without regard to the kernel's cached path MTU (IP_PMTUDISC_PROBE).
     /// </summary>
     public void SetFragmentation(bool allowed)
     {
@@ -171,28 +175,29 @@ public sealed unsafe partial class UdpSocket : IDisposable
         _ = _v6 ? setsockopt(Fd, 41, 23, &value, 4) : setsockopt(Fd, 0, 10, &value, 4);
     }
 
-    /// <summary>Datagrams of one call of <see cref="SendSegments"/>, and their bytes, at most.</summary>
+    /// <summary>The maximum number of datagrams, and of bytes, in one call of <see cref="SendSegments"/>.</summary>
     public const int MaxSegments = 64, MaxSegmentBytes = 65000;
 
     /// <summary>
-    /// From now on many datagrams may pass in one call, each way, where the kernel can do that (UDP_SEGMENT, Linux
-    /// 4.18; UDP_GRO, 5.0). Use <see cref="Receive(Span{byte}, out UdpEndpoint, out int)"/> then.
+    /// Enables sending and receiving many datagrams in one call, if the kernel supports it (UDP_SEGMENT, Linux 4.18;
+    /// UDP_GRO, 5.0). Afterwards, use <see cref="Receive(Span{byte}, out UdpEndpoint, out int)"/>.
     /// </summary>
     public void UseSegments()
     {
-        // An older kernel would pass over the request at each send, and send all as one datagram: it is asked before.
+        // Test for support first. An older kernel would ignore UDP_SEGMENT on a send, and send everything as one
+        // datagram.
         int none = 0, yes = 1;
         _sendsSegments = setsockopt(Fd, SolUdp, UdpSegment, &none, 4) == 0;
         _ = setsockopt(Fd, SolUdp, UdpGro, &yes, 4);
     }
 
     /// <summary>
-    /// Sends datagrams that lie one after another, all of one size but the last, which may be shorter; 0 or the
-    /// errno(3) of the failure. Where they cannot leave in one call (no such kernel, or the size does not pass the
-    /// interface whole) each goes by its own.
+    /// Sends consecutive datagrams from one buffer. All have the same size, except that the last may be shorter.
+    /// Returns 0 or an errno(3). If they cannot be sent in one call, because the kernel lacks support or the size
+    /// exceeds the interface's MTU, each is sent separately.
     /// </summary>
     /// <param name="datagrams">At most <see cref="MaxSegments"/> and <see cref="MaxSegmentBytes"/>.</param>
-    /// <param name="size">Bytes of each.</param>
+    /// <param name="size">The size of each datagram, in bytes.</param>
     public int SendSegments(ReadOnlySpan<byte> datagrams, int size, UdpEndpoint to)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(size);
@@ -215,10 +220,10 @@ public sealed unsafe partial class UdpSocket : IDisposable
     }
 
     /// <summary>
-    /// The next datagrams' length together, or -1 when none waits: one, or several of one sender and one size that the
-    /// kernel put together. Errors of earlier sends are passed over.
+    /// Receives one datagram, or several of the same sender and size that the kernel has coalesced. Returns their total
+    /// length, or -1 if none is waiting. Errors of earlier sends are ignored.
     /// </summary>
-    /// <param name="into">65535 bytes, or what does not fit is lost.</param>
+    /// <param name="into">The buffer. It should hold 65535 bytes, because data that does not fit is lost.</param>
     /// <param name="size">Bytes of each datagram; the last may be shorter.</param>
     public int Receive(Span<byte> into, out UdpEndpoint from, out int size)
     {
@@ -256,7 +261,9 @@ public sealed unsafe partial class UdpSocket : IDisposable
         return -1;
     }
 
-    /// <summary>The next datagram's length, or -1 when none waits. Errors of earlier sends are passed over.</summary>
+    /// <summary>
+    /// Receives a datagram and returns its length, or -1 if none is waiting. Errors of earlier sends are ignored.
+    /// </summary>
     public int Receive(Span<byte> into, out UdpEndpoint from)
     {
         byte* address = stackalloc byte[MaxAddress];
@@ -310,7 +317,7 @@ public sealed unsafe partial class UdpSocket : IDisposable
     /// <summary>For <see cref="ReceiveRequest"/>: IP_PKTINFO or IPV6_RECVPKTINFO.</summary>
     public void LearnDestinations() => SetInt(_v6 ? 41 : 0, _v6 ? 49 : 8, 1);
 
-    /// <summary>The next datagram's length; -1: none waits.</summary>
+    /// <summary>Receives a datagram and returns its length, or -1 if none is waiting.</summary>
     public int ReceiveRequest(Span<byte> into, out Request request)
     {
         Request r = default;
@@ -320,7 +327,7 @@ public sealed unsafe partial class UdpSocket : IDisposable
             var message = HeaderOf(&r, &vector, Request.ControlBytes);
             int n = (int)recvmsg(Fd, &message, 0);
 
-            // The routes choose the interface of the response.
+            // Clear the interface index, so that the routing table chooses the interface of the response.
             *(int*)(r.Control + (_v6 ? 32 : 16)) = 0;
             r.ControlLength = message.ControlLength;
             request = r;
@@ -345,7 +352,7 @@ public sealed unsafe partial class UdpSocket : IDisposable
         ControlLength = controlLength,
     };
 
-    /// <summary>Who has sent a datagram, and to which address.</summary>
+    /// <summary>The sender and the destination address of a received datagram.</summary>
     public struct Request
     {
         internal const int ControlBytes = 40;
@@ -355,7 +362,6 @@ public sealed unsafe partial class UdpSocket : IDisposable
         internal fixed byte Sender[MaxAddress];
     }
 
-    /// <summary>Closes it.</summary>
     public void Dispose()
     {
         if (Fd >= 0)
@@ -451,7 +457,7 @@ public sealed unsafe partial class UdpSocket : IDisposable
         public int Flags;
     }
 
-    // struct cmsghdr of cmsg(3) with room for one number.
+    // struct cmsghdr of cmsg(3), with space for one integer.
     private struct ControlMessage
     {
         public const int LengthOfShort = 18, LengthOfInt = 20;

@@ -11,7 +11,7 @@ public static class Uplinks
 
     private static List<string[]> Rows(string table)
     {
-        // A router's full table would hold up the daemon's loop.
+        // Reading a router's full table would stall the daemon's event loop.
         const int max = 1000;
         try
         {

@@ -1,15 +1,15 @@
 namespace Buoy.Membership.Configuration;
 
-/// <summary>A key of corosync.conf with its place.</summary>
+/// <summary>A key of corosync.conf, with its value and line number.</summary>
 public sealed record ConfigEntry(string Key, string Value, int Line);
 
-/// <summary>A bracketed part of corosync.conf: keys, and parts within it.</summary>
+/// <summary>A section of corosync.conf in braces, with its keys and nested sections.</summary>
 public sealed class ConfigSection(string name, int line)
 {
-    /// <summary>Name before the bracket; empty for the file.</summary>
+    /// <summary>The name before the opening brace. It is empty for the file as a whole.</summary>
     public string Name { get; } = name;
 
-    /// <summary>Line it begins in.</summary>
+    /// <summary>The line on which the section begins.</summary>
     public int Line { get; } = line;
 
     /// <summary>Keys in the file's order.</summary>
@@ -18,10 +18,12 @@ public sealed class ConfigSection(string name, int line)
     /// <summary>Sections in the file's order.</summary>
     public List<ConfigSection> Sections { get; } = [];
 
-    /// <summary>The last entry of a key, as Corosync lets later ones win; null where it is absent.</summary>
+    /// <summary>
+    /// Returns the last entry with this key, since later entries win in Corosync, or null if there is none.
+    /// </summary>
     public ConfigEntry? Find(string key) => Entries.FindLast(e => e.Key == key);
 
-    /// <summary>Sections of one name as one, as Corosync takes them; null where there is none.</summary>
+    /// <summary>Merges all sections of this name into one, as Corosync does. Returns null if there is none.</summary>
     public ConfigSection? All(string name)
     {
         var all = Sections.FindAll(s => s.Name == name);

@@ -37,7 +37,7 @@ internal sealed partial class CorosyncConfigReader
                     "knet_ping_timeout and knet_ping_interval are a pair: one follows from token, the other does not");
             }
 
-            // A number given twice: the later section's keys win, as with every key.
+            // If a link number is given twice, the later section's keys win, as with every key.
             var before = found.GetValueOrDefault(number)
                 ?? new InterfaceSettings { McastPort = Port + number, PingInterval = 0, PingTimeout = 0 };
             found[number] = new InterfaceSettings
@@ -60,7 +60,7 @@ internal sealed partial class CorosyncConfigReader
         return found;
     }
 
-    /// <summary>One link with udp and udpu; with knet as many as every node has addresses.</summary>
+    /// <summary>Reads the links. udp and udpu have one link, and knet has one for each address of a node.</summary>
     private List<InterfaceSettings> ReadLinks(
         ConfigSection totem, Dictionary<int, InterfaceSettings> given, TransportKind transport,
         IReadOnlyList<NodeSettings> nodes, int token)
@@ -117,11 +117,15 @@ internal sealed partial class CorosyncConfigReader
         })];
     }
 
-    /// <summary>Numbers of the links a node has an address on; one may have been removed between others.</summary>
+    /// <summary>
+    /// Returns the numbers of the links on which a node has an address. There may be gaps where a link was removed.
+    /// </summary>
     private static IEnumerable<int> Linked(NodeSettings node) =>
         Enumerable.Range(0, node.Addresses.Count).Where(link => node.Addresses[link].Length > 0);
 
-    /// <summary>What only multicast can have, and what an address must be for it.</summary>
+    /// <summary>
+    /// Checks the interface options that are valid only with multicast, and that mcastaddr is a multicast address.
+    /// </summary>
     private void CheckCasting(
         Dictionary<int, InterfaceSettings> given, TransportKind transport, IReadOnlyList<NodeSettings> nodes)
     {
@@ -202,7 +206,7 @@ internal sealed partial class CorosyncConfigReader
         throw Error(entry.Line, $"config_version: {entry.Value}", "a number of 0 or more");
     }
 
-    /// <summary>key in the file itself; keyfile goes before it.</summary>
+    /// <summary>Reads totem.key, the secret given inline. keyfile takes precedence over it.</summary>
     private string? ReadKey(ConfigSection totem)
     {
         if (totem.Find("key") is not { } entry)

@@ -76,7 +76,9 @@ internal sealed partial class CorosyncConfigReader
         Debug = s.Find("debug") is { } d && OneOf(d, "on", "off", "trace") != "off",
     };
 
-    /// <summary>system {}: what it says of priorities; the rest is Corosync's own matter.</summary>
+    /// <summary>
+    /// Reads the scheduling priority from system {}. The other keys concern only Corosync's own process.
+    /// </summary>
     private SystemSettings ReadSystem(ConfigSection? s)
     {
         if (s is null)
@@ -123,7 +125,10 @@ internal sealed partial class CorosyncConfigReader
         };
     }
 
-    /// <summary>max and min, or as nice(1); Corosync takes any word, and does not heed it.</summary>
+    /// <summary>
+    /// Parses "max", "min" or a nice(1) value. Anything else only causes a warning, because Corosync accepts and
+    /// ignores it.
+    /// </summary>
     private int NiceOf(ConfigEntry priority)
     {
         switch (priority.Value)

@@ -188,7 +188,7 @@ internal sealed partial class CorosyncConfigReader
 
     private Qnetd.QdeviceSettings? _device;
 
-    /// <summary>quorum.device, as corosync-qdevice(8) means it.</summary>
+    /// <summary>Reads quorum.device, as described in corosync-qdevice(8).</summary>
     private (Qnetd.QdeviceSettings Settings, int Votes) ReadDevice(ConfigSection s, List<NodeSettings> nodes)
     {
         Known(s, ["model", "votes", "timeout", "sync_timeout"], ["net", "heuristics"]);

@@ -9,10 +9,10 @@ namespace Buoy.Membership.Configuration;
 /// </content>
 internal sealed partial class CorosyncConfigReader
 {
-    /// <summary>Corosync keeps unsigned 32-bit numbers; no time or count of ours goes beyond this.</summary>
+    /// <summary>The upper limit of times and counts. Corosync stores them as unsigned 32-bit numbers.</summary>
     private const int MaxSize = 1_000_000_000;
 
-    /// <summary>Keys and sections that nobody knows have no effect, there as here; they may be slips.</summary>
+    /// <summary>Warns of unknown keys and sections. They have no effect, as in Corosync, but may be typos.</summary>
     private void Known(ConfigSection section, IReadOnlyCollection<string> keys, IReadOnlyCollection<string> sections)
     {
         foreach (var entry in section.Entries.Where(e => !keys.Contains(e.Key)))
@@ -28,7 +28,7 @@ internal sealed partial class CorosyncConfigReader
         }
     }
 
-    /// <summary>One letter is missing, too many, or another.</summary>
+    /// <summary>Returns true if the names differ by one missing, extra or changed letter.</summary>
     private static bool IsTypo(string known, string given)
     {
         int same = known.Zip(given).TakeWhile(p => p.First == p.Second).Count();
@@ -56,7 +56,7 @@ internal sealed partial class CorosyncConfigReader
             max == MaxSize ? $"a number of {min} or more" : $"a number of {min} to {max}");
     }
 
-    /// <summary>A number whose 0 means "the default".</summary>
+    /// <summary>Reads a number for which 0 means the default.</summary>
     private int Given(ConfigSection s, string key, int fallback, int min, int max = MaxSize)
     {
         if (s.Find(key) is { } entry && entry.Value.Length > 0 && entry.Value.Trim('0', '+').Length == 0)
@@ -67,7 +67,9 @@ internal sealed partial class CorosyncConfigReader
         return Number(s, key, fallback, min, max);
     }
 
-    /// <summary>A number that Corosync takes whatever it is; beyond what can be used the nearest is.</summary>
+    /// <summary>
+    /// Reads a number that Corosync accepts at any size. A value outside the usable range is clamped, with a warning.
+    /// </summary>
     private int Nearest(ConfigSection s, string key, int fallback, int min, int max)
     {
         int value = Given(s, key, fallback, 0);
@@ -85,11 +87,13 @@ internal sealed partial class CorosyncConfigReader
         return used;
     }
 
-    /// <summary>A switch of quorum {}: a number.</summary>
+    /// <summary>Reads an on/off option of quorum {}, which is written as a number.</summary>
     private bool Switch(ConfigSection s, string key, bool fallback) =>
         s.Find(key) is null ? fallback : Number(s, key, 0, 0, 255) != 0;
 
-    /// <summary>A switch of totem {}: one word turns it, every other one leaves the default.</summary>
+    /// <summary>
+    /// Reads an on/off option of totem {}. Only the given keyword inverts the default, and any other value keeps it.
+    /// </summary>
     private bool Turned(ConfigSection s, string key, string word, bool fallback)
     {
         if (s.Find(key) is not { } entry)

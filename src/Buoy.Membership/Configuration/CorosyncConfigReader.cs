@@ -5,7 +5,9 @@ using Buoy.Membership.Totem;
 
 namespace Buoy.Membership.Configuration;
 
-/// <summary>From sections and keys to the model: every key is used, warned of by name, or refused by name.</summary>
+/// <summary>
+/// Builds the configuration model from sections and keys. Every key is either used, or named in a warning or an error.
+/// </summary>
 internal sealed partial class CorosyncConfigReader(string text, string file)
 {
     private readonly List<string> _warnings = [];
@@ -119,7 +121,7 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
         };
     }
 
-    /// <summary>Values of keys that have no effect here, but are checked as Corosync checks them.</summary>
+    /// <summary>Validates keys that have no effect in Buoy, in the same way as Corosync does.</summary>
     private void CheckKeywords(ConfigSection totem)
     {
         _ = totem.Find("crypto_model") is { } model ? OneOf(model, "nss", "openssl") : null;
@@ -169,8 +171,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     }
 
     /// <summary>
-    /// A key of ours, which Corosync passes over: whoever sets it asks for our defaults. Without it everything is as
-    /// the original has it, so that one file means the same to both.
+    /// Reads totem.heartbeat, a key of Buoy's that Corosync ignores. Setting it selects Buoy's defaults. Without it,
+    /// Corosync's defaults apply, so that one file means the same to both programs.
     /// </summary>
     private HeartbeatUse ReadHeartbeat(ConfigSection totem)
     {
@@ -188,7 +190,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     }
 
     /// <summary>
-    /// token where it is not given, ms: the original's, else the lowest that was measured to be safe.
+    /// The default token timeout, in ms. It is Corosync's if totem.heartbeat is not set, and otherwise the lowest value
+    /// that was measured to be safe.
     /// </summary>
     private static int DefaultToken(HeartbeatUse heartbeat) => heartbeat switch
     {
@@ -203,7 +206,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
         int usual = DefaultToken(ReadHeartbeat(totem));
         int token = Given(totem, "token", usual, 30);
 
-        // Corosync's own proportion, so that a third node does not make a short default long again.
+        // Scale Corosync's default coefficient with the default token, so that a third node does not make a short
+        // timeout long again.
         int coefficient = Number(totem, "token_coefficient", 650 * usual / 3000, 0, MaxSize / TotemLimits.Members);
         if (nodes >= 3)
         {
@@ -271,7 +275,9 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
 
     private static readonly string[] Hashes = ["none", "md5", "sha1", "sha256", "sha384", "sha512"];
 
-    /// <summary>Corosync's ciphers, and AES-GCM, which it does not know.</summary>
+    /// <summary>
+    /// Reads the cipher and hash. Accepts Corosync's ciphers and also AES-GCM, which Corosync does not support.
+    /// </summary>
     private CryptoSettings ReadCrypto(ConfigSection totem)
     {
         bool secauth = Turned(totem, "secauth", "on", false);

@@ -5,32 +5,33 @@ using Buoy.Membership.Transport;
 
 namespace Buoy.Membership.Configuration;
 
-/// <summary>How datagrams travel.</summary>
+/// <summary>The value of totem.transport.</summary>
 public enum TransportKind
 {
     /// <summary>
-    /// UDP multicast (udp; or an interface with mcastaddr and no transport, as version-2 files of old).
+    /// UDP multicast. It is chosen by "transport: udp" or, as in old version 2 files, by an interface with mcastaddr
+    /// and no transport.
     /// </summary>
     Multicast,
 
     /// <summary>UDP unicast to the node list (udpu).</summary>
     Unicast,
 
-    /// <summary>knet's place: UDP unicast to the node list, over one to eight links.</summary>
+    /// <summary>Buoy's replacement for knet: UDP unicast to the node list, over one to eight links.</summary>
     Knet,
 }
 
-/// <summary>What is to be encrypted and authenticated with.</summary>
-/// <param name="KeyBits">AES key size; 0 = no encryption.</param>
+/// <summary>The cipher and hash that encrypt and authenticate the ring's datagrams.</summary>
+/// <param name="KeyBits">The AES key size, or 0 for no encryption.</param>
 /// <param name="Hash">none, sha1, sha256, sha384 or sha512.</param>
 /// <param name="Gcm">AES-GCM, which needs no hash.</param>
 public sealed record CryptoSettings(int KeyBits, string Hash, bool Gcm = false)
 {
-    /// <summary>Any protection at all.</summary>
+    /// <summary>True if datagrams are at least authenticated.</summary>
     public bool Enabled => Gcm || Hash != "none";
 }
 
-/// <summary>ip_version: which address of a name is taken.</summary>
+/// <summary>The value of ip_version, which selects among the addresses that a host name resolves to.</summary>
 public enum IpVersion
 {
     V4,
@@ -43,15 +44,18 @@ public enum IpVersion
     V6Then4,
 }
 
-/// <summary>heartbeat of totem {}, a key of ours: whether a process of its own vouches for the daemon.</summary>
+/// <summary>
+/// The value of totem.heartbeat, a key that only Buoy has. It decides whether a separate process sends heartbeats for
+/// the daemon.
+/// </summary>
 public enum HeartbeatUse
 {
-    /// <summary>Not given: where token is below a second.</summary>
+    /// <summary>The key is not set. The heartbeat process runs if the token timeout is below one second.</summary>
     BelowASecond,
     Off,
     On,
 
-    /// <summary>On, and token's default is what real-time priority allows.</summary>
+    /// <summary>Like <see cref="On"/>, with the shorter default token timeout that real-time priority allows.</summary>
     RealTime,
 }
 
@@ -60,38 +64,43 @@ public sealed record InterfaceSettings
 {
     public int LinkNumber { get; init; }
 
-    /// <summary>Of several links that are up, passive mode uses the one with the highest.</summary>
+    /// <summary>In passive mode, the link with the highest priority among those that are up is used.</summary>
     public int Priority { get; init; } = 1;
 
-    /// <summary>Between pings of a link, ms.</summary>
+    /// <summary>The interval between pings on the link, in ms.</summary>
     public int PingInterval { get; init; } = 750;
 
-    /// <summary>Without an answer for so long a link is down, ms.</summary>
+    /// <summary>The link is down after this many ms without a pong.</summary>
     public int PingTimeout { get; init; } = 1500;
 
-    /// <summary>Answers in a row that make a link up.</summary>
+    /// <summary>The number of consecutive pongs after which the link is up.</summary>
     public int PongCount { get; init; } = 2;
 
-    /// <summary>Latencies the mean is taken over.</summary>
+    /// <summary>The number of latency samples that the mean is taken over.</summary>
     public int PingPrecision { get; init; } = 2048;
 
-    /// <summary>Address or network to bind to; null where only the node list says.</summary>
+    /// <summary>The address or network to bind to, or null if only the node list gives the address.</summary>
     public string? BindNetAddr { get; init; }
     public string? McastAddr { get; init; }
 
-    /// <summary>To the network's broadcast address, rather than to a group.</summary>
+    /// <summary>Sends to the network's broadcast address instead of a multicast group.</summary>
     public bool Broadcast { get; init; }
 
-    /// <summary>No node has an address on it, though on a later one.</summary>
+    /// <summary>
+    /// True for a gap in the link numbers: no node has an address on this link, but a higher link is in use.
+    /// </summary>
     public bool IsAbsent { get; init; }
 
-    /// <summary>Not configured: over a floating address's segment, for when the others are down.</summary>
+    /// <summary>
+    /// True for the spare link. It is not in corosync.conf, and uses a floating address's network segment when the
+    /// other links are down.
+    /// </summary>
     public bool IsSpare { get; init; }
 
-    /// <summary>What protects the spare link where the ring itself has no key.</summary>
+    /// <summary>The crypto that protects the spare link if the ring itself has no key.</summary>
     internal SpareLinkCrypto? SpareCrypto { get; init; }
 
-    /// <summary>Line of its section; 0 where there is none.</summary>
+    /// <summary>The line of its section in corosync.conf, or 0 if it has no section.</summary>
     public int Line { get; init; }
     public int McastPort { get; init; } = 5405;
     public int Ttl { get; init; } = 1;
@@ -100,19 +109,21 @@ public sealed record InterfaceSettings
 /// <summary>node {} of nodelist {}.</summary>
 public sealed record NodeSettings
 {
-    /// <summary>0 where it is not given.</summary>
+    /// <summary>The nodeid, or 0 if it is not given.</summary>
     public uint NodeId { get; init; }
 
     /// <summary>
-    /// name, else ring0_addr where that is a host name; empty where it is an address: then the node's name is its host
-    /// name, which only the node itself knows.
+    /// The "name" key, or else ring0_addr if that is a host name. It is empty if ring0_addr is an IP address. The
+    /// node's name is then its host name, which only the node itself knows.
     /// </summary>
     public required string Name { get; init; }
 
-    /// <summary>What people recognise the node by.</summary>
+    /// <summary>The node's name or, if it has none, its first address, for use in messages.</summary>
     public string Label => Name.Length > 0 ? Name : Addresses[0];
 
-    /// <summary>ring0_addr and further, one per link; empty where a link between others was removed.</summary>
+    /// <summary>
+    /// The addresses from ring0_addr on, one for each link. An entry is empty if there is a gap in the link numbers.
+    /// </summary>
     public required IReadOnlyList<string> Addresses { get; init; }
     public int Votes { get; init; } = 1;
     public int Line { get; init; }
@@ -121,28 +132,30 @@ public sealed record NodeSettings
 /// <summary>move_to_root_cgroup of system {}.</summary>
 public enum RootGroupUse
 {
-    /// <summary>Where real-time priority was asked for and is refused elsewhere.</summary>
+    /// <summary>
+    /// Moves to the root cgroup only if real-time priority was requested and is refused in the current cgroup.
+    /// </summary>
     Auto,
     Yes,
     No,
 }
 
-/// <summary>system {}: how the daemon goes before other programs.</summary>
+/// <summary>The system {} section, which sets the daemon's scheduling priority.</summary>
 public sealed record SystemSettings
 {
-    /// <summary>The nice value that goes before all others.</summary>
+    /// <summary>The nice value with the highest priority.</summary>
     public const int MinNice = -20;
 
     /// <summary>sched_rr; null where it is not given.</summary>
     public bool? RoundRobin { get; init; }
 
-    /// <summary>priority, where the file says sched_rr: no.</summary>
+    /// <summary>The nice value from "priority", which applies if the file has "sched_rr: no".</summary>
     public int Nice { get; init; } = -15;
 
     public RootGroupUse RootGroup { get; init; }
 }
 
-/// <summary>logging {}: what the daemon's log does.</summary>
+/// <summary>The logging {} section, which configures the daemon's log.</summary>
 public sealed record LoggingSettings
 {
     public bool ToStderr { get; init; } = true;
@@ -158,13 +171,13 @@ public sealed record LoggingSettings
     public string Timestamp { get; init; } = "hires";
 }
 
-/// <summary>corosync.conf(5), understood. <see cref="Load"/> reads a file.</summary>
+/// <summary>The parsed contents of corosync.conf(5). <see cref="Load"/> reads a file.</summary>
 public sealed record CorosyncConfig
 {
     /// <summary>Where Corosync keeps its configuration.</summary>
     public const string DefaultPath = "/etc/corosync/corosync.conf";
 
-    /// <summary>File as it was named.</summary>
+    /// <summary>The file's path, as the caller gave it.</summary>
     public required string File { get; init; }
     public required string ClusterName { get; init; }
     public required TransportKind Transport { get; init; }
@@ -173,7 +186,7 @@ public sealed record CorosyncConfig
     /// <summary>keyfile of totem {}; null where not given.</summary>
     public string? KeyFile { get; init; }
 
-    /// <summary>key of totem {}: the secret itself; null where not given. keyfile goes before it.</summary>
+    /// <summary>The secret from totem.key, or null if it is not given. keyfile takes precedence over it.</summary>
     public string? Key { get; init; }
 
     /// <summary>Link 0.</summary>
@@ -183,11 +196,11 @@ public sealed record CorosyncConfig
     public required IReadOnlyList<InterfaceSettings> Links { get; init; }
     public LinkMode LinkMode { get; init; }
 
-    /// <summary>config_version; 0 = not compared.</summary>
+    /// <summary>The config_version. With 0, versions are not compared.</summary>
     public ulong ConfigVersion { get; init; }
     public IpVersion IpVersion { get; init; }
 
-    /// <summary>knet_mtu, bytes; 0 = measured.</summary>
+    /// <summary>The knet_mtu, in bytes. With 0, the MTU is measured.</summary>
     public int KnetMtu { get; init; }
 
     /// <summary>knet_pmtud_interval, ms: how often the paths' MTU is measured.</summary>
@@ -196,7 +209,7 @@ public sealed record CorosyncConfig
     public required TotemParameters Totem { get; init; }
     public required QuorumSettings Quorum { get; init; }
 
-    /// <summary>quorum.device; null: there is none.</summary>
+    /// <summary>The quorum.device section, or null if there is none.</summary>
     public Qnetd.QdeviceSettings? Device { get; init; }
     public required LoggingSettings Logging { get; init; }
 
@@ -210,17 +223,20 @@ public sealed record CorosyncConfig
     public int NetMtu { get; init; } = 1500;
     public bool ClearNodeHighBit { get; init; }
 
-    /// <summary>ip_dscp: class of all datagrams; 0 = none.</summary>
+    /// <summary>The ip_dscp value of all datagrams, or 0 for none.</summary>
     public int IpDscp { get; init; }
     public bool BlockUnlistedIps { get; init; } = true;
 
-    /// <summary>spare_link, a key of ours: the ring may also run over the segment of a floating address.</summary>
+    /// <summary>
+    /// The value of spare_link, a key that only Buoy has. If true, the ring may also use a floating address's network
+    /// segment.
+    /// </summary>
     public bool HasSpareLink { get; init; } = true;
 
-    /// <summary>heartbeat.</summary>
+    /// <summary>The value of totem.heartbeat.</summary>
     public HeartbeatUse Heartbeat { get; init; }
 
-    /// <summary>A heartbeat process is wanted.</summary>
+    /// <summary>True if the configuration calls for a heartbeat process.</summary>
     public bool HasHeartbeat => Heartbeat switch
     {
         HeartbeatUse.Off => false,
@@ -228,7 +244,9 @@ public sealed record CorosyncConfig
         _ => true,
     };
 
-    /// <summary>For people: file:line: what is accepted but has no effect, or is doubtful.</summary>
+    /// <summary>
+    /// Warnings about settings that have no effect or are doubtful, each in the form "file:line: text".
+    /// </summary>
     public required IReadOnlyList<string> Warnings { get; init; }
 
     /// <summary>

@@ -25,16 +25,22 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
     private const byte KindApplication = 0;
     private const byte KindRecord = 1;
 
-    /// <summary>Kind, view seq, view rep.</summary>
+    /// <summary>
+    /// The size of the message header: kind (1 byte), view sequence number (8), view representative (4).
+    /// </summary>
     private const int HeadSize = 13;
 
-    /// <summary>Bytes that wait for corosync's flow control, beyond which the caller is told to try again.</summary>
+    /// <summary>
+    /// The most bytes that may be queued behind Corosync's flow control. Beyond this, TrySend returns false.
+    /// </summary>
     private const long MaxWaitingBytes = 8 << 20;
 
-    /// <summary>While corosync says "try again", ask again after this long, ms.</summary>
+    /// <summary>The delay, in ms, before a send is retried after Corosync has returned "try again".</summary>
     private const int RetryMs = 1;
 
-    /// <summary>While corosync synchronises its ring nobody can join a group: ask again after this long, ms.</summary>
+    /// <summary>
+    /// The delay, in ms, before a join is retried. No process can join a group while Corosync synchronises its ring.
+    /// </summary>
     private const int JoinRetryMs = 50;
 
     private readonly EventLoop _loop;
@@ -128,7 +134,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
     {
         if (_group is { } group && !_disposed)
         {
-            // Where it does not go through, the end of the connection says the same.
+            // If the request fails, closing the connection has the same effect.
             _ = group.Leave(_options.Group);
         }
 
@@ -277,7 +283,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
         _votes = null;
     }
 
-    /// <summary>corosync ended, or put this process out.</summary>
+    /// <summary>The error for when Corosync has exited or has disconnected this process.</summary>
     private static IOException Lost(CorosyncStatus status) => new(
         $"the connection to corosync is lost ({CorosyncStatusText.Of(status)}): nothing is known of the cluster any "
             + $"more");
@@ -414,7 +420,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
 
     private void OnView(ClusterView view)
     {
-        // What a change overtook goes before what waits.
+        // Messages that the view change overtook are resent before those that are still queued.
         for (int i = _overtaken.Count - 1; i >= 0; i--)
         {
             _waiting.AddFirst(_overtaken[i]);
@@ -430,7 +436,9 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
         }
     }
 
-    /// <summary>The verdict of the ring that the view stands on has come.</summary>
+    /// <summary>
+    /// True once libquorum has reported the quorum state of the view's ring, or if there is no quorum provider.
+    /// </summary>
     private bool HasVerdict => _quorum is { } q && (!q.HasProvider || q.RingSeq == _views.Ring.Seq);
 
     private bool Verdict => _quorum is { HasProvider: true, Quorate: true };
@@ -464,7 +472,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
 
     private bool CanSend => _group is not null && _views.Synced;
 
-    /// <summary>Sends what waits, until corosync's flow control says no.</summary>
+    /// <summary>Sends queued messages until Corosync's flow control refuses one.</summary>
     private void Flush()
     {
         if (_group is null || _disposed)

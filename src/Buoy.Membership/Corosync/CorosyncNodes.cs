@@ -6,17 +6,17 @@ namespace Buoy.Membership.Corosync;
 /// <summary>A node of corosync's node list; its name is empty where only the node itself knows it.</summary>
 internal sealed record CorosyncNode(uint NodeId, string Name, string[] Addresses);
 
-/// <summary>What libcmap tells of a running corosync's configuration (cmap_keys(7)).</summary>
+/// <summary>The configuration of a running Corosync, as libcmap reports it (cmap_keys(7)).</summary>
 internal sealed record CorosyncNodes(
     string ClusterName, string Transport, int TokenMs, IReadOnlyList<CorosyncNode> Nodes)
 {
-    /// <summary>Its ring has a cipher.</summary>
+    /// <summary>True if Corosync's ring uses a cipher.</summary>
     public bool IsEncrypted { get; init; }
 
     /// <summary>nodelist.node.N.ringM_addr: eight links at most.</summary>
     private const int MaxLinks = 8;
 
-    /// <summary>corosync's token where it does not say its own.</summary>
+    /// <summary>The token timeout to assume if Corosync does not report one.</summary>
     private const int DefaultToken = 3000;
 
     public static CorosyncNodes Read(CmapSession map)
@@ -52,7 +52,8 @@ internal sealed record CorosyncNodes(
     }
 
     /// <summary>
-    /// stats.knet.nodeN.linkM.connected of every peer; without knet a member of the ring is connected.
+    /// Returns the state of each peer on each link, from stats.knet.nodeN.linkM.connected. Without knet, every member
+    /// of the ring counts as connected.
     /// </summary>
     public IReadOnlyList<(int LinkId, string Address, IReadOnlyList<(uint NodeId, string State)> Peers)> Links(
         uint self, IReadOnlyCollection<uint> present)

@@ -1,14 +1,18 @@
 namespace Buoy.Membership.Corosync;
 
-/// <summary>What an engine on the real Corosync is made of.</summary>
+/// <summary>The options of a <see cref="CorosyncEngine"/>.</summary>
 public sealed record CorosyncOptions
 {
-    /// <summary>The process group; those in it are the cluster.</summary>
+    /// <summary>The name of the process group whose members form the cluster.</summary>
     public string Group { get; init; } = "buoy";
 
-    /// <summary>Name of this host where corosync's node list has none; null = what the kernel says.</summary>
+    /// <summary>
+    /// This host's name, for when Corosync's node list has none. If null, the kernel's host name is used.
+    /// </summary>
     public string? LocalName { get; init; }
 
-    /// <summary>Receives lines for the log: warning or not, text. On the loop's thread.</summary>
+    /// <summary>
+    /// Called on the event loop's thread for each log line, with whether it is a warning and its text.
+    /// </summary>
     public Action<bool, string> Log { get; init; } = static (_, _) => { };
 }

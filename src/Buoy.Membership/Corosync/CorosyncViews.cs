@@ -8,10 +8,11 @@ namespace Buoy.Membership.Corosync;
 internal readonly record struct GroupMember(uint NodeId, uint ProcessId);
 
 /// <summary>
-/// Pure core: agreed views out of a process group of the real Corosync. A group changes in steps (who left, then each
-/// who came), a process may come without a new ring, and nobody is told since when a member is there. So after every
-/// step each member says what it sees and who it is (<see cref="SyncRecord"/>); the view is given at the record that
-/// completes the present set, which is one place in the total order for all that are in it.
+/// A pure state machine that derives agreed views from a process group of a running Corosync. libcpg alone is not
+/// enough: it reports a change in steps (first the leaves, then each join), a process may join without a new ring, and
+/// no member learns when another one joined. So after every step each member sends its identity and what it sees
+/// (<see cref="SyncRecord"/>). The view is installed when the last current member's record arrives, which is the same
+/// point in the total order for all members.
 /// </summary>
 /// <remarks>
 /// <para>A record counts only if it was sent for exactly this ring and these processes (<see cref="Key"/>); one sent in
@@ -23,7 +24,10 @@ internal readonly record struct GroupMember(uint NodeId, uint ProcessId);
 /// </remarks>
 internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
 {
-    /// <summary>Views on one ring of corosync, as bits: a million restarts of daemons without a new ring.</summary>
+    /// <summary>
+    /// The number of bits that count views on one Corosync ring. They allow a million daemon restarts without a new
+    /// ring.
+    /// </summary>
     internal const int RoundBits = 20;
 
     private readonly SortedDictionary<uint, SyncRecord> _records = [];
@@ -38,19 +42,19 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
     private static readonly IComparer<GroupMember> s_order =
         Comparer<GroupMember>.Create(static (a, b) => (a.NodeId, a.ProcessId).CompareTo((b.NodeId, b.ProcessId)));
 
-    /// <summary>The ring of corosync daemons; 0 before the first is known.</summary>
+    /// <summary>The ID of Corosync's current ring, or the default value until the first one is known.</summary>
     public RingId Ring => _ring;
 
-    /// <summary>Id of the last view given; default before the first.</summary>
+    /// <summary>The ID of the last installed view, or the default value before the first.</summary>
     public RingId View { get; private set; }
 
-    /// <summary>True while the last view stands: messages of it may be delivered.</summary>
+    /// <summary>True while the last view is still valid, so that its messages may be delivered.</summary>
     public bool Synced { get; private set; }
 
     /// <summary>Records of the members of the last view.</summary>
     public IReadOnlyList<SyncRecord> ViewRecords { get; private set; } = [];
 
-    /// <summary>Names ring and processes.</summary>
+    /// <summary>A hash that identifies the current ring and the group's processes.</summary>
     public ulong Key
     {
         get
@@ -69,7 +73,7 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
         }
     }
 
-    /// <summary>The group's processes changed.</summary>
+    /// <summary>Called when the group's processes have changed.</summary>
     public void OnGroup(long now, IEnumerable<GroupMember> members, IEnumerable<GroupMember> left)
     {
         Disturb(now);
@@ -82,7 +86,7 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
         _continuing.IntersectWith(_members.Select(m => m.NodeId));
     }
 
-    /// <summary>A new ring of corosync daemons.</summary>
+    /// <summary>Called when Corosync reports its ring.</summary>
     public void OnRing(long now, RingId ring)
     {
         if (ring != _ring)
@@ -93,7 +97,8 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
     }
 
     /// <summary>
-    /// What to say to the others now; null where it is said already, or this process is not in the group.
+    /// Returns the record to send to the other members. Returns null if it was already sent, or this process is not in
+    /// the group.
     /// </summary>
     public byte[]? TakeRecord(QuorumRecord quorum)
     {
@@ -112,8 +117,8 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
     }
 
     /// <summary>
-    /// A member's record, in the total order; the view if it is the last one needed. Its quorum is the caller's to fill
-    /// in.
+    /// Handles a member's record, delivered in total order. Returns the new view if this was the last missing record.
+    /// The caller must fill in the view's quorum state.
     /// </summary>
     public ClusterView? OnRecord(uint sender, ReadOnlySpan<byte> message)
     {
@@ -130,7 +135,8 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
             return null;
         }
 
-        // After our ring has run here, corosync's seq is so large that its high bits are lost (RingSeqFile).
+        // If Buoy's own ring has run on this node, Corosync's sequence number is so large that the shift loses its high
+        // bits (see RingSeqFile).
         ulong first = _ring.Seq << RoundBits;
         ulong round = _records.Values.Select(r => r.ViewedRing.Seq)
             .Where(seq => seq >> RoundBits == first >> RoundBits).Append(first).Max() + 1;
@@ -155,7 +161,7 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
         return view;
     }
 
-    /// <summary>The last view no longer stands.</summary>
+    /// <summary>Marks the last view as no longer valid.</summary>
     private void Disturb(long now)
     {
         if (Synced || _firstSign == 0)

@@ -4,16 +4,20 @@ using Buoy.Linux;
 namespace Buoy.Membership.Heartbeat;
 
 /// <summary>
-/// The heartbeat role (<c>buoy heartbeat</c>, started by the cluster daemon alone): sends what the daemon sealed ahead,
-/// over the ring's own sockets. It allocates nothing once it runs, so no collection ever stops it; it has real-time
-/// priority and locked memory where the kernel grants them. LIFECYCLE.md tells the whole.
+/// The heartbeat process (<c>buoy heartbeat</c>), which only the cluster daemon starts. It sends heartbeats that the
+/// daemon has encrypted and authenticated in advance, over the ring's own sockets. It allocates nothing once it runs,
+/// so garbage collection never pauses it. It has real-time priority and locked memory if the kernel grants them. See
+/// LIFECYCLE.md.
 /// </summary>
 public sealed class HeartbeatProcess : IDisposable
 {
-    /// <summary>The descriptor that the daemon is behind.</summary>
+    /// <summary>The inherited descriptor of the socket to the daemon.</summary>
     public const int Descriptor = 3;
 
-    /// <summary>Above ordinary threads and other real-time programs' lowest, below the kernel's own (50).</summary>
+    /// <summary>
+    /// The real-time priority: above ordinary threads and the lowest real-time programs, but below the kernel's own
+    /// threads (50).
+    /// </summary>
     private const int Priority = 40;
 
     private readonly int _daemon;
@@ -25,10 +29,12 @@ public sealed class HeartbeatProcess : IDisposable
     private (int Socket, UdpEndpoint To)[] _routes = [];
     private int _lastLength;
 
-    /// <summary>With a daemon behind a socket that keeps packets whole.</summary>
+    /// <summary>Takes the descriptor of the socket to the daemon, which must preserve message boundaries.</summary>
     public HeartbeatProcess(int daemon) => _daemon = daemon;
 
-    /// <summary>The process: runs until the daemon ends, or wants it to. 64: nobody is behind the descriptor.</summary>
+    /// <summary>
+    /// The entry point. Runs until the daemon exits or asks it to stop. Returns 64 if it was not started by the daemon.
+    /// </summary>
     public static int Run(string[] args)
     {
         if (args.Length > 0 || DescriptorPassing.LocalAddress(Descriptor).Length == 0)
@@ -38,7 +44,8 @@ public sealed class HeartbeatProcess : IDisposable
             return 64;
         }
 
-        // Whoever stops all processes of the service stops the daemon, and that ends this one.
+        // Ignore stop signals. A signal to all processes of the service also stops the daemon, and this process then
+        // exits.
         foreach (int signal in (int[])[ProcessControl.SigTerm, ProcessControl.SigInt, ProcessControl.SigHup])
         {
             ProcessControl.Ignore(signal);
@@ -53,7 +60,10 @@ public sealed class HeartbeatProcess : IDisposable
         return 0;
     }
 
-    /// <summary>Sends what is due, then waits for the daemon or for the next slot. False: it is over.</summary>
+    /// <summary>
+    /// Sends the heartbeat that is due, then waits for the daemon or the next slot. Returns false if the process should
+    /// exit.
+    /// </summary>
     public bool Step(long now)
     {
         Send(_heartbeats.Take(now));
@@ -92,7 +102,7 @@ public sealed class HeartbeatProcess : IDisposable
 
         if (n <= 0)
         {
-            // Its process has ended: nobody has to wait for its silence.
+            // The daemon has exited. Report that to the other nodes, so that they need not wait for a timeout.
             Send(_last.AsSpan(0, _lastLength));
             return false;
         }
@@ -117,7 +127,9 @@ public sealed class HeartbeatProcess : IDisposable
         return true;
     }
 
-    /// <summary>The one thing that allocates: links changed.</summary>
+    /// <summary>
+    /// Takes the new sockets and destinations after the links have changed. This is the only method that allocates.
+    /// </summary>
     private void TakeRoutes(ReadOnlySpan<byte> packet)
     {
         _sockets.ForEach(static s => s.Dispose());

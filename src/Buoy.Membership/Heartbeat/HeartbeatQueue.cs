@@ -1,16 +1,22 @@
 namespace Buoy.Membership.Heartbeat;
 
 /// <summary>
-/// What the heartbeat process decides: (packet, now) in, the datagram to send out. Time is cut into slots of an
-/// interval; each voucher is good for one slot and is sent once. So a daemon that makes no more of them is vouched for
-/// no more, and nobody has to judge it. Everything is allocated with the object.
+/// The pure logic of the heartbeat process: it stores prepared heartbeats and returns the one that is due. Time is
+/// divided into slots of one interval. Each heartbeat is valid for one slot and is sent once. So the heartbeats of a
+/// daemon that stops preparing them simply run out, and the process need not judge the daemon's health. All memory is
+/// allocated with the object.
 /// </summary>
 public sealed class HeartbeatQueue
 {
-    /// <summary>Slots ahead: <see cref="Totem.TotemParameters.StallLimit"/> over the shortest interval, 5 ms.</summary>
+    /// <summary>
+    /// The number of slots stored in advance. It covers <see cref="Totem.TotemParameters.StallLimit"/> at the shortest
+    /// interval, 5 ms.
+    /// </summary>
     public const int Slots = 256;
 
-    /// <summary>Bytes of a sealed voucher: the envelope with the longest tag, and a message of ten bytes.</summary>
+    /// <summary>
+    /// The maximum size of an encrypted heartbeat: the envelope with the longest tag, plus a message of ten bytes.
+    /// </summary>
     public const int MaxLength = 192;
 
     private readonly byte[] _bytes = new byte[Slots * MaxLength];
@@ -18,13 +24,13 @@ public sealed class HeartbeatQueue
     private readonly long[] _slots = new long[Slots];
     private long _next;
 
-    /// <summary>Between two vouchers, ms; 0: there are none yet.</summary>
+    /// <summary>The interval between heartbeats in ms, or 0 until <see cref="Begin"/> is called.</summary>
     public int Interval { get; private set; }
 
-    /// <summary>The slot of a moment.</summary>
+    /// <summary>Returns the slot that a time falls into.</summary>
     public static long SlotOf(long now, int interval) => now / interval;
 
-    /// <summary>Another interval: vouchers that are here are void.</summary>
+    /// <summary>Sets a new interval and discards the stored heartbeats.</summary>
     public void Begin(int interval)
     {
         Interval = interval;
@@ -32,7 +38,9 @@ public sealed class HeartbeatQueue
         Array.Clear(_lengths);
     }
 
-    /// <summary>Keeps a voucher; one for the same slot is replaced. False: it is too long.</summary>
+    /// <summary>
+    /// Stores a heartbeat, replacing any for the same slot. Returns false if it is empty or too long.
+    /// </summary>
     public bool Keep(long slot, ReadOnlySpan<byte> voucher)
     {
         if (voucher.Length is 0 or > MaxLength)
@@ -47,7 +55,9 @@ public sealed class HeartbeatQueue
         return true;
     }
 
-    /// <summary>What is to be sent now; empty: nothing. What was missed is not made up for.</summary>
+    /// <summary>
+    /// Returns the heartbeat that is due, or an empty span if there is none. Missed slots are skipped.
+    /// </summary>
     public ReadOnlySpan<byte> Take(long now)
     {
         long slot = Interval > 0 ? SlotOf(now, Interval) : -1;
@@ -61,6 +71,6 @@ public sealed class HeartbeatQueue
         return _bytes.AsSpan(at * MaxLength, _lengths[at]);
     }
 
-    /// <summary>Ms until the next slot begins; -1: nothing is awaited but the daemon.</summary>
+    /// <summary>Returns the ms until the next slot begins, or -1 (no timeout) if no interval is set yet.</summary>
     public int WaitMs(long now) => Interval > 0 ? (int)(Interval - (now % Interval)) : -1;
 }

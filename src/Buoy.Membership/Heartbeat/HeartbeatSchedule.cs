@@ -1,19 +1,21 @@
 namespace Buoy.Membership.Heartbeat;
 
 /// <summary>
-/// Which vouchers the daemon owes its heartbeat process: one for each slot up to <paramref name="stallLimit"/> from
-/// now. What it does not make, because it stands still, is never sent.
+/// Tracks which heartbeats the daemon must prepare for its heartbeat process: one for each slot up to
+/// <paramref name="stallLimit"/> ahead. A stalled daemon prepares none, so its heartbeats run out.
 /// </summary>
-/// <param name="interval">Between two vouchers, ms.</param>
-/// <param name="stallLimit">How long this daemon may stand still, ms.</param>
+/// <param name="interval">The interval between heartbeats, in ms.</param>
+/// <param name="stallLimit">How long this daemon may stall, in ms.</param>
 public sealed class HeartbeatSchedule(int interval, int stallLimit)
 {
     private long _made = -1;
 
-    /// <summary>How often to look, ms: vouchers end so much sooner than the limit at most.</summary>
+    /// <summary>
+    /// How often to prepare more heartbeats, in ms. The prepared ones run out at most this much before the stall limit.
+    /// </summary>
     public int PollMs { get; } = Math.Max(interval, stallLimit / 8);
 
-    /// <summary>The slots that vouchers are to be made for now.</summary>
+    /// <summary>Returns the slots for which heartbeats must be prepared now.</summary>
     public (long First, int Count) Owed(long now)
     {
         long first = Math.Max(_made + 1, HeartbeatQueue.SlotOf(now, interval));
@@ -22,6 +24,8 @@ public sealed class HeartbeatSchedule(int interval, int stallLimit)
         return (first, (int)Math.Max(0, last - first + 1));
     }
 
-    /// <summary>All are to be made again: what was made is sealed with a key that ends.</summary>
+    /// <summary>
+    /// Makes all heartbeats due again, for example because the prepared ones use a key that is being replaced.
+    /// </summary>
     public void Renew() => _made = -1;
 }

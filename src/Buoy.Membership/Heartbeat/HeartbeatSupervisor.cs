@@ -7,16 +7,18 @@ using Buoy.Membership.Transport;
 namespace Buoy.Membership.Heartbeat;
 
 /// <summary>
-/// The daemon's side of the heartbeat role: starts the process, and again where it ended; gives it the ring's sockets
-/// and, in turns of the daemon's own loop, vouchers for the time that the daemon may stand still.
+/// The daemon's side of the heartbeat process. It starts the process, and restarts it if it exits. It passes the ring's
+/// sockets to it and, from the daemon's event loop, supplies it with heartbeats for as long as the daemon is allowed to
+/// stall.
 /// </summary>
 internal sealed class HeartbeatSupervisor : IDisposable
 {
-    /// <summary>After a process that ended, ms.</summary>
+    /// <summary>The delay before the process is started again, in ms.</summary>
     private const int AgainMs = 1000;
 
     /// <summary>
-    /// Silence that means nothing with a process without real-time priority, ms; what was measured to be safe.
+    /// How long, in ms, other nodes must tolerate missing heartbeats from a process without real-time priority. This
+    /// value was measured to be safe.
     /// </summary>
     private const int OrdinaryGraceMs = 300;
 
@@ -37,8 +39,10 @@ internal sealed class HeartbeatSupervisor : IDisposable
     private DatagramKey? _key;
     private EventLoop.LoopTimer? _timer;
 
-    /// <param name="command">This program's word for <see cref="HeartbeatProcess.Run"/>, its path first.</param>
-    /// <param name="log">Warning or not, and the line.</param>
+    /// <param name="command">
+    /// The command line that runs <see cref="HeartbeatProcess.Run"/>: this program's path, then its subcommand.
+    /// </param>
+    /// <param name="log">Called for each log line, with whether it is a warning and its text.</param>
     public HeartbeatSupervisor(
         EventLoop loop, IReadOnlyList<string> command, RingTransport transport, DatagramCrypto seal, uint self,
         Action<bool, string> log)
@@ -51,10 +55,10 @@ internal sealed class HeartbeatSupervisor : IDisposable
         _log = log;
     }
 
-    /// <summary>Number of the process; 0: none runs.</summary>
+    /// <summary>The process ID, or 0 if no heartbeat process is running.</summary>
     public int Pid => _process?.Pid ?? 0;
 
-    /// <summary>Vouches with these timers from now on; null: no more.</summary>
+    /// <summary>Sends heartbeats with these timing parameters from now on. Null stops the heartbeat process.</summary>
     public void Use(TotemParameters? parameters)
     {
         _parameters = parameters;
@@ -74,7 +78,9 @@ internal sealed class HeartbeatSupervisor : IDisposable
         }
     }
 
-    /// <summary>The ring is left in order: the others need no last word.</summary>
+    /// <summary>
+    /// Stops the process without its final message to the other nodes, as when this node leaves the ring cleanly.
+    /// </summary>
     public void End()
     {
         if (_socket >= 0)
@@ -84,7 +90,9 @@ internal sealed class HeartbeatSupervisor : IDisposable
         }
     }
 
-    /// <summary>As this daemon's end does: the process says so to the others.</summary>
+    /// <summary>
+    /// Closes the socket as the daemon's exit would. The process then reports that exit to the other nodes.
+    /// </summary>
     public void Dispose()
     {
         _parameters = null;
@@ -188,7 +196,8 @@ internal sealed class HeartbeatSupervisor : IDisposable
         int length = MessageCodec.Encode(voucher, _message);
         length = _crypto.ProtectHeartbeat(_message.AsSpan(0, length), _packet.AsSpan(head), voucher.IsLast);
 
-        // Where it does not read, nothing is said for this daemon: that is what its silence means.
+        // Ignore errors. If the process does not read, no heartbeats are sent for this daemon, which other nodes see as
+        // a failure.
         _ = DescriptorPassing.Send(_socket, _packet.AsSpan(0, head + length), []);
     }
 
@@ -239,7 +248,10 @@ internal sealed class HeartbeatSupervisor : IDisposable
         }
     }
 
-    /// <summary>Its heap stays empty: a thread that would collect it beside the program is not wanted.</summary>
+    /// <summary>
+    /// Returns the process's environment. Concurrent GC is turned off, because the heap stays empty and needs no
+    /// background thread.
+    /// </summary>
     private static List<string> Inherited()
     {
         List<string> all = ["DOTNET_gcConcurrent=0"];

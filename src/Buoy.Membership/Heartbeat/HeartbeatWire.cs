@@ -19,10 +19,10 @@ internal static class HeartbeatWire
     public const byte Routes = (byte)'R', HeartbeatKind = (byte)'V', Last = (byte)'L', End = (byte)'E',
         Granted = (byte)'G';
 
-    /// <summary>Bytes before the first route, and of each.</summary>
+    /// <summary>The bytes before the first route, and the size of each route.</summary>
     public const int RoutesHead = 9, RouteSize = 24;
 
-    /// <summary>Eight links to as many members as a ring may have, with room to spare.</summary>
+    /// <summary>Large enough for routes over eight links to the maximum number of members, with a margin.</summary>
     public const int MaxPacket = 96 * 1024;
 
     public static void WriteRoute(Span<byte> to, int socket, UdpEndpoint endpoint)

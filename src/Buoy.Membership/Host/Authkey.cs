@@ -5,7 +5,7 @@ namespace Buoy.Membership.Host;
 
 public static class Authkey
 {
-    /// <summary>The key that a configuration asks for. Throws <see cref="IOException"/>.</summary>
+    /// <summary>Reads the key that a configuration requires. Throws <see cref="IOException"/>.</summary>
     /// <param name="given">The file that the command line names.</param>
     public static byte[] Read(CorosyncConfig config, string? given)
     {

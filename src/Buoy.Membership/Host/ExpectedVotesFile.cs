@@ -4,15 +4,15 @@ using Buoy.Linux;
 namespace Buoy.Membership.Host;
 
 /// <summary>
-/// expected_votes_tracking (votequorum(5)): the highest expected votes ever seen, in <c>ev_tracking</c> of the state
-/// folder.
+/// Stores the highest expected votes ever seen in <c>ev_tracking</c> in the state directory, for
+/// expected_votes_tracking (votequorum(5)).
 /// </summary>
 internal sealed class ExpectedVotesFile(string directory, RingNode node)
 {
     private readonly string _path = Path.Combine(directory, "ev_tracking");
     private int _stored;
 
-    /// <summary>0 where there is no file yet.</summary>
+    /// <summary>Returns the stored number, or 0 if there is no file yet.</summary>
     public int Load()
     {
         if (!File.Exists(_path))
@@ -29,7 +29,7 @@ internal sealed class ExpectedVotesFile(string directory, RingNode node)
         return _stored;
     }
 
-    /// <summary>Stores a number that is higher than the stored one.</summary>
+    /// <summary>Stores the number if it is higher than the stored one.</summary>
     public void Raise(int votes)
     {
         if (votes <= _stored)

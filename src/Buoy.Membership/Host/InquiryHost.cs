@@ -16,7 +16,8 @@ internal sealed class InquiryHost(RingNode node, RingWire wire)
 
         if (!_inquiries.TryGetValue(sender, out var inquiry) || inquiry.Incarnation != incarnation)
         {
-            // It reads files, so it runs beside the loop, and one at a time. The request is repeated meanwhile.
+            // Building the description reads files, so it runs on the thread pool, one at a time. The sender repeats
+            // its request in the meantime.
             if (_inquiries.Values.All(static i => i.Description.IsCompleted))
             {
                 _inquiries[sender] = (incarnation, Task.Run(describe));

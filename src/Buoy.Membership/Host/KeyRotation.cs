@@ -4,8 +4,9 @@ using Buoy.Membership.Transport;
 namespace Buoy.Membership.Host;
 
 /// <summary>
-/// Changes the ring's key or cipher in three steps, so that no datagram is lost. Every member accepts both keys and
-/// reports that in an ordered message. When all have, each sends with the new key. A while later the old one ends.
+/// Changes the ring's key or cipher in three steps, so that no datagram is lost. First, every member accepts both keys
+/// and reports that in an ordered message. When all have done so, each sends with the new key. A while later, the old
+/// key is discarded.
 /// </summary>
 internal sealed class KeyRotation(RingNode node, DatagramCrypto seal, TotemHost totem, ViewSync sync)
 {
@@ -37,7 +38,9 @@ internal sealed class KeyRotation(RingNode node, DatagramCrypto seal, TotemHost 
         Announce();
     }
 
-    /// <summary>Needed in each new view again, until the rotation is over.</summary>
+    /// <summary>
+    /// Reports that this node accepts the new key. Must be called again in each new view until the rotation is over.
+    /// </summary>
     public void Announce()
     {
         if (_next is { } key)

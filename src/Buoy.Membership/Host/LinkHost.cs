@@ -3,7 +3,9 @@ using Buoy.Membership.Links;
 
 namespace Buoy.Membership.Host;
 
-/// <summary>Runs the monitor of the links: sends its pings, responds to the others', and logs what it finds.</summary>
+/// <summary>
+/// Runs the <see cref="LinkMonitor"/>: sends its pings, responds to other nodes' pings, and logs link changes.
+/// </summary>
 /// <param name="onPathChanged">A link went up or down, or its MTU changed.</param>
 internal sealed class LinkHost(RingNode node, RingWire wire, Action onPathChanged) : IDisposable
 {
@@ -28,7 +30,7 @@ internal sealed class LinkHost(RingNode node, RingWire wire, Action onPathChange
         }
     }
 
-    /// <summary>Does what is due. Also needed after the links have changed.</summary>
+    /// <summary>Runs the monitor's timers that are due. Must also be called after the links have changed.</summary>
     public void Poll()
     {
         if (!node.IsClosed && wire.Transport.IsMonitored)

@@ -3,7 +3,9 @@ using Buoy.Membership.Quorum;
 
 namespace Buoy.Membership.Host;
 
-/// <summary>Runs the pure <see cref="VoteQuorum"/>: its timer, its stored expected votes, and its notices.</summary>
+/// <summary>
+/// Runs the pure <see cref="VoteQuorum"/>: drives its timer, stores its expected votes, and reports quorum changes.
+/// </summary>
 internal sealed class QuorumHost : IDisposable
 {
     private readonly RingNode _node;
@@ -11,7 +13,7 @@ internal sealed class QuorumHost : IDisposable
     private readonly Action<bool> _onQuorum;
     private EventLoop.LoopTimer? _timer;
 
-    /// <param name="onQuorum">Quorum was gained or lost within one view.</param>
+    /// <param name="onQuorum">Called when quorum is gained or lost without a view change.</param>
     public QuorumHost(RingNode node, string stateDirectory, Action<bool> onQuorum)
     {
         _node = node;
@@ -40,7 +42,7 @@ internal sealed class QuorumHost : IDisposable
         }
     }
 
-    /// <summary>This node cannot receive on the ring's port.</summary>
+    /// <summary>True if this node cannot receive on the ring's port.</summary>
     public bool IsDeaf { get; private set; }
 
     /// <summary>A node that cannot receive on the ring's port has no quorum.</summary>
@@ -54,7 +56,7 @@ internal sealed class QuorumHost : IDisposable
         }
     }
 
-    /// <summary>A new view has changed <see cref="Votes"/>.</summary>
+    /// <summary>Called after a new view has changed <see cref="Votes"/>.</summary>
     public void OnView()
     {
         StoreExpected();

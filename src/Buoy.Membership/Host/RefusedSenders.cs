@@ -12,7 +12,7 @@ internal sealed class RefusedSenders
     {
         if (drop is "drop.authentication" or "drop.other-cluster" or "drop.other-crypto")
         {
-            // Anybody can send these. A node that is forgotten here sends again.
+            // Any host can send such datagrams, so limit the table. A real node that is removed here soon sends again.
             if (_senders.Count > MaxSenders)
             {
                 _senders.Clear();

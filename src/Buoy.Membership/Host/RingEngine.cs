@@ -61,7 +61,9 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         Identify();
     }
 
-    /// <summary>Id of this node; 0 while no interface has its address (then no view was given yet).</summary>
+    /// <summary>
+    /// The ID of this node. It is 0 while no interface has the node's address, and no view is delivered until then.
+    /// </summary>
     public uint LocalNodeId => _node.Id;
 
     /// <inheritdoc/>
@@ -112,7 +114,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
 
     private CorosyncConfig Config => _node.Config;
 
-    /// <summary>The parts while the engine runs; null before and after.</summary>
+    /// <summary>The engine's parts while it runs, or null before it has started and after it is disposed.</summary>
     private Parts? Running => _node.IsClosed ? null : _parts;
 
     /// <summary>
@@ -179,7 +181,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     /// <inheritdoc/>
     public string? CancelWaitForAll() => _parts is null ? NotUp : Order(EngineChannel.CancelWaitForAll, []);
 
-    /// <summary>The quorum device's provider reports its vote.</summary>
+    /// <summary>Called by the quorum device's provider to report its vote.</summary>
     public void SetDevice(QuorumDevice device) => Running?.Views.SetDevice(device);
 
     /// <inheritdoc/>
@@ -191,7 +193,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         }
     }
 
-    /// <summary>This node checks its own file first. Then every member reads its own.</summary>
+    /// <summary>Validates this node's corosync.conf, and then has every member reload its own file.</summary>
     public string? Reload() => _files.ReadFresh(_parts is not null).Error
         ?? (Running is { IsSynced: true } ? Order(EngineChannel.Reload, []) : ReloadHere(_node.Id));
 
@@ -281,7 +283,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         }
     }
 
-    /// <summary>Has every member do something, in the same order. Returns an error for the operator, or null.</summary>
+    /// <summary>Sends a command to all members in total order. Returns an error for the operator, or null.</summary>
     private string? Order(EngineChannel channel, byte[] what)
     {
         if (_parts!.Totem.Send(channel, what))
@@ -311,7 +313,8 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
             parts.Totem.UpdateMtu();
         }
 
-        // Not at the next check: a ring can form before it, and would stop everything for lack of quorum.
+        // Do not wait for the next downcheck. A ring could form before it, and would stop all resources because it has
+        // no quorum.
         UpdateDeafness();
         parts.Totem.Links.Poll();
         if (_spareAwaitsNames && _transport.OwnAddresses is not null)
@@ -320,7 +323,10 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         }
     }
 
-    /// <summary>Every downcheck ms, looks for what is missing: the interface, a name, the id.</summary>
+    /// <summary>
+    /// Runs every downcheck ms, and checks again for whatever is missing: the interface, a resolved name or the node
+    /// ID.
+    /// </summary>
     private void DownCheck()
     {
         if (_node.IsClosed)
@@ -392,8 +398,9 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     }
 
     /// <summary>
-    /// A node that never listened, or whose port went to another program, has no quorum. One whose interface went later
-    /// is as cut off as one whose cable was pulled, and keeps what the settings give to a node that is alone.
+    /// A node that has never listened on the ring's port, or has lost it to another program, has no quorum. A node
+    /// whose interface disappeared later is treated like one whose cable was pulled: it keeps whatever quorum the
+    /// settings give to a single node.
     /// </summary>
     private void UpdateDeafness()
     {
@@ -416,8 +423,8 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     }
 
     /// <summary>
-    /// Sends this node's address on the segment of a floating IP, or that it has none: another member may have stored
-    /// an earlier one.
+    /// Sends this node's address on the segment of a floating IP. If it has none, it reports that too, because another
+    /// member may have stored an earlier address.
     /// </summary>
     private void SendSpareAddress()
     {
@@ -494,7 +501,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     private sealed record Parts(
         DatagramCrypto Crypto, TotemHost Totem, QuorumHost Quorum, ViewHost Views, KeyRotation Keys)
     {
-        /// <summary>The newest ring has become a view.</summary>
+        /// <summary>True once a view is installed for the newest ring.</summary>
         public bool IsSynced => Views.Sync.IsSynced;
     }
 }

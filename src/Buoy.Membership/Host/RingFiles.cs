@@ -3,12 +3,14 @@ using Buoy.Membership.Configuration;
 namespace Buoy.Membership.Host;
 
 /// <summary>
-/// Reads corosync.conf and the key, and decides what a reload may change. That is what Corosync changes too:
-/// cluster_name, transport, ip_version and netmtu are kept with a warning, and a link's new address is refused.
+/// Reads corosync.conf and the key, and decides what a reload may change. The rules are Corosync's: cluster_name,
+/// transport, ip_version and netmtu keep their values, with a warning, and a changed link address is refused.
 /// </summary>
 internal sealed class RingFiles(RingNode node)
 {
-    /// <summary>Reads file and key and compares with what is in use. Nothing is changed.</summary>
+    /// <summary>
+    /// Reads corosync.conf and the key, and checks them against the running configuration. It applies nothing.
+    /// </summary>
     public (CorosyncConfig? Fresh, byte[] Key, string? Error) ReadFresh(bool hasBegun)
     {
         try
@@ -54,7 +56,7 @@ internal sealed class RingFiles(RingNode node)
         return null;
     }
 
-    /// <summary>The key a configuration asks for. Throws <see cref="IOException"/>.</summary>
+    /// <summary>Reads the key that a configuration requires. Throws <see cref="IOException"/>.</summary>
     public byte[] ReadKey(CorosyncConfig config) => Authkey.Read(config, node.Options.AuthkeyPath);
 
     /// <summary>Warns of each setting that needs a restart, and keeps its value.</summary>

@@ -5,16 +5,20 @@ using Buoy.Membership.Transport;
 
 namespace Buoy.Membership.Host;
 
-/// <param name="Description">Null: it has another key, or a release that gives none.</param>
+/// <param name="Description">
+/// The member's description, or null if it uses a different key or runs a release that sends none.
+/// </param>
 public sealed record RunningMember(string Name, byte[]? Description);
 
 /// <summary>
-/// Finds the members that run, from a node whose daemon does not. It uses that node's id and port, but sends no
-/// message of Totem, so the membership stays as it is.
+/// Finds the running members, from a node whose own daemon is not running. It uses that node's ID and port, but sends
+/// no Totem message, so the membership does not change.
 /// </summary>
 public sealed class RingInquiry
 {
-    /// <summary>Rounds are counted, not timed, because a stall of this process must not pass for silence.</summary>
+    /// <summary>
+    /// The limits count rounds instead of time, so that a stall of this process is not mistaken for unresponsive nodes.
+    /// </summary>
     private const int SilentRounds = 30, DescriptionRounds = 100, RepeatMs = 100;
 
     private readonly RingTransport _transport;
@@ -31,7 +35,9 @@ public sealed class RingInquiry
         _id = id;
     }
 
-    /// <summary>Empty also if this machine has no address of a node.</summary>
+    /// <summary>
+    /// Returns the running members. The list is also empty if this machine has no address from the node list.
+    /// </summary>
     /// <exception cref="IOException">Another program has the ring's port.</exception>
     public static List<RunningMember> Ask(CorosyncConfig config, byte[] key)
     {
@@ -61,7 +67,10 @@ public sealed class RingInquiry
         ];
     }
 
-    /// <summary>Returns this node's id. The node list may have names, which take a while.</summary>
+    /// <summary>
+    /// Opens the ring's port and returns this node's ID, or null on failure. It retries, because host names in the node
+    /// list take time to resolve.
+    /// </summary>
     private static uint? Open(EventLoop loop, RingTransport transport, CorosyncConfig config)
     {
         for (int round = 0; round < SilentRounds; round++, Pause(loop))
@@ -111,7 +120,7 @@ public sealed class RingInquiry
         }
     }
 
-    /// <summary>Every release responds to a ping.</summary>
+    /// <summary>Pings all nodes. Every release of Buoy responds to a ping.</summary>
     private void PingAll()
     {
         foreach (var link in _transport.Links.Where(static l => l.IsOpen))
@@ -154,8 +163,9 @@ public sealed class RingInquiry
             return;
         }
 
-        // A ping proves no daemon: the other nodes may be making their own inquiries. Totem's multicasts count,
-        // because a member sends its pongs to the replaced machine's MAC address until it gets a unicast from this one.
+        // A received ping does not prove that a daemon is running, because other nodes may be making their own
+        // inquiries. Totem's multicasts do count: if this machine replaces another, a member sends its pongs to the old
+        // MAC address until it gets a unicast from this one.
         var plain = _plain.AsSpan(0, length);
         if (LinkMessage.Decode(plain) is { IsPong: true } || Totem.MessageCodec.Decode(plain) is not null)
         {

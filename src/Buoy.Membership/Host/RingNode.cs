@@ -3,7 +3,9 @@ using Buoy.Membership.Configuration;
 
 namespace Buoy.Membership.Host;
 
-/// <summary>What the parts of one <see cref="RingEngine"/> share: the node, its configuration and its log.</summary>
+/// <summary>
+/// The state that the parts of one <see cref="RingEngine"/> share: the node's identity, configuration and log.
+/// </summary>
 internal sealed class RingNode(EventLoop loop, RingOptions options, CorosyncConfig config)
 {
     private readonly SortedDictionary<string, long> _counters = new(StringComparer.Ordinal);
@@ -14,10 +16,10 @@ internal sealed class RingNode(EventLoop loop, RingOptions options, CorosyncConf
 
     public DiskQueue Disk { get; } = new("ring-files");
 
-    /// <summary>A reload replaces it.</summary>
+    /// <summary>The current configuration, which a reload replaces.</summary>
     public CorosyncConfig Config { get; set; } = config;
 
-    /// <summary>0 while no interface has this node's address.</summary>
+    /// <summary>This node's ID, or 0 while no interface has its address.</summary>
     public uint Id { get; set; }
 
     public string Name { get; set; } = options.LocalName ?? HostNames.Own;
@@ -27,7 +29,9 @@ internal sealed class RingNode(EventLoop loop, RingOptions options, CorosyncConf
 
     public int Votes => Self?.Votes ?? Config.Quorum.DefaultVotes;
 
-    /// <summary>The engine is disposed. Any callback can cause that, so each part checks again after one.</summary>
+    /// <summary>
+    /// True once the engine is disposed. Any callback can dispose it, so each part checks this again after a callback.
+    /// </summary>
     public bool IsClosed { get; set; }
 
     /// <summary>Dropped datagrams and messages, by reason.</summary>
@@ -35,10 +39,10 @@ internal sealed class RingNode(EventLoop loop, RingOptions options, CorosyncConf
 
     public RefusedSenders Refused { get; } = new();
 
-    /// <summary>Returns the new count.</summary>
+    /// <summary>Increments a counter and returns its new value.</summary>
     public long Count(string name) => _counters[name] = _counters.GetValueOrDefault(name) + 1;
 
-    /// <summary>Writes a file of the state directory beside the loop, and logs a failure.</summary>
+    /// <summary>Writes a file in the state directory on a background thread, and logs a failure.</summary>
     public void Write(string path, Action write, int waitMs = DiskQueue.ShortMs) => _ = Disk.Run(write, why =>
     {
         if (!IsClosed)

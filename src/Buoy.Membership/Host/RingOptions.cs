@@ -3,50 +3,64 @@ using Buoy.Membership.Configuration;
 
 namespace Buoy.Membership.Host;
 
-/// <summary>What a ring engine is made of. Either <see cref="Config"/> or <see cref="ConfigPath"/> is used.</summary>
+/// <summary>
+/// The options of a <see cref="RingEngine"/>. It starts from either <see cref="Config"/> or <see cref="ConfigPath"/>.
+/// </summary>
 public sealed record RingOptions
 {
-    /// <summary>corosync.conf; read again by <see cref="RingEngine.Reload"/>.</summary>
+    /// <summary>The path of corosync.conf, which <see cref="RingEngine.Reload"/> reads again.</summary>
     public string ConfigPath { get; init; } = CorosyncConfig.DefaultPath;
 
-    /// <summary>A configuration already read; then the path only serves <see cref="RingEngine.Reload"/>.</summary>
+    /// <summary>
+    /// A configuration that is already parsed. If it is set, the path is used only by <see cref="RingEngine.Reload"/>.
+    /// </summary>
     public CorosyncConfig? Config { get; init; }
 
-    /// <summary>The key file; null = totem.keyfile, else /etc/corosync/authkey.</summary>
+    /// <summary>The key file. If null, totem.keyfile is used, or else /etc/corosync/authkey.</summary>
     public string? AuthkeyPath { get; init; }
 
-    /// <summary>Where the ring seq is kept; null = BUOY_STATE, else /var/lib/corosync.</summary>
+    /// <summary>
+    /// The directory that stores the ring sequence number. If null, $BUOY_STATE is used, or else /var/lib/corosync.
+    /// </summary>
     public string? StateDirectory { get; init; }
 
-    /// <summary>Name of this host; null = what the kernel says.</summary>
+    /// <summary>This host's name. If null, the kernel's host name is used.</summary>
     public string? LocalName { get; init; }
 
-    /// <summary>Receives lines for the log: warning or not, text. On the loop's thread.</summary>
+    /// <summary>
+    /// Called on the event loop's thread for each log line, with whether it is a warning and its text.
+    /// </summary>
     public Action<bool, string> Log { get; init; } = static (_, _) => { };
 
     /// <summary>
-    /// Called when this node must not go on (its configuration is older than the cluster's); null = it leaves and stays
-    /// alone. On the loop's thread.
+    /// Called on the event loop's thread when this node must stop, for example because its configuration is older than
+    /// the cluster's. If it is null, the node only leaves the ring and stays out.
     /// </summary>
     public Action<string>? Fatal { get; init; }
 
     /// <summary>
-    /// This program's word for the heartbeat role, its path first; null: a node without one, whatever is configured.
+    /// The command line of the heartbeat process: this program's path, then its subcommand. If null, no heartbeat
+    /// process runs, whatever is configured.
     /// </summary>
     public IReadOnlyList<string>? HeartbeatCommand { get; init; }
 
-    /// <summary>Makes what speaks for the quorum device of corosync.conf; null: no device ever votes.</summary>
+    /// <summary>Creates the client for the quorum device in corosync.conf. If null, no device ever votes.</summary>
     public Func<RingEngine, Qnetd.QdeviceSettings, Quorum.IQuorumProvider>? Device { get; init; }
 
-    /// <summary>What this node tells a <see cref="RingInquiry"/>. It is called beside the loop.</summary>
+    /// <summary>Builds this node's response to a <see cref="RingInquiry"/>. It is called on the thread pool.</summary>
     public Func<byte[]>? Describe { get; init; }
 
-    /// <summary>The host's addresses. They are asked for each second, so a daemon has them in a cache.</summary>
+    /// <summary>Returns the host's addresses. It is called every second, so a daemon passes a cached version.</summary>
     public Func<IReadOnlyList<UdpInterface>> Interfaces { get; init; } = UdpInterfaces.List;
 
-    /// <summary>This node's address for the spare link, for tests on one host; null: looked for.</summary>
+    /// <summary>
+    /// Sets this node's address for the spare link, for tests on one host. If null, the address is discovered.
+    /// </summary>
     internal UdpAddress? SpareAddress { get; init; }
 
-    /// <summary>Faults that tests inject: true = a datagram that came over this link from there is lost.</summary>
+    /// <summary>
+    /// Lets tests inject packet loss. It gets the link and sender of each received datagram, and returns true to drop
+    /// it.
+    /// </summary>
     internal Func<int, UdpEndpoint, bool>? Loses { get; init; }
 }

@@ -5,20 +5,20 @@ using System.Text;
 namespace Buoy.Membership.Host;
 
 /// <summary>
-/// A ring seq at least as high as all that were used: <c>ringid_ID</c> in the state folder. Two slots are written in
-/// turn, in place, each with its check, so that a torn write leaves the other one and a store costs one fsync. A
-/// damaged file is an error, not 0: a ring id would be used twice.
+/// The file <c>ringid_ID</c> in the state directory, which stores a ring sequence number at least as high as any that
+/// was used. Two slots, each with a checksum, are overwritten in turn, so that a torn write leaves the other slot
+/// intact and a store costs one fsync. A damaged file is an error and is not read as 0, because a ring ID would then be
+/// used twice.
 /// </summary>
 public sealed class RingSeqFile(string directory, uint nodeId)
 {
     private const int SlotSize = 64;
     private int _slot;
 
-    /// <summary>The file.</summary>
     public string Path { get; } = System.IO.Path.Combine(directory, $"ringid_{nodeId}");
 
     /// <summary>
-    /// What was stored; 0 where nothing was. Throws <see cref="IOException"/> for what cannot be used.
+    /// Returns the stored number, or 0 if there is no file. Throws <see cref="IOException"/> if the file is damaged.
     /// </summary>
     public ulong Load()
     {
@@ -42,7 +42,7 @@ public sealed class RingSeqFile(string directory, uint nodeId)
         return highest ?? throw new IOException($"{Path}: damaged: expected a ring sequence number and its checksum");
     }
 
-    /// <summary>Stores; returns only when it is durable. Throws <see cref="IOException"/>.</summary>
+    /// <summary>Stores the number, and returns only when it is durable. Throws <see cref="IOException"/>.</summary>
     public void Store(ulong seq)
     {
         Directory.CreateDirectory(directory);
@@ -59,8 +59,8 @@ public sealed class RingSeqFile(string directory, uint nodeId)
     }
 
     /// <summary>
-    /// The real corosync keeps its number in the same place: eight bytes, written over the beginning of whatever is
-    /// there. A node that changes from one to the other goes on from the higher one.
+    /// Reads Corosync's format. Corosync keeps its number in the same file, as eight bytes written over the beginning.
+    /// A node that switches between Corosync and Buoy continues from the higher number.
     /// </summary>
     private static ulong? OfCorosync(ReadOnlySpan<byte> bytes) => bytes switch
     {

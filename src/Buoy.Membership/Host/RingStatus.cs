@@ -6,7 +6,7 @@ using Buoy.Membership.Transport;
 
 namespace Buoy.Membership.Host;
 
-/// <summary>What corosync-quorumtool, -cfgtool and -cmapctl show, collected.</summary>
+/// <summary>Collects the status that corosync-quorumtool, corosync-cfgtool and corosync-cmapctl show.</summary>
 internal static class RingStatus
 {
     public static EngineStatus Of(

@@ -8,7 +8,9 @@ namespace Buoy.Membership.Host;
 /// <summary>Encodes, encrypts and sends the ring's datagrams, and authenticates those that arrive.</summary>
 internal sealed class RingWire(RingNode node, RingTransport transport, DatagramCrypto seal)
 {
-    /// <summary>A regular message's own fields, and those of one it carries in recovery, bytes.</summary>
+    /// <summary>
+    /// The bytes reserved for a regular message's header, plus that of a message that it encapsulates during recovery.
+    /// </summary>
     private const int RegularHeader = 96;
 
     private readonly SendBatch _batch = new(transport);
@@ -18,7 +20,7 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramC
 
     public RingTransport Transport => transport;
 
-    /// <summary>Bytes of contents that fit into one datagram which no path fragments.</summary>
+    /// <summary>The payload bytes that fit into one datagram without fragmentation on any path.</summary>
     public int MaxContents
     {
         get
@@ -31,12 +33,12 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramC
 
     private int Overhead => IpHeaders(transport) + seal.Overhead;
 
-    /// <summary>IP and UDP headers of the links in use.</summary>
+    /// <summary>Returns the size of the IP and UDP headers on the links in use.</summary>
     public static int IpHeaders(RingTransport transport) => transport.Links.Any(l => l.Local.IsV6) ? 48 : 28;
 
-    /// <summary>False: the datagram is dropped and counted.</summary>
+    /// <summary>Authenticates and decrypts a datagram. Returns false if it is dropped, and counts the drop.</summary>
     /// <param name="core">Judges whether a probe of a superseded incarnation proves that its sender is alive.</param>
-    /// <param name="plain">Valid until the next call.</param>
+    /// <param name="plain">The decrypted message, which is valid until the next call.</param>
     public bool TryOpen(
         long now, int link, ReadOnlySpan<byte> datagram, UdpEndpoint from, TotemCore core,
         out (uint Id, ulong Incarnation) sender, out ReadOnlySpan<byte> plain)
@@ -79,8 +81,8 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramC
 
     public void Flush() => _batch.Flush(node.Id);
 
-    /// <param name="to">Null: all nodes.</param>
-    /// <param name="again">It is a retransmission, which takes every link.</param>
+    /// <param name="to">The destination node, or null to broadcast.</param>
+    /// <param name="again">True for a retransmission, which is sent on every link.</param>
     public void Send(uint? to, TotemMessage message, bool again)
     {
         int length = MessageCodec.Encode(message, _encoded);
@@ -96,7 +98,7 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramC
         }
     }
 
-    /// <param name="packet">The size of the IP packet, to probe the path's MTU; 0: as small as possible.</param>
+    /// <param name="packet">The size of the IP packet, to probe the path's MTU, or 0 for the smallest possible.</param>
     public void SendOnLink(int link, uint to, LinkMessage message, int packet)
     {
         int size = packet == 0 ? 0 : Math.Clamp(packet - Overhead, LinkMessage.Size, _encoded.Length);
@@ -108,7 +110,9 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramC
     public void SendOnLink(int link, uint to, InquiryMessage message) =>
         transport.SendOn(link, to, _sealed.AsSpan(0, seal.Protect(message.Encode(), _sealed)), whole: false);
 
-    /// <summary>The first drop for a reason that an operator should know is logged.</summary>
+    /// <summary>
+    /// Counts a dropped datagram. The first drop for each reason that concerns an operator is also logged.
+    /// </summary>
     private void Drop(string reason, UdpEndpoint from)
     {
         if (node.Count(reason) == 1

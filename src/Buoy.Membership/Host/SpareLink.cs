@@ -7,10 +7,10 @@ using Buoy.Membership.Transport;
 namespace Buoy.Membership.Host;
 
 /// <summary>
-/// One link more than corosync.conf has: over the segment of a floating address, where members have addresses of their
-/// own. It carries the ring while the configured links do not, so that a cut ring network is no fault. Members tell
-/// each other their addresses in the total order; the last ones are kept in a file, because a node that starts while
-/// the ring network is cut needs them most.
+/// An extra link beyond those in corosync.conf. It uses the network segment of a floating address, on which members
+/// also have their own addresses. It carries the ring while the configured links are down, so that a cut ring network
+/// does not split the cluster. Members exchange their addresses in total order. The latest ones are stored in a file,
+/// because a node that starts while the ring network is cut needs them most.
 /// </summary>
 internal sealed class SpareLink
 {
@@ -20,7 +20,7 @@ internal sealed class SpareLink
     private readonly SortedDictionary<uint, SpareAddress> _addresses = [];
     private SpareLinkCrypto? _crypto;
 
-    /// <summary>Reads what is known from <c>spare_link</c> of the state folder.</summary>
+    /// <summary>Loads the stored addresses from <c>spare_link</c> in the state directory.</summary>
     public SpareLink(string directory, RingNode node)
     {
         _file = Path.Combine(directory, "spare_link");
@@ -28,10 +28,10 @@ internal sealed class SpareLink
         Load();
     }
 
-    /// <summary>The addresses that the cluster moves.</summary>
+    /// <summary>The cluster's floating addresses.</summary>
     public IReadOnlyCollection<FloatingAddress> Floating { get; private set; } = [];
 
-    /// <summary>The floating addresses of the cluster's configuration. True: they are others than before.</summary>
+    /// <summary>Sets the floating addresses from the cluster's configuration. Returns true if they changed.</summary>
     public bool Use(IReadOnlyCollection<FloatingAddress> floating)
     {
         if (Floating.ToHashSet().SetEquals(floating))
@@ -44,7 +44,9 @@ internal sealed class SpareLink
         return true;
     }
 
-    /// <summary>What a member says of its address on the segment; null: it has none. True: that is news.</summary>
+    /// <summary>
+    /// Records the spare address that a member has reported, or null if it has none. Returns true if it changed.
+    /// </summary>
     public bool Take(uint node, SpareAddress? address)
     {
         bool had = _addresses.TryGetValue(node, out var known);
@@ -67,8 +69,8 @@ internal sealed class SpareLink
     }
 
     /// <summary>
-    /// Drops the addresses that a configured link uses. Version 0.5.0 stored such ones, and a link may have been added
-    /// since. True: there were some.
+    /// Drops the addresses that a configured link uses, and returns true if there were any. Version 0.5.0 stored such
+    /// addresses, and a link may also have been added since an address was stored.
     /// </summary>
     public bool Forget(Func<UdpAddress, bool> isConfigured)
     {
@@ -83,12 +85,12 @@ internal sealed class SpareLink
         return true;
     }
 
-    /// <summary>A member's address as it told it last.</summary>
+    /// <summary>Returns the spare address that a member last reported.</summary>
     public SpareAddress? AddressOf(uint node) => _addresses.GetValueOrDefault(node);
 
     /// <summary>
-    /// The configuration with the spare link as its last one; unchanged where it is turned off, where this node has no
-    /// address for it, or where all numbers are taken.
+    /// Returns the configuration with the spare link added as its last link. It is unchanged if the spare link is
+    /// turned off, if this node or all others have no address for it, or if all link numbers are in use.
     /// </summary>
     public CorosyncConfig Extend(CorosyncConfig config, uint self, NodeSettings? own)
     {
@@ -175,12 +177,13 @@ internal sealed class SpareLink
 }
 
 /// <summary>
-/// A member's address for the spare link, and the key that protects what it sends there where the ring has none.
+/// A member's address for the spare link, and the key that protects its datagrams on that link if the ring has no key.
 /// </summary>
 internal sealed record SpareAddress(UdpAddress Address, byte[] Key)
 {
     /// <summary>
-    /// As members tell it: length of the address, the address, the key; a length of 0: none. More may follow.
+    /// Encodes the wire format: the address length, the address and the key. A length of 0 means no address. Receivers
+    /// ignore any further bytes.
     /// </summary>
     public byte[] Encode()
     {
@@ -189,7 +192,9 @@ internal sealed record SpareAddress(UdpAddress Address, byte[] Key)
         return [(byte)bytes.Length, .. bytes, .. Key];
     }
 
-    /// <summary>Reads one; null where the member has none. False: it is malformed.</summary>
+    /// <summary>
+    /// Decodes an address, which is null if the member has none. Returns false if the message is malformed.
+    /// </summary>
     public static bool TryDecode(ReadOnlySpan<byte> from, out SpareAddress? address)
     {
         address = null;

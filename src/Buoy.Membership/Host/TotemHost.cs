@@ -14,13 +14,13 @@ internal interface ITotemSink
 
     void OnMessage(uint sender, EngineChannel channel, ReadOnlySpan<byte> message);
 
-    /// <summary>The token is overdue, or has come again.</summary>
+    /// <summary>Called with true when the token is overdue, and with false when it arrives again.</summary>
     void OnSilence(bool silent);
 }
 
 /// <summary>
-/// Runs the pure <see cref="TotemCore"/>. One turn measures the node's own lateness, feeds every waiting datagram, and
-/// then the deadlines. After each step its effects are performed, in order.
+/// Runs the pure <see cref="TotemCore"/>. Each turn measures how late this node woke up, feeds the core every waiting
+/// datagram, and then runs its timers. After each step the core's effects are performed in order.
 /// </summary>
 internal sealed class TotemHost : IDisposable
 {
@@ -77,7 +77,9 @@ internal sealed class TotemHost : IDisposable
 
     public void UpdateMtu() => Packer.MaxContents = _wire.MaxContents;
 
-    /// <summary>Queues a message; the next <see cref="Perform()"/> sends it. False: too many are waiting.</summary>
+    /// <summary>
+    /// Queues a message, which the next <see cref="Perform()"/> sends. Returns false if the queue is full.
+    /// </summary>
     public bool Queue(EngineChannel channel, ReadOnlySpan<byte> message)
     {
         bool added = Packer.TryAdd((byte)channel, message);

@@ -21,8 +21,8 @@ internal sealed class ViewHost(
     public ViewSync Sync { get; } = new(node.Id, quorum.Votes);
 
     /// <summary>
-    /// The records make the view, so this node's waits for the device's vote. Otherwise a partition that will have
-    /// quorum would be without it for a moment.
+    /// Handles a new ring. The view is built from the members' records, so this node holds its record back until the
+    /// quorum device has voted. Otherwise a partition that is going to have quorum would be without it for a moment.
     /// </summary>
     public void OnConfiguration(ConfigurationChange change)
     {
@@ -115,8 +115,8 @@ internal sealed class ViewHost(
     }
 
     /// <summary>
-    /// A node that meets others for the first time and has an older configuration than they must not go on
-    /// (corosync.conf(5): config_version).
+    /// Leaves the cluster and returns true if this node meets other members for the first time and has an older
+    /// configuration than they do (corosync.conf(5): config_version).
     /// </summary>
     private bool IsOutdated()
     {
@@ -133,8 +133,8 @@ internal sealed class ViewHost(
     }
 
     /// <summary>
-    /// A member is too old to share a view with. A ring with both would have no view at all, so the newcomer goes: this
-    /// node by itself, or the other because the members refuse it.
+    /// Handles a member whose protocol version is too old to share a view with. A ring with both nodes would never get
+    /// a view, so the newcomer is removed: either this node leaves, or the members refuse the other node.
     /// </summary>
     private void OnOlderProtocol(uint other, byte version)
     {

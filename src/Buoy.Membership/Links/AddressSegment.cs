@@ -3,19 +3,21 @@ using Buoy.Linux;
 namespace Buoy.Membership.Links;
 
 /// <summary>An address that the cluster moves between nodes.</summary>
-/// <param name="Interface">The interface its resource names; null where it names none.</param>
+/// <param name="Interface">The interface that its resource names, or null if it names none.</param>
 public readonly record struct FloatingAddress(UdpAddress Address, string? Interface);
 
 /// <summary>Finds this node's own address on the segment of a floating one, for the ring's spare link.</summary>
 public static class AddressSegment
 {
     /// <summary>
-    /// A static address beside the first floating one whose segment the ring does not run over already. Members order
-    /// the floating addresses alike, so they find the same segment.
+    /// Returns this node's static address on the segment of the first floating address that no configured link already
+    /// uses, or null. All members sort the floating addresses alike, so they choose the same segment.
     /// </summary>
     /// <param name="here">This node's addresses.</param>
-    /// <param name="ring">Those of them that configured links use.</param>
-    /// <param name="uplinks">Interfaces with a default route. Each is a segment of a routed floating IP.</param>
+    /// <param name="ring">The addresses of this node that configured links use.</param>
+    /// <param name="uplinks">
+    /// The interfaces with a default route. Each counts as the segment of a routed floating IP.
+    /// </param>
     public static UdpAddress? Find(
         IReadOnlyCollection<FloatingAddress> floating, IReadOnlyList<UdpInterface> here,
         IReadOnlyCollection<UdpAddress> ring, IReadOnlyCollection<string>? uplinks = null)
@@ -46,7 +48,7 @@ public static class AddressSegment
     public static bool IsFloating(IEnumerable<FloatingAddress> floating, UdpAddress address) =>
         floating.Any(f => f.Address.IsSame(address));
 
-    /// <summary>An address with a label shows as DEVICE:LABEL.</summary>
+    /// <summary>Strips the label from an interface name, since a labelled address is listed as DEVICE:LABEL.</summary>
     private static string Device(string name) => name.Split(':')[0];
 
     private static bool IsLinkLocal(UdpAddress a) => a.IsV6 ? a.Bits >> 118 == 0x3FA : a.Low >> 16 == 0xA9FE;

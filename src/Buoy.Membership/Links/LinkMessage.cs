@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Buoy.Membership.Links;
 
 /// <summary>
-/// Pings and their answers, beside the ring's messages in the same envelope: <c>type:1 link:1 number:8 padding</c>. The
-/// answer has no padding.
+/// A ping or pong, sent in the same envelope as the ring's messages: <c>type:1 link:1 number:8 padding</c>. A pong has
+/// no padding.
 /// </summary>
 public readonly record struct LinkMessage(bool IsPong, int Link, ulong Number)
 {
@@ -25,10 +25,10 @@ public readonly record struct LinkMessage(bool IsPong, int Link, ulong Number)
         return size;
     }
 
-    /// <summary>True where the bytes are a link's message, well formed or not.</summary>
+    /// <summary>Returns true if the bytes have the type of a ping or pong, even if they are malformed.</summary>
     public static bool IsOne(ReadOnlySpan<byte> from) => from.Length > 0 && from[0] is PingType or PongType;
 
-    /// <summary>Reads it; null where it is malformed.</summary>
+    /// <summary>Decodes a message. Returns null if it is malformed.</summary>
     public static LinkMessage? Decode(ReadOnlySpan<byte> from)
     {
         if (from.Length < Size || !IsOne(from) || from[1] > 7 || (from[0] == PongType && from.Length != Size)

@@ -20,13 +20,13 @@ public sealed class LinkMonitor
 {
     private const long Never = long.MaxValue;
 
-    /// <summary>Smallest size searched: what every IPv6 path carries.</summary>
+    /// <summary>The lower bound of the MTU search, which every IPv6 path supports.</summary>
     public const int MinMtu = 1280;
 
-    /// <summary>A search ends when it is this exact, bytes.</summary>
+    /// <summary>The MTU search stops when its bounds are within this many bytes.</summary>
     private const int MtuPrecision = 8;
 
-    /// <summary>Tries per size: a lost ping is not a small path.</summary>
+    /// <summary>The number of attempts for each size, so that a lost ping is not mistaken for a small MTU.</summary>
     private const int MtuTries = 3;
 
     private readonly SortedDictionary<(uint Node, int Link), LinkPath> _paths = [];
@@ -78,11 +78,13 @@ public sealed class LinkMonitor
         }
     }
 
-    /// <summary>Takes the configuration; paths that stay keep their state.</summary>
+    /// <summary>Applies a configuration. Paths that still exist keep their state.</summary>
     /// <param name="peers">Nodes other than this one.</param>
-    /// <param name="pmtudInterval">Between measurements, ms.</param>
-    /// <param name="fixedMtu">MTU that is not measured, bytes; 0 = measure.</param>
-    /// <param name="isOn">Whether a peer has an address on a link, and answers there; null: all have and do.</param>
+    /// <param name="pmtudInterval">The interval between MTU measurements, in ms.</param>
+    /// <param name="fixedMtu">A fixed MTU in bytes, or 0 to measure it.</param>
+    /// <param name="isOn">
+    /// Returns whether a peer has an address on a link and responds to pings there. If null, all peers do.
+    /// </param>
     public void Configure(
         long now, LinkMode mode, IReadOnlyDictionary<int, LinkParameters> links, IEnumerable<uint> peers,
         long pmtudInterval, int fixedMtu, Func<uint, int, bool>? isOn = null)
@@ -130,8 +132,8 @@ public sealed class LinkMonitor
         }
     }
 
-    /// <summary>The local address of a link appeared, or went.</summary>
-    /// <param name="mtu">Of its interface, bytes.</param>
+    /// <summary>Called when the local address of a link appears or disappears.</summary>
+    /// <param name="mtu">The MTU of its interface, in bytes.</param>
     public void OnLocal(long now, int link, bool here, int mtu)
     {
         if (!_links.TryGetValue(link, out var local) || (local.Here == here && local.Mtu == mtu))
@@ -158,7 +160,7 @@ public sealed class LinkMonitor
         }
     }
 
-    /// <summary>An answer came over a link.</summary>
+    /// <summary>Called when a pong arrives on a link.</summary>
     public void OnPong(long now, uint from, int link, ulong number)
     {
         if (!_paths.TryGetValue((from, link), out var path) || !_links.TryGetValue(link, out var local)
@@ -184,10 +186,10 @@ public sealed class LinkMonitor
         }
     }
 
-    /// <summary>Deadlines that are due.</summary>
+    /// <summary>Sends the pings that are due, and marks links that have timed out as down.</summary>
     public void OnTimers(long now)
     {
-        // Own lateness: who did not ask in time accuses nobody of not having answered.
+        // If this node was late with its own pings, the missing pongs are not the peers' fault.
         if (_links.Values.Any(l => l.Here && now - l.NextPing > l.Parameters.PingInterval / 2))
         {
             OnLate(now);
@@ -200,7 +202,7 @@ public sealed class LinkMonitor
                 continue;
             }
 
-            // A wake-up that comes late does not send in a burst what it missed.
+            // After a late wake-up, do not send the missed pings in a burst.
             link.NextPing = Math.Max(link.NextPing + link.Parameters.PingInterval, now + 1);
             foreach (var path in _paths.Values)
             {
@@ -228,7 +230,8 @@ public sealed class LinkMonitor
     }
 
     /// <summary>
-    /// This host was late: its own silence is no peer's fault. Every link that is up gets its time anew.
+    /// Called when this host was late. That is no peer's fault, so the ping timeout of every link that is up starts
+    /// again.
     /// </summary>
     public void OnLate(long now)
     {
@@ -252,16 +255,15 @@ public sealed class LinkMonitor
         _effects.Clear();
     }
 
-    /// <summary>Is a link to a peer up?</summary>
     public bool IsUp(int link, uint node) => _paths.TryGetValue((node, link), out var path) && path.IsUp;
 
-    /// <summary>Is any link to a peer up?</summary>
+    /// <summary>Returns true if any link to the peer is up.</summary>
     public bool IsReachable(uint node) => _links.Keys.Any(l => IsUp(l, node));
 
     /// <summary>
-    /// The links a datagram to a peer takes, written to <paramref name="into"/>; returns how many.
+    /// Writes the links on which to send a datagram to a peer into <paramref name="into"/>, and returns their number.
     /// </summary>
-    /// <param name="everywhere">A retransmission or a sign of life: every link there is.</param>
+    /// <param name="everywhere">True for a retransmission or a liveness probe, which is sent on every link.</param>
     public int Route(uint node, bool everywhere, Span<int> into)
     {
         int all = 0, up = 0, best = -1;
@@ -305,7 +307,7 @@ public sealed class LinkMonitor
         }
     }
 
-    /// <summary>Bytes an IP packet may have to reach every peer over every link that is up.</summary>
+    /// <summary>The largest IP packet, in bytes, that reaches every peer over every link that is up.</summary>
     public int Mtu
     {
         get
@@ -314,7 +316,8 @@ public sealed class LinkMonitor
             uint reached = 0;
             foreach (var path in _paths.Values)
             {
-                // By peer and link: a spare link comes last, and is not used where one before it is up.
+                // Paths are sorted by peer and link. So the spare link comes last, and is skipped if an earlier link to
+                // the peer is up.
                 if (path.IsUp && !(_links[path.Link].Parameters.IsSpare && path.NodeId == reached))
                 {
                     mtu = Math.Min(mtu, path.Mtu);
@@ -373,7 +376,7 @@ public sealed class LinkMonitor
         var (good, bad, trying, tries) = path.Search ?? (Math.Min(MinMtu, max), max + 1, max, 0);
         if (tries == MtuTries)
         {
-            // Not answered: too large. After the largest, what was right so far is the best guess.
+            // No response, so this size is too large. If it was the interface's maximum, try the previous MTU next.
             bool first = trying == max;
             bad = trying;
             trying = first && path.Mtu < max && path.Mtu > good ? path.Mtu : good + ((bad - good) / 2);

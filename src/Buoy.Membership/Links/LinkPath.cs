@@ -1,9 +1,9 @@
 namespace Buoy.Membership.Links;
 
-/// <summary>One link to one peer: its row of answers, its latency, its MTU.</summary>
+/// <summary>The state of one link to one peer: consecutive pongs, latency and MTU.</summary>
 public sealed class LinkPath(int link, uint nodeId)
 {
-    /// <summary>Pings whose answers still count; more than can be on their way.</summary>
+    /// <summary>The number of recent pings whose pongs are still accepted. It is more than can be in flight.</summary>
     private const int Memory = 16;
 
     private readonly (ulong Number, long At, int Size)[] _sent = new (ulong, long, int)[Memory];
@@ -15,16 +15,16 @@ public sealed class LinkPath(int link, uint nodeId)
     /// <summary>The peer.</summary>
     public uint NodeId { get; } = nodeId;
 
-    /// <summary>Round trips work.</summary>
+    /// <summary>True while pings on this path are answered.</summary>
     public bool IsUp { get; internal set; }
 
-    /// <summary>Answers in a row since it was down.</summary>
+    /// <summary>The number of consecutive pongs since the path was last down.</summary>
     public int Row { get; internal set; }
 
-    /// <summary>When the last answer came, ms; far in the past where none did.</summary>
+    /// <summary>When the last pong arrived, in ms. It is far in the past if none has.</summary>
     public long LastPong { get; internal set; } = long.MinValue / 2;
 
-    /// <summary>Mean round trip, ms; 0 before the first.</summary>
+    /// <summary>The mean round-trip time in ms, or 0 before the first pong.</summary>
     public double Latency { get; private set; }
 
     /// <summary>Times it came up.</summary>
@@ -33,19 +33,22 @@ public sealed class LinkPath(int link, uint nodeId)
     /// <summary>Times it went down.</summary>
     public int DownCount { get; internal set; }
 
-    /// <summary>Bytes an IP packet may have on this path: measured, or assumed before.</summary>
+    /// <summary>The path's MTU, in bytes of an IP packet. It is an assumed value until it has been measured.</summary>
     public int Mtu { get; internal set; } = DefaultMtu;
 
-    /// <summary>Measuring: largest size answered, smallest size not answered, size on its way, tries of it.</summary>
+    /// <summary>
+    /// The MTU search in progress: the largest size answered, the smallest size not answered, the size being tried, and
+    /// the attempts at that size.
+    /// </summary>
     internal (int Good, int Bad, int Trying, int Tries)? Search { get; set; }
 
-    /// <summary>When the search goes on, or begins anew.</summary>
+    /// <summary>When the MTU search takes its next step, or starts again.</summary>
     internal long SearchAt { get; set; } = long.MaxValue;
 
-    /// <summary>An Ethernet's.</summary>
+    /// <summary>Ethernet's MTU.</summary>
     public const int DefaultMtu = 1500;
 
-    /// <summary>Latencies that <see cref="Latency"/> is the mean of.</summary>
+    /// <summary>The number of samples that <see cref="Latency"/> is the mean of.</summary>
     public int Samples { get; private set; }
 
     /// <summary>Shortest and longest round trip, ms.</summary>
@@ -54,7 +57,7 @@ public sealed class LinkPath(int link, uint nodeId)
     /// <inheritdoc cref="MinLatency"/>
     public long MaxLatency { get; private set; }
 
-    /// <summary>Pings sent, and answers that came.</summary>
+    /// <summary>The number of pings sent, and of pongs received.</summary>
     public long Pings { get; private set; }
 
     /// <inheritdoc cref="Pings"/>
@@ -67,7 +70,9 @@ public sealed class LinkPath(int link, uint nodeId)
         _next = (_next + 1) % Memory;
     }
 
-    /// <summary>An answer counts once. Returns the size of what it answers, or null.</summary>
+    /// <summary>
+    /// Matches a pong to its ping. Returns the ping's size, or null if the ping is unknown or was already answered.
+    /// </summary>
     internal int? OnPong(ulong number, long now, int precision)
     {
         for (int i = 0; i < Memory; i++)

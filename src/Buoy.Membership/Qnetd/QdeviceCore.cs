@@ -8,16 +8,16 @@ public abstract record QdeviceEffect;
 /// <summary>Connect to the server.</summary>
 public sealed record QdeviceConnect : QdeviceEffect;
 
-/// <summary>Send this.</summary>
+/// <summary>Send this message to the server.</summary>
 public sealed record QdeviceSend(QnetdMessage Message) : QdeviceEffect;
 
 /// <summary>Begin TLS as the client, then call <see cref="QdeviceCore.OnSecured"/>.</summary>
 public sealed record QdeviceSecure : QdeviceEffect;
 
-/// <summary>End the connection.</summary>
+/// <summary>Close the connection.</summary>
 public sealed record QdeviceDisconnect(string Why) : QdeviceEffect;
 
-/// <summary>The device votes for this node or not, on this ring.</summary>
+/// <summary>Report whether the device casts its vote for this node on this ring.</summary>
 public sealed record QdeviceCast(bool Casts, RingId Ring) : QdeviceEffect;
 
 /// <summary>
@@ -29,7 +29,7 @@ public sealed record QdeviceCast(bool Casts, RingId Ring) : QdeviceEffect;
 ///    +------------------- OnClosed, silence ------------+
 /// </code>
 /// </summary>
-/// <param name="random">A number below its argument, to spread attempts to connect.</param>
+/// <param name="random">Returns a random number below its argument, to spread out connection attempts.</param>
 public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint me, Func<int, int> random)
 {
     private const int MinRetryMs = 100;
@@ -42,7 +42,6 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     private IReadOnlyList<uint> _members = [], _configured = [];
     private bool _quorate;
 
-    /// <summary>Where the conversation stands.</summary>
     public QdeviceState State => _state;
 
     /// <summary>The newest ring, its members, and the nodes that are configured.</summary>
@@ -52,10 +51,12 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     /// <summary>The last vote.</summary>
     public QnetdVote Vote { get; private set; }
 
-    /// <summary>The server gives up on this node for good: trying again changes nothing.</summary>
+    /// <summary>
+    /// The error with which the server has permanently refused this node, or None. No reconnect is attempted after it.
+    /// </summary>
     public QnetdError Refusal { get; private set; }
 
-    /// <summary>When <see cref="OnTime"/> is wanted.</summary>
+    /// <summary>When <see cref="OnTime"/> must be called next.</summary>
     public long NextAt => _state switch
     {
         QdeviceState.Away => Refusal == QnetdError.None ? _connectAt : long.MaxValue,
@@ -63,7 +64,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         _ => _heardAt + settings.ConnectTimeoutMs,
     };
 
-    /// <summary>A ring was formed: its view waits for the vote.</summary>
+    /// <summary>Called when a ring has formed. Its view waits for the device's vote.</summary>
     public IReadOnlyList<QdeviceEffect> OnRing(
         RingId ring, IReadOnlyList<uint> members, IReadOnlyList<uint> configured) => Step(() =>
         {
@@ -86,7 +87,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
             SendList(QnetdList.Membership);
         });
 
-    /// <summary>The cluster's verdict; the server only notes it.</summary>
+    /// <summary>Reports the cluster's quorum state to the server, which only records it.</summary>
     public IReadOnlyList<QdeviceEffect> OnQuorum(bool quorate) => Step(() =>
     {
         _quorate = quorate;
@@ -96,7 +97,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         }
     });
 
-    /// <summary>The connection stands.</summary>
+    /// <summary>Called when the connection is established.</summary>
     public IReadOnlyList<QdeviceEffect> OnConnected(long now) => Step(() =>
     {
         _state = QdeviceState.Preinit;
@@ -105,13 +106,13 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         Send(QnetdType.Preinit).Add(QnetdOption.ClusterName, cluster);
     });
 
-    /// <summary>TLS stands.</summary>
+    /// <summary>Called when the TLS handshake is complete.</summary>
     public IReadOnlyList<QdeviceEffect> OnSecured() => Step(Init);
 
-    /// <summary>The connection ended, or could not be made.</summary>
+    /// <summary>Called when the connection has closed or could not be established.</summary>
     public IReadOnlyList<QdeviceEffect> OnClosed(long now) => Step(() => Leave(now));
 
-    /// <summary>The time that <see cref="NextAt"/> named has come.</summary>
+    /// <summary>Called when the time in <see cref="NextAt"/> has come.</summary>
     public IReadOnlyList<QdeviceEffect> OnTime(long now) => Step(() =>
     {
         if (NextAt > now)
@@ -136,7 +137,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         }
     });
 
-    /// <summary>A message of the server.</summary>
+    /// <summary>Handles a message from the server.</summary>
     public IReadOnlyList<QdeviceEffect> OnMessage(QnetdMessage m, long now) => Step(() =>
     {
         _heardAt = now;
@@ -212,7 +213,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         SendList(QnetdList.Quorum);
     }
 
-    /// <summary>A vote for another ring than the newest says nothing.</summary>
+    /// <summary>Handles a vote. A vote for any ring but the newest is ignored.</summary>
     private void OnVote(QnetdMessage m)
     {
         var vote = (QnetdVote)(m.Number(QnetdOption.Vote) ?? 0);
@@ -223,8 +224,10 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         }
     }
 
-    /// <summary>The server may not have noticed yet that this node's last connection ended, or the others' settings be
-    /// about to change; other reasons stay.</summary>
+    /// <summary>
+    /// Handles a refusal by the server. Most refusals are permanent. It is worth retrying if the server may not yet
+    /// have noticed that this node's previous connection closed, or the other nodes' settings may be about to change.
+    /// </summary>
     private void Refuse(QnetdError error, long now)
     {
         Refusal = error is QnetdError.TieBreakerDiffers or QnetdError.AlgorithmDiffers or QnetdError.NodeIsThere
@@ -277,7 +280,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     }
 }
 
-/// <summary>Where a node's conversation with qnetd stands.</summary>
+/// <summary>The state of a node's connection to qnetd.</summary>
 public enum QdeviceState
 {
     Away, Preinit, Securing, Init, Ready,

@@ -6,7 +6,10 @@ public enum QdeviceTls : byte
     Off, On, Required,
 }
 
-/// <summary>quorum { device { model: net } } of corosync.conf, as corosync-qdevice(8) means it. Times in ms.</summary>
+/// <summary>
+/// The quorum { device { model: net } } settings of corosync.conf, as described in corosync-qdevice(8). Times are in
+/// ms.
+/// </summary>
 public sealed record QdeviceSettings
 {
     public required string Host { get; init; }
@@ -17,7 +20,9 @@ public sealed record QdeviceSettings
 
     public QnetdAlgorithm Algorithm { get; init; } = QnetdAlgorithm.FiftyFifty;
 
-    /// <summary>1 lowest, 2 highest, 3 that node.</summary>
+    /// <summary>
+    /// The tie_breaker. Kind is 1 for the lowest node ID, 2 for the highest, and 3 for the given node.
+    /// </summary>
     public (byte Kind, uint Node) TieBreaker { get; init; } = (1, 0);
 
     public bool KeepsPartition { get; init; } = true;
@@ -29,6 +34,6 @@ public sealed record QdeviceSettings
 
     public int ConnectTimeoutMs { get; init; } = 8000;
 
-    /// <summary>Between signs of life.</summary>
+    /// <summary>The interval between echo requests to the server.</summary>
     public int HeartbeatMs => TimeoutMs * 8 / 10;
 }

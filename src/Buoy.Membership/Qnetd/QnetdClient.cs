@@ -3,18 +3,18 @@ namespace Buoy.Membership.Qnetd;
 /// <summary>A connected corosync-qdevice, as the server sees it.</summary>
 public sealed class QnetdClient(int number, string address)
 {
-    /// <summary>The connection.</summary>
+    /// <summary>The number that identifies the connection.</summary>
     public int Number => number;
 
     public string Address => address;
 
-    /// <summary>Its cluster's name, from its first message on.</summary>
+    /// <summary>The cluster name that the client sent in its first message.</summary>
     public string Cluster { get; set; } = "";
 
     /// <summary>The connection is encrypted, and its certificate is the cluster's.</summary>
     public bool IsSecured { get; set; }
 
-    /// <summary>It has said who it is.</summary>
+    /// <summary>True once the client has identified itself with an Init message.</summary>
     public bool IsReady { get; set; }
 
     public uint NodeId { get; set; }
@@ -23,10 +23,12 @@ public sealed class QnetdClient(int number, string address)
 
     public int HeartbeatMs { get; set; } = 8000;
 
-    /// <summary>1 lowest, 2 highest, 3 that node.</summary>
+    /// <summary>
+    /// The tie_breaker. Kind is 1 for the lowest node ID, 2 for the highest, and 3 for the given node.
+    /// </summary>
     public (byte Kind, uint Node) TieBreaker { get; set; }
 
-    /// <summary>Of equal halves the one that had the vote keeps it.</summary>
+    /// <summary>If true and the cluster splits into equal halves, the half that had the vote keeps it.</summary>
     public bool KeepsPartition { get; set; }
 
     public RingId Ring { get; set; }
@@ -35,19 +37,21 @@ public sealed class QnetdClient(int number, string address)
 
     public IReadOnlyList<uint> Members { get; set; } = [];
 
-    /// <summary>1 passed, 2 failed, 0 there are none.</summary>
+    /// <summary>
+    /// The result of the client's heuristics: 1 is passed, 2 is failed, and 0 means that it has none.
+    /// </summary>
     public byte Heuristics { get; set; }
 
-    /// <summary>The last vote that it was told.</summary>
+    /// <summary>The last vote that was sent to the client.</summary>
     public QnetdVote Vote { get; set; }
 
-    /// <summary>It had the vote when all was decided last.</summary>
+    /// <summary>True if the client had the vote after the last completed decision.</summary>
     public bool HadVote { get; set; }
 
-    /// <summary>It was sent a vote with this number and has not answered yet; 0: none is open.</summary>
+    /// <summary>The message number of a vote that the client has not acknowledged yet, or 0 if there is none.</summary>
     public uint Open { get; set; }
 
-    /// <summary>Numbers of the server's own messages.</summary>
+    /// <summary>The counter that numbers the server's own messages to this client.</summary>
     public uint Sent { get; set; }
 
     public long ReceivedAt { get; set; }
@@ -56,11 +60,11 @@ public sealed class QnetdClient(int number, string address)
 /// <summary>Something the host must do.</summary>
 public abstract record QnetdEffect(int Client);
 
-/// <summary>Send this.</summary>
+/// <summary>Send this message to the client.</summary>
 public sealed record QnetdSend(int Client, QnetdMessage Message) : QnetdEffect(Client);
 
 /// <summary>Begin TLS, as the server.</summary>
 public sealed record QnetdSecure(int Client) : QnetdEffect(Client);
 
-/// <summary>End the connection.</summary>
+/// <summary>Close the connection.</summary>
 public sealed record QnetdClose(int Client, string Why) : QnetdEffect(Client);

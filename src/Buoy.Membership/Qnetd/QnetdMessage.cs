@@ -27,34 +27,36 @@ public enum QnetdError : ushort
     AlgorithmDiffers, NodeIsThere, WrongConfigurationList, WrongMembershipList,
 }
 
-/// <summary>Whom the device votes for.</summary>
+/// <summary>The server's vote for a client.</summary>
 public enum QnetdVote : byte
 {
     None, Ack, Nack, AskLater, WaitForReply, NoChange,
 }
 
-/// <summary>How votes are given.</summary>
+/// <summary>The algorithm by which the server decides its votes.</summary>
 public enum QnetdAlgorithm : ushort
 {
     Test, FiftyFifty, TwoNodes, LastManStanding,
 }
 
-/// <summary>What a list of nodes says.</summary>
+/// <summary>The kind of a node list.</summary>
 public enum QnetdList : byte
 {
     FirstConfiguration, ChangedConfiguration, Membership, Quorum,
 }
 
 /// <summary>
-/// One message: <c>type:2 length:4</c>, then options of <c>type:2 length:2 value</c>, all big-endian. Options that are
-/// not known are passed over.
+/// A qnetd message: <c>type:2 length:4</c>, then options of <c>type:2 length:2 value</c>, all big-endian. Unknown
+/// options are ignored.
 /// </summary>
 public sealed class QnetdMessage(QnetdType type)
 {
     /// <summary>Bytes before the options.</summary>
     public const int HeadBytes = 6;
 
-    /// <summary>Longest message, head and all, until both sides have said more.</summary>
+    /// <summary>
+    /// The maximum size of a message, including its header, until both sides have agreed on a larger one.
+    /// </summary>
     public const int MaxBytes = 32_768;
 
     private const int OptionHead = 4, RingBytes = 12;
@@ -62,10 +64,10 @@ public sealed class QnetdMessage(QnetdType type)
 
     public QnetdType Type => type;
 
-    /// <summary>The sender's number of a request; its reply has the same.</summary>
+    /// <summary>The sequence number of a request, which its reply repeats.</summary>
     public uint Counter => Number(QnetdOption.Counter) ?? 0;
 
-    /// <summary>Adds an option with a number of so many bytes.</summary>
+    /// <summary>Adds a numeric option of the given size in bytes.</summary>
     public QnetdMessage Add(QnetdOption option, ulong value, int bytes)
     {
         byte[] number = new byte[8];
@@ -93,7 +95,7 @@ public sealed class QnetdMessage(QnetdType type)
         return Add(QnetdOption.Ring, value);
     }
 
-    /// <summary>Adds a node of a list; state 0: none is told.</summary>
+    /// <summary>Adds a node to a list. With state 0, no state is sent.</summary>
     public QnetdMessage AddNode(uint id, byte state = 0)
     {
         var inner = new QnetdMessage(default).Add(QnetdOption.NodeId, id, 4);
@@ -112,7 +114,7 @@ public sealed class QnetdMessage(QnetdType type)
         return this;
     }
 
-    /// <summary>An option's number; null: there is none.</summary>
+    /// <summary>Returns a numeric option, or null if it is missing.</summary>
     public uint? Number(QnetdOption option) => Value(option) switch
     {
         { Length: 1 } v => v[0],
@@ -121,13 +123,13 @@ public sealed class QnetdMessage(QnetdType type)
         _ => null,
     };
 
-    /// <summary>An option's text; null: there is none.</summary>
+    /// <summary>Returns a text option, or null if it is missing.</summary>
     public string? Text(QnetdOption option) => Value(option) is { } v ? Encoding.UTF8.GetString(v) : null;
 
-    /// <summary>An option's bytes; null: there is none.</summary>
+    /// <summary>Returns an option's bytes, or null if it is missing.</summary>
     public byte[]? Value(QnetdOption option) => _options.Find(o => o.Option == option).Value;
 
-    /// <summary>The ring that it is about; null: none.</summary>
+    /// <summary>The ring ID in the message, or null if it has none.</summary>
     public RingId? Ring
     {
         get
@@ -147,7 +149,6 @@ public sealed class QnetdMessage(QnetdType type)
         .Select(static o => ReadOptions(default, o.Value)?.Number(QnetdOption.NodeId) ?? 0)
         .Where(static id => id != 0)];
 
-    /// <summary>Its bytes.</summary>
     public byte[] Encode()
     {
         int length = _options.Sum(static o => OptionHead + o.Value.Length);
@@ -167,10 +168,10 @@ public sealed class QnetdMessage(QnetdType type)
     }
 
     /// <summary>
-    /// Takes the first message from what has arrived; null: it is not all there yet. Throws <see cref="IOException"/>
-    /// for one that is too long or cannot be read.
+    /// Reads the first message from the received bytes. Returns null if it is still incomplete. Throws
+    /// <see cref="IOException"/> if it is too long or malformed.
     /// </summary>
-    /// <param name="used">Bytes that it took.</param>
+    /// <param name="used">The number of bytes consumed.</param>
     public static QnetdMessage? Read(ReadOnlySpan<byte> from, out int used)
     {
         used = 0;

@@ -1,10 +1,13 @@
 namespace Buoy.Membership.Qnetd;
 
 /// <summary>
-/// Serves real corosync-qdevice clients as corosync-qnetd does. Pure: messages and the time go in, effects come out.
-/// All clients with one cluster name are one cluster; who has its vote says <see cref="QnetdVotes"/>.
+/// Serves corosync-qdevice clients as corosync-qnetd does. It is a pure state machine: it takes messages and the time,
+/// and returns effects. Clients with the same cluster name form one cluster, and <see cref="QnetdVotes"/> decides which
+/// of them get the vote.
 /// </summary>
-/// <param name="requiresTls">Without a certificate anybody may speak for any cluster.</param>
+/// <param name="requiresTls">
+/// Refuses clients without TLS. Without a certificate, any client can claim to belong to any cluster.
+/// </param>
 public sealed class QnetdServer(bool hasTls, bool requiresTls)
 {
     private const int MinHeartbeat = 1000, MaxHeartbeat = 120_000;
@@ -15,17 +18,17 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
     /// <summary>The last vote of each client, and the ring that it was for.</summary>
     private readonly Dictionary<int, (QnetdVote Vote, RingId Ring)> _sentVotes = [];
 
-    /// <summary>All that are connected.</summary>
+    /// <summary>All connected clients.</summary>
     public IReadOnlyCollection<QnetdClient> Clients => _clients.Values;
 
-    /// <summary>When <see cref="OnTime"/> is wanted.</summary>
+    /// <summary>When <see cref="OnTime"/> must be called next.</summary>
     public long NextAt => _clients.Values.Select(SilentAt).DefaultIfEmpty(long.MaxValue).Min();
 
-    /// <summary>A connection was made.</summary>
+    /// <summary>Called when a client has connected.</summary>
     public void OnConnected(int client, string address, long now) =>
         _clients[client] = new QnetdClient(client, address) { ReceivedAt = now };
 
-    /// <summary>TLS stands.</summary>
+    /// <summary>Called when the TLS handshake is complete.</summary>
     /// <param name="name">The name (CN) in the client's certificate.</param>
     public IReadOnlyList<QnetdEffect> OnSecured(int client, string name) => Step(client, c =>
     {
@@ -38,10 +41,10 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         c.IsSecured = true;
     });
 
-    /// <summary>The connection ended.</summary>
+    /// <summary>Called when a client's connection has closed.</summary>
     public IReadOnlyList<QnetdEffect> OnClosed(int client) => Step(client, Remove);
 
-    /// <summary>Whoever was silent for one and a half of its heartbeats is thrown out.</summary>
+    /// <summary>Disconnects every client that has sent nothing for one and a half heartbeat intervals.</summary>
     public IReadOnlyList<QnetdEffect> OnTime(long now)
     {
         _effects.Clear();
@@ -53,7 +56,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         return _effects.ToArray();
     }
 
-    /// <summary>A message came.</summary>
+    /// <summary>Handles a message from a client.</summary>
     public IReadOnlyList<QnetdEffect> OnMessage(int client, QnetdMessage m, long now) => Step(client, c =>
     {
         c.ReceivedAt = now;
@@ -172,7 +175,10 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
             .Add(QnetdOption.Vote, (ulong)vote, 1);
     }
 
-    /// <summary>What a client is told at once; who else has to know is told beside it.</summary>
+    /// <summary>
+    /// Returns the vote for the immediate reply to a client. With ffsplit, the actual votes are sent to all affected
+    /// clients in separate messages.
+    /// </summary>
     private QnetdVote Vote(QnetdClient c)
     {
         if (c.Algorithm != QnetdAlgorithm.FiftyFifty)
@@ -185,8 +191,8 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
     }
 
     /// <summary>
-    /// Fifty-fifty split: those that are not chosen lose the vote first; only when each has said that it knows do the
-    /// chosen ones get it. False: it cannot be decided yet.
+    /// Distributes the votes for ffsplit. The clients that are not chosen lose the vote first. The chosen ones get it
+    /// only when all of the others have acknowledged that. Returns false if no decision is possible yet.
     /// </summary>
     private bool GiveVotes(string cluster)
     {

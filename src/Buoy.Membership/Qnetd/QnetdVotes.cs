@@ -3,15 +3,19 @@ namespace Buoy.Membership.Qnetd;
 /// <summary>Which of a cluster's partitions gets the vote, by the rules that corosync-qdevice(8) describes.</summary>
 internal static class QnetdVotes
 {
-    /// <summary>All tell the same: one node list, and for each partition one ring with the same members.</summary>
+    /// <summary>
+    /// Returns true if all clients agree: they report the same configured nodes and, within each partition, the same
+    /// ring and members.
+    /// </summary>
     public static bool IsStable(IReadOnlyList<QnetdClient> all) => all.All(c => c.Members.Count > 0
         && c.Configured.Order().SequenceEqual(all[0].Configured.Order())
         && all.Where(o => c.Members.Contains(o.NodeId))
             .All(o => o.Ring == c.Ring && o.Members.Order().SequenceEqual(c.Members.Order())));
 
     /// <summary>
-    /// Fifty-fifty split: more than half of the configured nodes; at half the higher score (clients, heuristics that
-    /// passed less those that failed), then more clients, then who had the vote, then the tie-breaker's node.
+    /// Chooses the partition for ffsplit. A partition with more than half of the configured nodes wins. Between halves,
+    /// the higher score wins (clients, plus passed heuristics, minus failed ones), then the one with more clients, then
+    /// the one that had the vote, and then the one with the tie-breaker node.
     /// </summary>
     public static IReadOnlyList<QnetdClient> Choose(IReadOnlyList<QnetdClient> all)
     {
@@ -25,8 +29,9 @@ internal static class QnetdVotes
     }
 
     /// <summary>
-    /// Last man standing: the only partition; else nobody new while another has the vote; else the higher score, the
-    /// larger one, the tie-breaker's among those that are connected.
+    /// Decides a client's vote for lms. If there is only one partition, it wins. Otherwise a partition that has the
+    /// vote keeps it. Failing that, the higher score wins, then the larger partition, and then the one with the
+    /// tie-breaker node among the connected clients.
     /// </summary>
     public static QnetdVote LastManStanding(QnetdClient client, IReadOnlyList<QnetdClient> all)
     {

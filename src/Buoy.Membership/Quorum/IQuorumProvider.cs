@@ -1,20 +1,20 @@
 namespace Buoy.Membership.Quorum;
 
 /// <summary>
-/// Speaks for a quorum device. Of each new ring it is told first, and the ring's view waits until it has reported with
-/// <see cref="Host.RingEngine.SetDevice"/> for that ring, or its patience ends.
+/// The client of a quorum device. It is notified of each new ring first. The ring's view then waits until the client
+/// has called <see cref="Host.RingEngine.SetDevice"/> for that ring, or <see cref="PatienceMs"/> has passed.
 /// </summary>
 public interface IQuorumProvider : IDisposable
 {
-    /// <summary>How long a view waits at most, ms.</summary>
+    /// <summary>The longest time that a view waits for the device's vote, in ms.</summary>
     int PatienceMs { get; }
 
-    /// <summary>How it stands, for people: in short, and with all that is known.</summary>
+    /// <summary>The device's status for operators, as a short and a detailed text.</summary>
     (string Short, string Long) Description { get; }
 
-    /// <summary>A ring was formed.</summary>
+    /// <summary>Called when a ring has formed.</summary>
     void OnRing(RingId ring, IReadOnlyList<uint> members);
 
-    /// <summary>The verdict on quorum.</summary>
+    /// <summary>Reports whether this node has quorum.</summary>
     void OnQuorum(bool quorate);
 }

@@ -1,11 +1,11 @@
 namespace Buoy.Membership.Quorum;
 
-/// <summary>quorum {} of corosync.conf, as votequorum(5) means it.</summary>
+/// <summary>The quorum {} section of corosync.conf, as described in votequorum(5).</summary>
 public sealed record QuorumSettings
 {
     /// <summary>
-    /// False where no provider is configured: no view is quorate, since nothing tells the halves of a cut network
-    /// apart.
+    /// False if no provider is configured. No view is then quorate, because nothing could decide between the halves of
+    /// a split network.
     /// </summary>
     public bool Enabled { get; init; } = true;
 
@@ -15,28 +15,39 @@ public sealed record QuorumSettings
     /// <summary>Votes of this node where no node list gives them.</summary>
     public int DefaultVotes { get; init; } = 1;
 
-    /// <summary>One of two is enough. Implies wait_for_all unless that is given.</summary>
+    /// <summary>
+    /// two_node: one of two nodes is enough for quorum. It implies wait_for_all, unless that is set explicitly.
+    /// </summary>
     public bool TwoNode { get; init; }
 
-    /// <summary>Quorate only after all were seen together.</summary>
+    /// <summary>wait_for_all: the cluster becomes quorate only after all nodes were seen at the same time.</summary>
     public bool WaitForAll { get; init; }
 
-    /// <summary>Expected votes follow a shrinking cluster, a window after each loss.</summary>
+    /// <summary>
+    /// last_man_standing: the expected votes are lowered to match a shrinking cluster, one window after each loss.
+    /// </summary>
     public bool LastManStanding { get; init; }
 
-    /// <summary>The window, ms.</summary>
+    /// <summary>The last_man_standing_window, in ms.</summary>
     public int LastManStandingWindow { get; init; } = 10_000;
 
-    /// <summary>Who decides between two halves; null = nobody.</summary>
+    /// <summary>The rule that decides between two equal halves, or null if auto_tie_breaker is off.</summary>
     public TieBreaker? AutoTieBreaker { get; init; }
 
-    /// <summary>Expected votes fall to what is present, not below the configured, when a node leaves cleanly.</summary>
+    /// <summary>
+    /// allow_downscale: when a node leaves cleanly, the expected votes fall to the votes present, but not below the
+    /// configured value.
+    /// </summary>
     public bool AllowDownscale { get; init; }
 
-    /// <summary>The highest expected votes ever seen are kept on disk and are a floor after a restart.</summary>
+    /// <summary>
+    /// expected_votes_tracking: the highest expected votes ever seen are stored, and are the minimum after a restart.
+    /// </summary>
     public bool ExpectedVotesTracking { get; init; }
 
-    /// <summary>Votes a quorum device may cast; contained in <see cref="ExpectedVotes"/>. 0 = no device.</summary>
+    /// <summary>
+    /// The votes of the quorum device, which are included in <see cref="ExpectedVotes"/>, or 0 without a device.
+    /// </summary>
     public int DeviceVotes { get; init; }
 }
 
@@ -44,8 +55,9 @@ public sealed record QuorumSettings
 public sealed record TieBreaker(bool Highest, IReadOnlyList<uint> List)
 {
     /// <summary>
-    /// Whether a half may carry on. Lowest and highest are taken over the membership when last quorate; of a list the
-    /// first one present counts, unless one listed before it was in the membership before.
+    /// Returns true if this half of a split cluster wins the tie. "lowest" and "highest" refer to the last quorate
+    /// membership. With a list, the half wins if it has a listed node, unless a node earlier in the list was in the
+    /// previous membership and is now missing.
     /// </summary>
     public bool Favours(IReadOnlyCollection<uint> present, IReadOnlyCollection<uint> before,
         IReadOnlyCollection<uint> lastQuorate)

@@ -4,21 +4,24 @@ using System.Text;
 namespace Buoy.Membership.Quorum;
 
 /// <summary>
-/// What each member says of itself as its first message on a new ring; the view is given when all have.
+/// The first message of each member on a new ring, in which it describes itself. The view is installed when all
+/// members' records have arrived.
 /// </summary>
 /// <param name="RingId">The new ring.</param>
-/// <param name="ViewedRing">The ring of the member's last view; default where it had none.</param>
-/// <param name="ConfigVersion">config_version of its file.</param>
-/// <param name="LeftCleanly">A member of the view before said goodbye to it.</param>
-/// <param name="Joined">Ring seq of the view in which it came in; 0 where it had none.</param>
+/// <param name="ViewedRing">The ring of the member's last view, or the default value if it had none.</param>
+/// <param name="ConfigVersion">The config_version of its corosync.conf.</param>
+/// <param name="LeftCleanly">
+/// True if this member received a Leave message from a member of the previous view that is now gone.
+/// </param>
+/// <param name="Joined">The ring sequence number of the view in which it joined, or 0 if it had no view.</param>
 internal sealed record SyncRecord(
     RingId RingId, RingId ViewedRing, ulong Joined, QuorumRecord Quorum, string Name, string Address,
     ulong ConfigVersion = 0, bool LeftCleanly = false)
 {
     /// <summary>
-    /// Of the ring's protocol above the envelope. Later ones add fields at the end, which a reader passes over, so that
-    /// members can be updated one by one; what an older one lacks cannot be made up (1 had neither
-    /// <see cref="ConfigVersion"/> nor a quorum device).
+    /// The version of the ring's protocol above the envelope. Later versions add fields at the end, which older readers
+    /// ignore, so that members can be updated one by one. Earlier versions are rejected, because their missing fields
+    /// cannot be filled in: version 1 had neither <see cref="ConfigVersion"/> nor a quorum device.
     /// </summary>
     public const byte Version = 2;
 
@@ -73,9 +76,10 @@ internal sealed record SyncRecord(
     }
 
     /// <summary>
-    /// Since when each member is there: the group that carries on (quorate before all, then the largest, the oldest,
-    /// the lowest id) keeps what it had; everybody else comes in with this ring. The same on all members, computed from
-    /// the same records.
+    /// Computes the ring sequence number at which each member joined. Members are grouped by their previous view, and
+    /// one group keeps its values: a quorate group is preferred, then the largest, the oldest, and the one with the
+    /// lowest ID. All others count as joining with this ring. Every member computes the same result from the same
+    /// records.
     /// </summary>
     public static Dictionary<uint, ulong> JoinedOf(RingId ring, IReadOnlyCollection<SyncRecord> records)
     {
@@ -87,7 +91,7 @@ internal sealed record SyncRecord(
                 ? r.Joined : ring.Seq);
     }
 
-    /// <summary>A quorum record by itself, sent when it changes between rings.</summary>
+    /// <summary>Encodes a quorum record alone, which is sent when it changes without a new ring.</summary>
     public static byte[] EncodeQuorum(QuorumRecord record)
     {
         var bytes = new byte[QuorumSize];
@@ -95,7 +99,7 @@ internal sealed record SyncRecord(
         return bytes;
     }
 
-    /// <summary>Reads one; null where it is malformed.</summary>
+    /// <summary>Decodes a quorum record. Returns null if it is malformed.</summary>
     public static QuorumRecord? DecodeQuorum(ReadOnlySpan<byte> from) =>
         from.Length == QuorumSize ? ReadQuorum(from) : null;
 
@@ -123,7 +127,7 @@ internal sealed record SyncRecord(
             (flags & 2) != 0, device, (flags & 4) != 0);
     }
 
-    /// <summary>Votes a member may claim: sums over all members cannot overflow.</summary>
+    /// <summary>The most votes that a member may claim, so that the sum over all members cannot overflow.</summary>
     private const int MaxVotes = 1_000_000;
 
     private static byte[] Text(string s)

@@ -3,9 +3,9 @@ using Buoy.Membership.Totem;
 namespace Buoy.Membership.Quorum;
 
 /// <summary>
-/// From a ring to a view: on each new ring every member says who it is (<see cref="SyncRecord"/>, before all other
-/// messages); when all have, votes are counted and the view is given, the same on all members. A ring that ends before
-/// leaves no view. Pure: the host sends what it is told to.
+/// Turns a ring into a view. On each new ring, every member sends a <see cref="SyncRecord"/> before any other message.
+/// When all records have arrived, the votes are counted and the same view is installed on all members. A ring that
+/// breaks up before that produces no view. This class is pure: the host sends the messages.
 /// </summary>
 internal sealed class ViewSync(uint myId, VoteQuorum quorum)
 {
@@ -20,25 +20,28 @@ internal sealed class ViewSync(uint myId, VoteQuorum quorum)
     /// <summary>Members of the newest ring.</summary>
     public NodeSet Members { get; private set; } = NodeSet.Empty;
 
-    /// <summary>The newest ring's view was given.</summary>
+    /// <summary>True once a view is installed for the newest ring.</summary>
     public bool IsSynced { get; private set; }
 
     /// <summary>Records of the newest ring so far.</summary>
     public IReadOnlyList<SyncRecord> Records { get; private set; } = [];
 
-    /// <summary>All members have said who they are.</summary>
+    /// <summary>True if the records of all members have arrived.</summary>
     public bool IsComplete => _records.Count == Members.Count;
 
     /// <summary>
-    /// Ordinary messages may pass. Not yet after the view of a ring that the core has left already (its last records
-    /// came with its transitional configuration): on the next ring they would reach members that take none before its
-    /// view.
+    /// Returns true if ordinary messages may be sent. That is not yet so after the view of a ring that the core has
+    /// already left, which happens when the last records arrive with the transitional configuration. Such messages
+    /// would travel on the next ring, whose members accept none before its view.
     /// </summary>
     /// <param name="installed">The ring the core is on.</param>
     public bool LetsOut(RingId installed) => IsSynced && _ring == installed;
 
-    /// <summary>A configuration change. Returns what to send before all other messages, for a regular one.</summary>
-    /// <param name="saidGoodbye">Whether a node left with a word.</param>
+    /// <summary>
+    /// Handles a configuration change. For a regular configuration, returns the record to send before all other
+    /// messages. For a transitional one, returns null.
+    /// </summary>
+    /// <param name="saidGoodbye">Returns whether a node has sent a Leave message.</param>
     public SyncRecord? OnConfiguration(
         ConfigurationChange change, string name, string address, ulong configVersion, Func<uint, bool> saidGoodbye)
     {
@@ -63,7 +66,9 @@ internal sealed class ViewSync(uint myId, VoteQuorum quorum)
             _viewed.Except(change.Members).Any(saidGoodbye));
     }
 
-    /// <summary>A member's record. False: it is not what a member sends.</summary>
+    /// <summary>
+    /// Stores a member's record. Returns false if it is malformed, is for another ring, or is not from a member.
+    /// </summary>
     public bool OnRecord(uint sender, ReadOnlySpan<byte> message)
     {
         if (SyncRecord.Decode(message) is not { } record || record.Quorum.NodeId != sender || record.RingId != _ring

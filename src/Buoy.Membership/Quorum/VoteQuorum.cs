@@ -1,24 +1,28 @@
 namespace Buoy.Membership.Quorum;
 
-/// <summary>What a member tells the others of itself on each new ring, and when it changes.</summary>
-/// <param name="DeviceVotes">Votes the quorum device casts for it; 0 where it casts none.</param>
-/// <param name="MasterWins">The device casts, and decides for whoever it casts for.</param>
+/// <summary>A member's quorum state, which it sends to the others on each new ring and whenever it changes.</summary>
+/// <param name="DeviceVotes">The votes that the quorum device casts for this member, or 0 if it casts none.</param>
+/// <param name="MasterWins">
+/// True if the device votes for this member and that vote alone gives quorum (master_wins).
+/// </param>
 public sealed record QuorumRecord(
     uint NodeId, int Votes, int ExpectedVotes, bool Quorate, bool WaitForAllArmed, int DeviceVotes = 0,
     bool MasterWins = false);
 
-/// <summary>What a provider of a quorum device reports: the seam through which its votes come.</summary>
-/// <param name="Registered">A provider speaks for the device.</param>
-/// <param name="Alive">It was heard of within its time-out.</param>
-/// <param name="Casts">It votes for this node.</param>
-/// <param name="MasterWins">Who has its votes is quorate whatever else is missing.</param>
+/// <summary>The state of the quorum device, as its <see cref="IQuorumProvider"/> reports it.</summary>
+/// <param name="Registered">True if a provider is registered for the device.</param>
+/// <param name="Alive">True if the device has responded within its timeout.</param>
+/// <param name="Casts">True if the device votes for this node.</param>
+/// <param name="MasterWins">
+/// True if a partition with the device's vote is quorate however many other votes are missing.
+/// </param>
 /// <param name="Ring">
-/// The ring whose members it judged: a new ring has none of its votes until it has judged that one.
+/// The ring that the vote is for. A new ring has no device votes until the device has voted on it.
 /// </param>
 public readonly record struct QuorumDevice(
     bool Registered, bool Alive, bool Casts, bool MasterWins, RingId Ring = default)
 {
-    /// <summary>Its votes count for this node, on its ring.</summary>
+    /// <summary>True if the device's votes count for this node on the ring that it voted on.</summary>
     public bool Counts => Registered && Alive && Casts;
 }
 
@@ -55,12 +59,15 @@ public sealed class VoteQuorum
     private RingId _ring;
     private bool _isDeaf;
 
-    /// <summary>A node that has seen nobody yet.</summary>
+    /// <summary>Creates the state of a node that has not seen any other node yet.</summary>
     /// <param name="holdAloneUntil">
-    /// A node that just started and is alone is not quorate before this moment (ms), even where the settings allow it:
-    /// the others may be starting too, and nodes that meet a moment later must not have begun to serve on their own.
+    /// A node that has just started and is alone is not quorate before this time (ms), even if the settings allow it.
+    /// The others may be starting too, and nodes that meet a moment later must not already have started resources on
+    /// their own.
     /// </param>
-    /// <param name="tracked">Highest expected votes ever seen, where they are tracked; else 0.</param>
+    /// <param name="tracked">
+    /// The highest expected votes ever seen if expected_votes_tracking is on, and otherwise 0.
+    /// </param>
     public VoteQuorum(QuorumSettings settings, uint myId, int votes, long holdAloneUntil = 0, int tracked = 0)
     {
         _holdAloneUntil = holdAloneUntil;
@@ -93,18 +100,18 @@ public sealed class VoteQuorum
     /// <summary>Votes needed.</summary>
     public int Quorum { get; private set; }
 
-    /// <summary>The verdict.</summary>
     public bool Quorate { get; private set; }
 
-    /// <summary>wait_for_all still waits.</summary>
+    /// <summary>True while wait_for_all is still waiting for all nodes.</summary>
     public bool WaitForAllArmed { get; private set; }
 
     /// <summary>
-    /// When <see cref="OnTimer"/> must be called, ms of the caller's clock; <see cref="long.MaxValue"/> = never.
+    /// When <see cref="OnTimer"/> must be called, in ms of the caller's clock, or <see cref="long.MaxValue"/> for
+    /// never.
     /// </summary>
     public long Deadline => Math.Min(_windowEnd, _held ? _holdAloneUntil : long.MaxValue);
 
-    /// <summary>As corosync-quorumtool shows them.</summary>
+    /// <summary>The quorum flags, as corosync-quorumtool shows them.</summary>
     public IReadOnlyList<string> Flags =>
     [
         .. _settings.TwoNode ? (string[])["2Node"] : [],
@@ -116,7 +123,7 @@ public sealed class VoteQuorum
         .. _settings.DeviceVotes > 0 ? (string[])["Qdevice"] : [],
     ];
 
-    /// <summary>What this node tells the others.</summary>
+    /// <summary>The record that this node sends to the other members.</summary>
     public QuorumRecord MyRecord => new(
         _myId, Votes, ExpectedVotes, Quorate, WaitForAllArmed, DeviceCounts ? _settings.DeviceVotes : 0,
         DeviceCounts && _device.MasterWins);
@@ -124,8 +131,9 @@ public sealed class VoteQuorum
     private bool DeviceCounts => _device.Counts && _device.Ring == _ring;
 
     /// <summary>
-    /// The latest moment at which enough members for quorum were still with this node: no others had quorum without it
-    /// then. <see cref="long.MaxValue"/>: it needs nobody, or has no quorum to lose.
+    /// Returns the last time at which enough members for quorum were still on this node's ring, so that no other
+    /// partition can have had quorum then. Returns <see cref="long.MaxValue"/> if this node needs no other for quorum,
+    /// or has no quorum to lose.
     /// </summary>
     /// <param name="togetherAt">When a member was last known to be on this node's ring.</param>
     public long BackedAt(Func<uint, long> togetherAt)
@@ -136,7 +144,7 @@ public sealed class VoteQuorum
             return long.MaxValue;
         }
 
-        // The members that were heard last, one more at a time, until they would have quorum by themselves.
+        // Add members, the most recently seen first, until they would have quorum by themselves.
         var backers = new List<QuorumRecord>(_present.Count);
         long at = long.MaxValue;
         foreach (var member in _present.OrderByDescending(At))
@@ -152,7 +160,7 @@ public sealed class VoteQuorum
         return at;
     }
 
-    /// <summary>The members without any one of which the others would keep quorum.</summary>
+    /// <summary>The members that could each be lost without the remaining ones losing quorum.</summary>
     public IEnumerable<uint> Dispensable =>
         _present.Where(lost => Quorate && Suffice([.. _present.Except([lost])])).Select(static lost => lost.NodeId);
 
@@ -165,12 +173,15 @@ public sealed class VoteQuorum
                 && tie.Favours(Ids(members), Ids(_present), _lastQuorate));
     }
 
-    /// <summary>This node is on another ring: what it tells of itself from now on is for that one.</summary>
+    /// <summary>
+    /// Called when this node is on a new ring. From then on <see cref="MyRecord"/> applies to that ring.
+    /// </summary>
     public void OnRing(RingId ring) => _ring = ring;
 
     /// <summary>
-    /// A ring of these members ended before their records had come. Others may have had them, and have gone on as the
-    /// last quorate membership; until this node is quorate again a tie-break must hold over these members too.
+    /// Called when a ring of these members broke up before all records had arrived here. Other nodes may have received
+    /// them and taken that ring as the last quorate membership. So until this node is quorate again, it must also win
+    /// the tie-break among these members.
     /// </summary>
     public void OnUnresolved(IReadOnlyCollection<uint> members)
     {
@@ -181,8 +192,12 @@ public sealed class VoteQuorum
         }
     }
 
-    /// <summary>A new ring whose members' records (this node's included) have all come.</summary>
-    /// <param name="leftCleanly">Whether a member of the ring before left with a word; the same on all members.</param>
+    /// <summary>
+    /// Counts the votes of a new ring, once the records of all members, including this node, have arrived.
+    /// </summary>
+    /// <param name="leftCleanly">
+    /// Whether a member of the previous ring sent a Leave message. All members see the same value.
+    /// </param>
     public void OnMembers(long now, IReadOnlyList<QuorumRecord> members, bool leftCleanly = false)
     {
         _before = [.. _present.Select(m => m.NodeId)];
@@ -215,14 +230,15 @@ public sealed class VoteQuorum
 
         Recompute(mayFall: downscale);
 
-        // The quorate member lost quorum on this very ring and waits for all again: so must who took its word, or the
-        // members of a later view would not agree.
+        // If there is no quorum now, the quorate member has lost it on this ring and waits for all again. A node that
+        // disarmed wait_for_all because of that member must do the same, or the members of a later view would disagree.
         WaitForAllArmed |= armed && !Quorate;
         ArmLastManStanding(now);
     }
 
     /// <summary>
-    /// The hold of a fresh node is over, or last_man_standing's window: a quorate rest is all there is to expect.
+    /// Handles two timers. One ends the hold on a node that started alone. The other ends last_man_standing's window,
+    /// after which the remaining nodes, if quorate, become the expected votes.
     /// </summary>
     public void OnTimer(long now)
     {
@@ -267,7 +283,9 @@ public sealed class VoteQuorum
             && tie.Favours(present, _before, _lastQuorate) && _unresolved.TrueForAll(m => tie.Favours(present, m, m));
     }
 
-    /// <summary>An administrator sets expected votes for all; returns why not, or null.</summary>
+    /// <summary>
+    /// Checks an operator's request to set the expected votes. Returns the reason to refuse it, or null.
+    /// </summary>
     public string? RefusesExpected(int votes)
     {
         if (votes < TotalVotes)
@@ -284,7 +302,7 @@ public sealed class VoteQuorum
         return null;
     }
 
-    /// <summary>The ordered decision to set expected votes: every member applies it.</summary>
+    /// <summary>Sets the expected votes. Every member applies this at the same point in the total order.</summary>
     public void SetExpected(int votes)
     {
         ExpectedVotes = votes;
@@ -293,10 +311,10 @@ public sealed class VoteQuorum
     }
 
     /// <summary>
-    /// New settings of a reloaded file. Only votes, expected_votes and two_node (with the wait_for_all it implies)
-    /// change at run time, as votequorum(5) says; a provider that was missing is taken with all it says.
+    /// Applies reloaded settings. As votequorum(5) says, only votes, expected_votes and two_node (with the wait_for_all
+    /// that it implies) change at run time. If no provider was configured before, all settings are applied.
     /// </summary>
-    /// <param name="votes">Of this node.</param>
+    /// <param name="votes">This node's votes.</param>
     /// <param name="listed">Votes by node id as the node list now has them.</param>
     public void Reload(QuorumSettings settings, int votes, IReadOnlyDictionary<uint, int> listed)
     {
@@ -314,7 +332,7 @@ public sealed class VoteQuorum
         SetExpected(settings.ExpectedVotes);
     }
 
-    /// <summary>A member told of itself anew, between rings.</summary>
+    /// <summary>Handles a member's updated record, sent without a new ring.</summary>
     public void OnRecord(QuorumRecord record)
     {
         if (record.NodeId != _myId && _present.Any(m => m.NodeId == record.NodeId))
@@ -325,10 +343,12 @@ public sealed class VoteQuorum
     }
 
     /// <summary>
-    /// This node listens nowhere: others may be there and have quorum, and it would not know. It has none meanwhile,
-    /// whatever the settings allow to a node that is alone.
+    /// Sets whether this node is unable to receive on any link. Other nodes could then have quorum without it knowing,
+    /// so it has no quorum, whatever the settings allow a single node.
     /// </summary>
-    /// <param name="holdAloneUntil">For a node that hears again: as for one that just started.</param>
+    /// <param name="holdAloneUntil">
+    /// For a node that can receive again: the end of the same hold as for a node that has just started.
+    /// </param>
     public void SetDeaf(bool deaf, long holdAloneUntil = 0)
     {
         _isDeaf = deaf;
@@ -337,7 +357,10 @@ public sealed class VoteQuorum
         Recompute(mayFall: false);
     }
 
-    /// <summary>The device's provider reports; the others are to be told with <see cref="MyRecord"/>.</summary>
+    /// <summary>
+    /// Applies a report of the device's provider. The caller must then send <see cref="MyRecord"/> to the other
+    /// members.
+    /// </summary>
     public void SetDevice(QuorumDevice device)
     {
         _device = device;

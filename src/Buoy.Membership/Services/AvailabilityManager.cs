@@ -5,64 +5,71 @@ namespace Buoy.Membership.Services;
 /// <summary>What becomes of a process that failed: sam_overview(3).</summary>
 public enum RecoveryPolicy
 {
-    /// <summary>It is ended and stays so.</summary>
+    /// <summary>The process is terminated and not restarted.</summary>
     Quit,
 
-    /// <summary>It is ended and started again.</summary>
+    /// <summary>The process is terminated and restarted.</summary>
     Restart,
 }
 
-/// <summary>Where a process is.</summary>
+/// <summary>The state of a managed process.</summary>
 public enum AvailabilityState
 {
-    /// <summary>Known; its health is not asked yet, or no longer. Its end is its own matter.</summary>
+    /// <summary>
+    /// The process is registered, but its health is not being checked. If it exits, it is not recovered.
+    /// </summary>
     Stopped,
 
-    /// <summary>It wants to begin and must not before the node is quorate.</summary>
+    /// <summary>The process has asked to start, and must wait until the node is quorate.</summary>
     WaitingForQuorum,
 
-    /// <summary>It must say that it is alive once per interval.</summary>
+    /// <summary>The process must report that it is alive once per interval.</summary>
     Running,
 
-    /// <summary>It was warned by its signal and is killed an interval later.</summary>
+    /// <summary>The process was sent its warning signal, and is killed one interval later.</summary>
     Warned,
 
-    /// <summary>It was killed, or has ended; where the policy is to restart it is started again.</summary>
+    /// <summary>The process was killed or has exited. It is restarted if its policy says so.</summary>
     Failed,
 }
 
 /// <summary>A process and how it is kept available.</summary>
-/// <param name="Name">Its name on this node; after a restart it registers under the same.</param>
-/// <param name="ProcessId">As it is now.</param>
-/// <param name="NeedsQuorum">It begins only on a quorate node, and losing quorum is a failure.</param>
-/// <param name="IntervalMs">Between signs of life, and between warning and kill; 0 = only its end counts.</param>
-/// <param name="WarnSignal">The warning, 15 = SIGTERM.</param>
-/// <param name="Command">What starts it again: an absolute path and arguments.</param>
+/// <param name="Name">Its name on this node. After a restart it registers under the same name.</param>
+/// <param name="ProcessId">The process ID of its current instance.</param>
+/// <param name="NeedsQuorum">If true, it starts only on a quorate node, and losing quorum counts as a failure.</param>
+/// <param name="IntervalMs">
+/// The interval between health reports, and between the warning and the kill. With 0, no reports are required.
+/// </param>
+/// <param name="WarnSignal">The number of the warning signal, such as 15 for SIGTERM.</param>
+/// <param name="Command">The command that restarts it: an absolute path and arguments.</param>
 public sealed record ManagedProcess(
     string Name, uint ProcessId, RecoveryPolicy Policy, bool NeedsQuorum, int IntervalMs, int WarnSignal,
     IReadOnlyList<string> Command);
 
-/// <summary>What the manager wants done.</summary>
+/// <summary>Performs the actions of the <see cref="AvailabilityManager"/>.</summary>
 public interface IAvailabilitySink
 {
     /// <summary>Send a signal.</summary>
     void Signal(string name, uint processId, int signal);
 
-    /// <summary>Start the process again; its pid is told with <see cref="AvailabilityManager.Started"/>.</summary>
+    /// <summary>Restarts the process. Report its PID with <see cref="AvailabilityManager.Started"/>.</summary>
     void Start(string name, IReadOnlyList<string> command, int instance);
 
-    /// <summary>It may begin: its health is asked from now on.</summary>
+    /// <summary>Notifies the process that it may start its work. Its health is checked from then on.</summary>
     void MayRun(string name);
 }
 
 /// <summary>
-/// Pure core of the availability manager, as Corosync's SAM: a local process registers, starts, and says now and then
-/// that it is alive. One that ends, or is silent for its interval, or loses a quorum it needs, is recovered by its
-/// policy: warned, an interval later killed, and started again. All times in ms of the caller's clock.
+/// The pure core of the availability manager, which works like Corosync's SAM. A local process registers, starts, and
+/// periodically reports that it is alive. If it exits, misses its interval, or loses a quorum that it needs, it is
+/// recovered by its policy: it is warned, killed one interval later, and restarted. All times are in ms of the caller's
+/// clock.
 /// </summary>
 public sealed class AvailabilityManager(IAvailabilitySink sink)
 {
-    /// <summary>Between two starts of a process, at least: one that dies at once does not take the CPU.</summary>
+    /// <summary>
+    /// The minimum time between two starts, so that a process that dies at once does not hog the CPU.
+    /// </summary>
     public const int RestartEveryMs = 1000;
 
     private readonly SortedDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
@@ -76,7 +83,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
         public long Alive { get; set; }
         public long Deadline { get; set; } = long.MaxValue;
 
-        /// <summary>Its failure waits for its end, or for the moment of the next start.</summary>
+        /// <summary>True if the failed process has exited, and waits to be restarted.</summary>
         public bool Ended { get; set; }
         public long LastStart { get; set; } = long.MinValue / 2;
     }
@@ -84,11 +91,13 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
     /// <summary>When <see cref="OnTimers"/> must be called.</summary>
     public long NextDeadline => _entries.Values.Select(e => e.Deadline).DefaultIfEmpty(long.MaxValue).Min();
 
-    /// <summary>Processes with their state, and when they were last heard of.</summary>
+    /// <summary>The processes, with their state and the time of their last health report.</summary>
     public IEnumerable<(ManagedProcess Process, AvailabilityState State, int Instance, long Alive)> Processes =>
         _entries.Values.Select(e => (e.Process, e.State, e.Instance, e.Alive));
 
-    /// <summary>A process registers; its instance (1 = first started by itself), or why not.</summary>
+    /// <summary>
+    /// Registers a process. Returns its instance number, which is 1 before any restart, or the reason for refusing it.
+    /// </summary>
     public (int Instance, string? Problem) Register(long now, ManagedProcess process)
     {
         string? problem = process.Name.Length is 0 or > 64 ? "a name has 1 to 64 characters"
@@ -119,7 +128,9 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
         return (again.Instance, null);
     }
 
-    /// <summary>It begins (sam_start): at once, or when the node is quorate.</summary>
+    /// <summary>
+    /// Starts the health checks of a process (sam_start), at once or, if it needs quorum, when the node is quorate.
+    /// </summary>
     public void Begin(long now, string name)
     {
         if (_entries.TryGetValue(name, out var e) && e.State == AvailabilityState.Stopped)
@@ -132,7 +143,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
         }
     }
 
-    /// <summary>It says that it is alive (sam_hc_send).</summary>
+    /// <summary>Records a health report of a process (sam_hc_send).</summary>
     public void Alive(long now, string name)
     {
         if (_entries.TryGetValue(name, out var e) && e.State == AvailabilityState.Running)
@@ -142,7 +153,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
         }
     }
 
-    /// <summary>It ends its being watched (sam_stop): what follows is its own matter.</summary>
+    /// <summary>Stops the health checks of a process (sam_stop). It is not recovered after that.</summary>
     public void Stop(string name)
     {
         if (_entries.TryGetValue(name, out var e) && e.State != AvailabilityState.Failed)
@@ -152,7 +163,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
         }
     }
 
-    /// <summary>It was started again by us.</summary>
+    /// <summary>Records the PID of a process that was restarted.</summary>
     public void Started(string name, uint processId)
     {
         if (_entries.TryGetValue(name, out var e))
@@ -161,7 +172,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
         }
     }
 
-    /// <summary>A process has ended, whatever ended it; or could not be started.</summary>
+    /// <summary>Called when a process has exited for any reason, or could not be started.</summary>
     public void Ended(long now, string name, uint processId)
     {
         if (!_entries.TryGetValue(name, out var e) || e.Process.ProcessId != processId)
@@ -182,7 +193,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
         OnTimers(now);
     }
 
-    /// <summary>The node's quorum.</summary>
+    /// <summary>Called when the node gains or loses quorum.</summary>
     public void OnQuorum(long now, bool quorate)
     {
         _quorate = quorate;
@@ -199,7 +210,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
         }
     }
 
-    /// <summary>What is due.</summary>
+    /// <summary>Handles the deadlines that have passed: it warns, kills or restarts processes.</summary>
     public void OnTimers(long now)
     {
         foreach (var e in _entries.Values.Where(e => e.Deadline <= now).ToList())

@@ -4,7 +4,8 @@ using Buoy.Membership.Configuration;
 namespace Buoy.Membership.Services;
 
 /// <summary>
-/// The daemon's own keys of cmap (cmap_keys(7)): corosync.conf as written, what is in effect, and what runs.
+/// Builds the cmap keys that the daemon owns (cmap_keys(7)): corosync.conf as written, the settings in effect, and the
+/// runtime state.
 /// </summary>
 public static class ConfigurationKeys
 {
@@ -23,7 +24,9 @@ public static class ConfigurationKeys
         ["allow_downscale"] = "u8", ["timeout"] = "u32", ["sync_timeout"] = "u32",
     };
 
-    /// <summary>The keys of a corosync.conf, by its sections. Of a text that cannot be read, none.</summary>
+    /// <summary>
+    /// Returns the keys of a corosync.conf, named by their sections. The result is empty if the text cannot be parsed.
+    /// </summary>
     public static IReadOnlyDictionary<string, MapValue> OfFile(string text)
     {
         var keys = new Dictionary<string, MapValue>(StringComparer.Ordinal);
@@ -66,15 +69,17 @@ public static class ConfigurationKeys
 
         void Add(string at, ConfigEntry entry)
         {
-            // The first node's ring0_addr is ring0_addr; numbers keep the type that Corosync gives them.
+            // Numeric keys get the type that Corosync gives them. All keys under logging are strings.
             string type = at.StartsWith("logging.", StringComparison.Ordinal)
                 ? "str" : s_types.GetValueOrDefault(entry.Key, "str");
             keys[at + entry.Key] = new MapValue(type, entry.Value);
         }
     }
 
-    /// <summary>runtime.config.totem.*: what is in effect.</summary>
-    /// <param name="file">Keys of the file, for what the parameters no longer tell.</param>
+    /// <summary>Returns the runtime.config.totem.* keys, which show the settings in effect.</summary>
+    /// <param name="file">
+    /// The keys of corosync.conf, for the values that the parsed configuration does not keep.
+    /// </param>
     public static IEnumerable<KeyValuePair<string, MapValue>> OfParameters(
         CorosyncConfig config, IReadOnlyDictionary<string, MapValue> file)
     {
@@ -126,7 +131,7 @@ public static class ConfigurationKeys
     }
 
     /// <summary>runtime.members.*, runtime.votequorum.*, nodelist.local_node_pos and the services.</summary>
-    /// <param name="joins">How often each member has come, as this node saw it.</param>
+    /// <param name="joins">How often each member has joined, as seen by this node.</param>
     public static IEnumerable<KeyValuePair<string, MapValue>> OfStatus(
         EngineStatus status, uint self, IReadOnlyDictionary<uint, int> joins)
     {
@@ -173,7 +178,7 @@ public static class ConfigurationKeys
     }
 
     /// <summary>
-    /// Statistics that are a state or a mean, not a count: nothing is subtracted when counts are cleared.
+    /// Statistics that are a state or a mean instead of a count. Clearing the counters does not affect them.
     /// </summary>
     private static readonly string[] s_states =
     [
@@ -181,7 +186,7 @@ public static class ConfigurationKeys
         "time_since_token_last_received", "continuous_gather", "firewall_enabled_or_nic_failure",
     ];
 
-    /// <summary>Types of statistics that are no u64.</summary>
+    /// <summary>The types of the statistics that are not u64.</summary>
     private static readonly Dictionary<string, string> s_statisticTypes = new(StringComparer.Ordinal)
     {
         ["connected"] = "u8", ["enabled"] = "u8", ["firewall_enabled_or_nic_failure"] = "u8", ["mtu"] = "u32",
@@ -191,9 +196,12 @@ public static class ConfigurationKeys
     };
 
     /// <summary>
-    /// The stats map: the ring's counters as stats.srp.*, those of links and clients by their own names.
+    /// Returns the stats map. The ring's counters appear as stats.srp.*, and those of links and clients under their own
+    /// names.
     /// </summary>
-    /// <param name="cleared">The counters when an operator cleared them; what is shown is counted from there.</param>
+    /// <param name="cleared">
+    /// The counters' values when an operator last cleared them. They are subtracted from the values shown.
+    /// </param>
     public static IEnumerable<KeyValuePair<string, MapValue>> OfCounters(
         EngineStatus status, IReadOnlyDictionary<string, long> cleared, int clients)
     {
@@ -208,7 +216,7 @@ public static class ConfigurationKeys
                 string at = name[..(name.Length - last.Length)] + "timestamp";
                 if (status.Counters[at] <= cleared.GetValueOrDefault("stats.schedmiss.0.timestamp"))
                 {
-                    continue; // it was there when they were cleared
+                    continue; // This stall happened before the counters were cleared.
                 }
             }
 

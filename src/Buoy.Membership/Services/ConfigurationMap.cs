@@ -2,10 +2,9 @@ using System.Globalization;
 
 namespace Buoy.Membership.Services;
 
-/// <summary>What cmap says to a change.</summary>
+/// <summary>The result of a change to cmap.</summary>
 public enum MapStatus
 {
-    /// <summary>Done.</summary>
     Ok,
 
     /// <summary>There is no such key.</summary>
@@ -15,43 +14,46 @@ public enum MapStatus
     Access,
 
     /// <summary>
-    /// A key has 3 to 255 of a-z A-Z 0-9 . _ - / : characters (Corosync says CS_ERR_NAME_TOO_LONG for all of it).
+    /// The key's name is invalid. It must have 3 to 255 characters from a-z A-Z 0-9 . _ - / : (Corosync returns
+    /// CS_ERR_NAME_TOO_LONG for every invalid name).
     /// </summary>
     Name,
 
-    /// <summary>The value is none of its type.</summary>
+    /// <summary>The value is not valid for its type.</summary>
     Value,
 }
 
 /// <summary>What happened to a key.</summary>
 public enum MapEvent
 {
-    /// <summary>It is new.</summary>
     Create,
 
-    /// <summary>It has another value, or type.</summary>
+    /// <summary>The key's value or type has changed.</summary>
     Modify,
 
-    /// <summary>It is gone.</summary>
     Delete,
 }
 
-/// <summary>A value: i8 … u64, flt, dbl, str, bin; as text, of bin as hexadecimal digits.</summary>
+/// <summary>
+/// A cmap value: its type (i8 … u64, flt, dbl, str or bin) and its text. A bin value is written in hexadecimal digits.
+/// </summary>
 public readonly record struct MapValue(string Type, string Text);
 
-/// <summary>Who wants to know of changes of a key, or of all keys with a prefix.</summary>
+/// <summary>A subscription to the changes of one key, or of all keys with a prefix.</summary>
 public sealed record MapTracker(string Key, bool Prefix, Action<MapEvent, string, MapValue> Notify);
 
 /// <summary>
-/// cmap, the key-value map of a node (cmap_overview(3)): typed values, read-only keys, tracking by key or prefix. A
-/// change to the same type and value is none.
+/// cmap, the key-value map of a node (cmap_overview(3)), with typed values, read-only keys, and tracking by key or
+/// prefix. Setting a key to its current type and value does not count as a change.
 /// </summary>
 public sealed class ConfigurationMap
 {
     private const int MinName = 3;
     private const int MaxName = 255;
 
-    /// <summary>Values of users, all together: who stores more keeps it elsewhere.</summary>
+    /// <summary>
+    /// The limit on the total number of keys, beyond which users cannot set any. cmap is not meant for bulk data.
+    /// </summary>
     private const int MaxKeys = 65536;
 
     private readonly SortedDictionary<string, MapValue> _values = new(StringComparer.Ordinal);
@@ -61,7 +63,7 @@ public sealed class ConfigurationMap
     /// <summary>All keys, in their order.</summary>
     public IReadOnlyDictionary<string, MapValue> Values => _values;
 
-    /// <summary>Trackers now; without any, nobody needs values kept fresh.</summary>
+    /// <summary>The number of trackers. While there are none, the values need not be kept up to date.</summary>
     public int Trackers => _trackers.Count;
 
     /// <summary>A user sets a key.</summary>
@@ -104,8 +106,8 @@ public sealed class ConfigurationMap
     }
 
     /// <summary>
-    /// The daemon's own keys under the prefixes that it owns: set, changed and removed to be exactly these. Of a key
-    /// given twice the last is taken.
+    /// Replaces the daemon's own read-only keys with exactly these, by adding, changing and removing keys. If a key is
+    /// given twice, the last value wins.
     /// </summary>
     public void Refresh(IEnumerable<KeyValuePair<string, MapValue>> own)
     {
@@ -128,10 +130,10 @@ public sealed class ConfigurationMap
         }
     }
 
-    /// <summary>Begins to tell a tracker.</summary>
+    /// <summary>Starts notifying a tracker.</summary>
     public void Add(MapTracker tracker) => _trackers.Add(tracker);
 
-    /// <summary>Ends it.</summary>
+    /// <summary>Stops notifying a tracker.</summary>
     public void Remove(MapTracker tracker) => _trackers.Remove(tracker);
 
     private static bool IsNameChar(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or ':';

@@ -13,29 +13,29 @@ public readonly record struct GroupProcess(uint NodeId, uint ProcessId) : ICompa
 /// <summary>Why a process is in a change's list: cpg_reason_t.</summary>
 public enum GroupReason
 {
-    /// <summary>It is there, and was before.</summary>
+    /// <summary>The process was already a member.</summary>
     None = 0,
 
     /// <summary>It joined.</summary>
     Join = 1,
 
-    /// <summary>It left in order.</summary>
+    /// <summary>The process left the group cleanly.</summary>
     Leave = 2,
 
     /// <summary>Its node is gone.</summary>
     NodeDown = 3,
 
-    /// <summary>Its node came, with it in the group.</summary>
+    /// <summary>The process's node joined the cluster while the process was in the group.</summary>
     NodeUp = 4,
 
-    /// <summary>It ended without leaving.</summary>
+    /// <summary>The process exited without leaving the group.</summary>
     ProcessDown = 5,
 }
 
 /// <summary>
-/// The process groups' messages on the total order: <c>[Mark][kind]</c> and, by kind, <c>[pid:4][name
-/// length:1][name]</c> and the payload. The mark tells them from the cluster's own messages, which are JSON and begin
-/// with a bracket.
+/// Encodes the process groups' messages in the total order: <c>[KindByte][kind]</c> and, depending on the kind,
+/// <c>[pid:4][name length:1][name]</c> and the payload. The first byte distinguishes them from the cluster's own
+/// messages, which are JSON and begin with a bracket.
 /// </summary>
 internal static class GroupMessage
 {
@@ -60,7 +60,7 @@ internal static class GroupMessage
         return bytes;
     }
 
-    /// <summary>The same into a buffer that grows where it must; returns what is written.</summary>
+    /// <summary>Encodes into a reusable buffer, which is enlarged if needed. Returns the bytes written.</summary>
     public static ReadOnlySpan<byte> Encode(
         byte kind, uint process, ReadOnlySpan<byte> group, ReadOnlySpan<byte> payload, ref byte[] buffer)
     {
@@ -99,7 +99,9 @@ internal static class GroupMessage
         return true;
     }
 
-    /// <summary>The view it is for, then <c>[pid:4][name length:1][name]</c> for each process of the sender.</summary>
+    /// <summary>
+    /// Encodes a join list: the view's ID, then <c>[pid:4][name length:1][name]</c> for each process of the sender.
+    /// </summary>
     public static byte[] EncodeList(RingId view, IEnumerable<(string Group, uint Process)> members)
     {
         var list = new MemoryStream();
@@ -145,7 +147,7 @@ internal static class GroupMessage
         return list;
     }
 
-    /// <summary>Group names are bytes; each stands for one character here.</summary>
+    /// <summary>Converts a group name from bytes to a string, with one character for each byte.</summary>
     public static string Text(ReadOnlySpan<byte> name) => Encoding.Latin1.GetString(name);
 
     /// <summary>The bytes of a group's name.</summary>

@@ -1,21 +1,23 @@
 namespace Buoy.Membership.Services;
 
 /// <summary>
-/// What the process groups have done to local clients, and what they want sent. Called inside the core's steps.
+/// Receives the output of <see cref="ProcessGroups"/>: messages to send, and events for local clients. It is called
+/// synchronously from the core's methods.
 /// </summary>
 public interface IProcessGroupSink
 {
     /// <summary>
-    /// Send this in the total order (IClusterEngine.TrySend); it comes back to every member, this one included. The
-    /// memory is the receiver's only during the call.
+    /// Sends a message in total order (IClusterEngine.TrySend). It is delivered to every member, including this one.
+    /// The span is valid only during the call.
     /// </summary>
     void Multicast(ReadOnlySpan<byte> message);
 
-    /// <summary>A message for a local client. The memory is the receiver's only during the call.</summary>
+    /// <summary>Delivers a message to a local client. The span is valid only during the call.</summary>
     void Deliver(long client, GroupProcess sender, ReadOnlySpan<byte> payload);
 
     /// <summary>
-    /// The members of a local client's group changed. One that left in order is told its own leaving, last.
+    /// Notifies a local client that its group's membership has changed. For a client that left cleanly, the last
+    /// notification is that of its own leave.
     /// </summary>
     void Changed(
         long client, IReadOnlyList<GroupProcess> members,
@@ -51,7 +53,9 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
     private bool _whole;
     private bool _abandoning;
 
-    /// <summary>For what processes say; one of the largest messages does not stay.</summary>
+    /// <summary>
+    /// The reusable buffer for multicasts. It is released after a message larger than <see cref="MaxSendBuffer"/>.
+    /// </summary>
     private byte[] _sendBuffer = [];
     private const int MaxSendBuffer = 128 << 10;
 
@@ -61,23 +65,25 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
         public byte[] Name { get; } = name;
         public uint Process { get; } = process;
 
-        /// <summary>Its join has come back: it is told what happens.</summary>
+        /// <summary>
+        /// True once the client's own join was delivered. From then on it receives the group's events.
+        /// </summary>
         public bool In { get; set; }
         public bool Leaving { get; set; }
     }
 
-    /// <summary>Groups by name (each character one byte) and their processes, ascending.</summary>
+    /// <summary>The groups by name (one character for each byte), each with its processes in ascending order.</summary>
     public IReadOnlyDictionary<string, SortedSet<GroupProcess>> Groups => _groups;
 
-    /// <summary>False between a view and the last join list of it.</summary>
+    /// <summary>False from a new view until the last of its join lists has arrived.</summary>
     public bool Whole => _whole;
 
-    /// <summary>A new view of the engine.</summary>
+    /// <summary>Called when the engine installs a new view.</summary>
     public void OnView(ClusterView view)
     {
-        // A view abandoned before it was whole: what it deferred belongs before this view, at all that were in it.
-        // Their tables may differ in what comes with others' lists, so who may speak is not asked; a speaker joined
-        // before it spoke.
+        // If the previous view never got all its join lists, its deferred messages must be handled before this view, on
+        // all of its members. Their tables may differ because of the missing lists, so a sender's group membership is
+        // not checked. A sender always joins before it sends.
         _abandoning = true;
         while (_deferred.TryDequeue(out var next))
         {
@@ -106,7 +112,7 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
         sink.Multicast(GroupMessage.EncodeList(_view, mine));
     }
 
-    /// <summary>A message of the total order that begins with the services' mark.</summary>
+    /// <summary>Handles a message from the total order that begins with <see cref="FirstByte"/>.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         if (!GroupMessage.TryDecode(message, out byte kind, out uint process, out var name, out var payload))
@@ -129,10 +135,11 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
     }
 
     /// <summary>
-    /// A local process asks to join a group; it is in when the change that names it arrives. Null, or why not.
+    /// Requests that a local process join a group. It is a member once the change that names it is delivered. Returns
+    /// an error message, or null.
     /// </summary>
-    /// <param name="client">The caller's name for the process's connection.</param>
-    /// <param name="group">1 to 128 bytes, each a character.</param>
+    /// <param name="client">The caller's ID for the process's connection.</param>
+    /// <param name="group">The group's name: 1 to 128 bytes, with one character for each byte.</param>
     public string? Join(long client, string group, uint process)
     {
         byte[] name = GroupMessage.Latin(group);
@@ -151,7 +158,7 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
         return null;
     }
 
-    /// <summary>A local process leaves in order. Null, or why not.</summary>
+    /// <summary>Requests that a local process leave its group cleanly. Returns an error message, or null.</summary>
     public string? Leave(long client)
     {
         if (!_clients.TryGetValue(client, out var c) || c.Leaving)
@@ -164,7 +171,7 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
         return null;
     }
 
-    /// <summary>A local process, or its connection, has ended.</summary>
+    /// <summary>Called when a local process has exited or its connection has closed.</summary>
     public void Gone(long client)
     {
         if (_clients.Remove(client, out var c) && !c.Leaving)
@@ -173,7 +180,7 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
         }
     }
 
-    /// <summary>A local member says something to its group. Null, or why not.</summary>
+    /// <summary>Sends a local member's message to its group. Returns an error message, or null.</summary>
     public string? Multicast(long client, ReadOnlySpan<byte> payload)
     {
         if (!_clients.TryGetValue(client, out var c) || c.Leaving)
@@ -208,7 +215,7 @@ public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
         foreach (string name in listed.Select(g => g.Key).Union(_groups.Keys).Order(StringComparer.Ordinal).ToList())
         {
             var group = Group(name);
-            // A node that came back within one view brings other processes than it had.
+            // A node that restarted within one view change lists different processes than before.
             var left = group.Where(p => !listed[name].Contains(p)).ToList();
             var joined = listed[name].Where(p => !group.Contains(p)).Order().ToList();
             group.ExceptWith(left);

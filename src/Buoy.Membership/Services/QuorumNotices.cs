@@ -1,13 +1,13 @@
 namespace Buoy.Membership.Services;
 
-/// <summary>What somebody who tracks quorum is told (quorum_trackstart(3)).</summary>
-/// <param name="RingId">Of the view the verdict is about.</param>
-/// <param name="Members">Of that view, ascending.</param>
+/// <summary>A notification to a client that tracks quorum (quorum_trackstart(3)).</summary>
+/// <param name="RingId">The ring ID of the view that the quorum state applies to.</param>
+/// <param name="Members">The members of that view, in ascending order.</param>
 public sealed record QuorumNotice(bool Quorate, RingId RingId, IReadOnlyList<uint> Members);
 
 /// <summary>
-/// Pure core of the quorum notifications: who tracks is told the verdict at once where there is one, then at every view
-/// and at every other verdict on it, in that order.
+/// The pure core of the quorum notifications. A client that starts tracking gets the current state at once, if there is
+/// one. It is then notified, in order, of every view and every change of quorum.
 /// </summary>
 /// <param name="report">Hands a notice to a client.</param>
 public sealed class QuorumNotices(Action<long, QuorumNotice> report)
@@ -15,10 +15,10 @@ public sealed class QuorumNotices(Action<long, QuorumNotice> report)
     private readonly SortedSet<long> _clients = [];
     private QuorumNotice? _last;
 
-    /// <summary>The newest verdict; null before the first view.</summary>
+    /// <summary>The newest notification, or null before the first view.</summary>
     public QuorumNotice? Last => _last;
 
-    /// <summary>A client wants to be told from now on.</summary>
+    /// <summary>Starts notifying a client.</summary>
     public void Track(long client)
     {
         _clients.Add(client);
@@ -28,14 +28,14 @@ public sealed class QuorumNotices(Action<long, QuorumNotice> report)
         }
     }
 
-    /// <summary>A client has ended, or does not want to be told any more.</summary>
+    /// <summary>Stops notifying a client that has disconnected or no longer tracks quorum.</summary>
     public void Forget(long client) => _clients.Remove(client);
 
-    /// <summary>A new view with its verdict.</summary>
+    /// <summary>Called when a new view is installed.</summary>
     public void OnView(ClusterView view) =>
         Notify(new QuorumNotice(view.Quorate, view.RingId, [.. view.Members.Select(m => m.NodeId)]));
 
-    /// <summary>Another verdict on the same view.</summary>
+    /// <summary>Called when quorum changes within the same view.</summary>
     public void OnQuorum(bool quorate)
     {
         if (_last is { } last)

@@ -2,16 +2,17 @@ using System.Buffers.Binary;
 
 namespace Buoy.Membership.Totem;
 
-/// <summary>Receives a complete message of an originator. The memory is the receiver's only during the call.</summary>
+/// <summary>Receives a complete message from a sender. The span is valid only during the call.</summary>
 public delegate void MessageHandler(uint sender, byte kind, ReadOnlySpan<byte> message);
 
 /// <summary>
-/// Puts the pieces of <see cref="MessagePacker"/> together again, per originator. An originator's buffer stays for its
-/// next message, up to a bound: large messages in a row cost no garbage, and one huge message is not remembered.
+/// Reassembles the pieces that <see cref="MessagePacker"/> makes, separately for each sender. A sender's buffer is
+/// reused up to a size limit, so that a series of large messages creates no garbage, but one huge message does not hold
+/// on to its memory.
 /// </summary>
 public sealed class MessageAssembler
 {
-    /// <summary>Bytes of a buffer that is kept.</summary>
+    /// <summary>The largest buffer that is kept for reuse, in bytes.</summary>
     private const int KeptBuffer = 128 << 10;
 
     private readonly Dictionary<uint, PartialMessage> _halves = [];
@@ -22,7 +23,7 @@ public sealed class MessageAssembler
         private byte[] _bytes = [];
         private int _length;
 
-        /// <summary>Its first piece has come.</summary>
+        /// <summary>True once its first piece has arrived.</summary>
         public bool Begun { get; private set; }
 
         public ReadOnlySpan<byte> Message => _bytes.AsSpan(0, _length);
@@ -33,7 +34,7 @@ public sealed class MessageAssembler
             _length = 0;
         }
 
-        /// <summary>False: longer than any message.</summary>
+        /// <summary>Appends a piece. Returns false if the message would exceed the maximum size.</summary>
         public bool TryAdd(ReadOnlySpan<byte> piece)
         {
             if (_length + piece.Length > MessagePacker.MaxMessage)
@@ -62,7 +63,7 @@ public sealed class MessageAssembler
         }
     }
 
-    /// <summary>Takes one regular message's contents. False: they are not what a packer makes.</summary>
+    /// <summary>Processes the contents of one regular message. Returns false if they are malformed.</summary>
     public bool OnContents(uint sender, ReadOnlySpan<byte> contents, MessageHandler handler)
     {
         while (contents.Length > 0)
@@ -101,7 +102,7 @@ public sealed class MessageAssembler
 
             if (!half.Begun)
             {
-                continue; // the rest of a message whose beginning belonged to a configuration before
+                continue; // This is the rest of a message that began in an earlier configuration.
             }
 
             if (!half.TryAdd(piece))
@@ -120,6 +121,6 @@ public sealed class MessageAssembler
         return true;
     }
 
-    /// <summary>A regular configuration: half messages are void, their originators begin anew.</summary>
+    /// <summary>Discards incomplete messages at a new regular configuration. Their senders start them again.</summary>
     public void Clear() => _halves.Clear();
 }

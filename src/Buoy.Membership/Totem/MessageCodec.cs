@@ -2,10 +2,15 @@ using System.Buffers.Binary;
 
 namespace Buoy.Membership.Totem;
 
-/// <summary>Messages as bytes: type, then fields in order, integers little-endian, lists with a 16-bit count.</summary>
+/// <summary>
+/// Encodes Totem messages: the type, then the fields in order. Integers are little-endian, and lists begin with a
+/// 16-bit count.
+/// </summary>
 public static class MessageCodec
 {
-    /// <summary>Bytes a message needs at most, so that a buffer can be had before it is written.</summary>
+    /// <summary>
+    /// Returns an upper bound of a message's encoded size, so that a buffer can be allocated in advance.
+    /// </summary>
     public static int MaxSize(TotemMessage message) => message switch
     {
         RegularMessage m => 80 + m.Contents.Length + (m.Encapsulated?.Contents.Length ?? 0),
@@ -104,7 +109,7 @@ public static class MessageCodec
         return w.Written;
     }
 
-    /// <summary>Reads a message; null where the bytes are not exactly one.</summary>
+    /// <summary>Decodes a message. Returns null unless the bytes are exactly one valid message.</summary>
     public static TotemMessage? Decode(ReadOnlySpan<byte> from)
     {
         var r = new Reader(from);
@@ -320,7 +325,10 @@ public static class MessageCodec
 
         public byte[] Bytes(int count) => Take(count) ? _from.Slice(_at - count, count).ToArray() : [];
 
-        /// <summary>A count whose elements fit into what is left, and within the protocol's limit.</summary>
+        /// <summary>
+        /// Reads a list's count. It fails if the elements do not fit into the remaining bytes, or exceed the protocol's
+        /// limit.
+        /// </summary>
         public int Many(int elementSize)
         {
             int n = U16();

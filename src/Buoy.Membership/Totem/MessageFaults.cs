@@ -5,7 +5,7 @@ namespace Buoy.Membership.Totem;
 /// </summary>
 public static class MessageFaults
 {
-    /// <summary>The drop reason, or null for a sound message.</summary>
+    /// <summary>Returns the drop reason, or null for a valid message.</summary>
     public static string? Find(TotemMessage message, uint from, uint myId) => message switch
     {
         JoinMessage m => OfJoin(m, from),

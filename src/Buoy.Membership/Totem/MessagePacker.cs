@@ -4,26 +4,30 @@ using System.Buffers.Binary;
 namespace Buoy.Membership.Totem;
 
 /// <summary>
-/// Application messages above the ring: small ones share a datagram, large ones are cut. Contents are a row of pieces
-/// <c>[kind:1][flags:1][length:2][bytes]</c>; flags: 1 = first piece, 2 = last piece of its message. On an installation
-/// the message cut in half begins anew, and only urgent messages (the synchronisation's) pass until <see cref="Open"/>.
+/// Packs application messages into the ring's datagrams: small ones share a datagram, and large ones are fragmented.
+/// The contents are a sequence of pieces <c>[kind:1][flags:1][length:2][bytes]</c>, where flag 1 marks the first piece
+/// of a message and flag 2 the last. When a new ring is installed, a partly sent message starts again, and only urgent
+/// messages (the view's sync records) are sent until <see cref="Open"/> is called.
 /// </summary>
 public sealed class MessagePacker(int maxContents) : OutgoingQueue
 {
-    /// <summary>Bytes of one application message; the seam's promise.</summary>
+    /// <summary>
+    /// The maximum size of an application message in bytes, as <see cref="IClusterEngine.TrySend"/> promises.
+    /// </summary>
     public const int MaxMessage = 1 << 20;
 
     /// <summary>
-    /// Bytes waiting, beyond which the caller is told to try again: two of the largest messages and room.
+    /// The most bytes that may be queued before the caller must try again later. It holds two of the largest messages
+    /// with space to spare.
     /// </summary>
     public const int MaxWaitingBytes = 8 << 20;
 
-    /// <summary>Messages waiting, beyond which the caller is told to try again.</summary>
+    /// <summary>The most messages that may be queued before the caller must try again later.</summary>
     public const int MaxWaitingMessages = 16384;
 
     internal const int PieceHeader = 4;
 
-    /// <summary>Messages in arrays of the shared pool: a burst of them leaves no garbage.</summary>
+    /// <summary>The queued messages, in arrays from the shared pool, so that a burst creates no garbage.</summary>
     private readonly Queue<(byte Kind, byte[] Bytes, int Length)> _ordinary = new();
     private readonly Queue<(byte Kind, byte[] Bytes)> _urgent = new();
     private int _offset;
@@ -36,7 +40,7 @@ public sealed class MessagePacker(int maxContents) : OutgoingQueue
     public override int Count => _urgent.Count + (_open && _ordinary.Count > 0
         ? 1 + (int)((_waitingBytes - _offset) / Math.Min(_maxContents, TotemLimits.FlowUnit)) : 0);
 
-    /// <summary>Bytes of one regular message from now on; the links' MTU changed.</summary>
+    /// <summary>The maximum contents of one regular message, in bytes. It is set when the links' MTU changes.</summary>
     public int MaxContents
     {
         get => _maxContents;
@@ -53,7 +57,7 @@ public sealed class MessagePacker(int maxContents) : OutgoingQueue
     /// <summary>Messages that wait, ordinary and urgent.</summary>
     public int Waiting => _ordinary.Count + _urgent.Count;
 
-    /// <summary>Adds a message. False: the queue is full.</summary>
+    /// <summary>Queues a message. Returns false if the queue is full.</summary>
     public bool TryAdd(byte kind, ReadOnlySpan<byte> message)
     {
         if (message.Length > MaxMessage)
@@ -74,14 +78,14 @@ public sealed class MessagePacker(int maxContents) : OutgoingQueue
         return true;
     }
 
-    /// <summary>Adds a message that passes before the gate opens; it fits into one datagram.</summary>
+    /// <summary>Queues a message that is sent even before <see cref="Open"/>. It must fit into one datagram.</summary>
     public void AddUrgent(byte kind, ReadOnlySpan<byte> message)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(message.Length, _maxContents - PieceHeader);
         _urgent.Enqueue((kind, message.ToArray()));
     }
 
-    /// <summary>The layer above has synchronised: ordinary messages may pass.</summary>
+    /// <summary>Allows ordinary messages to be sent, once the layer above has synchronised.</summary>
     public void Open() => _open = true;
 
     /// <inheritdoc/>

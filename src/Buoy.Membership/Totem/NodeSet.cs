@@ -20,16 +20,16 @@ public sealed class NodeSet : IReadOnlyList<uint>, IEquatable<NodeSet>
     /// <summary>Number of members.</summary>
     public int Count => _ids.Length;
 
-    /// <summary>The member at a place in ascending order.</summary>
+    /// <summary>The member at an index, in ascending order.</summary>
     public uint this[int index] => _ids[index];
 
-    /// <summary>Lowest id; the set is not empty.</summary>
+    /// <summary>The lowest ID. The set must not be empty.</summary>
     public uint Lowest => _ids[0];
 
-    /// <summary>Membership, by binary search.</summary>
+    /// <summary>Returns true if the ID is in the set. It uses a binary search.</summary>
     public bool Contains(uint id) => Array.BinarySearch(_ids, id) >= 0;
 
-    /// <summary>Place of an id in ascending order, negative where it is absent.</summary>
+    /// <summary>Returns the index of an ID in ascending order, or a negative number if it is absent.</summary>
     public int IndexOf(uint id) => Array.BinarySearch(_ids, id);
 
     /// <summary>Members of either set.</summary>

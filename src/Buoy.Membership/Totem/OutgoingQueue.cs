@@ -3,10 +3,13 @@ namespace Buoy.Membership.Totem;
 /// <summary>Where the core takes new messages from when it holds the token.</summary>
 public abstract class OutgoingQueue
 {
-    /// <summary>Units (<see cref="TotemLimits.FlowUnit"/>) waiting, about; 0 = nothing waits.</summary>
+    /// <summary>
+    /// The approximate amount of queued data, in units of <see cref="TotemLimits.FlowUnit"/>. It is 0 if nothing is
+    /// queued.
+    /// </summary>
     public abstract int Count { get; }
 
-    /// <summary>Takes the next one. False: nothing waits.</summary>
+    /// <summary>Takes the contents of the next message. Returns false if nothing is queued.</summary>
     public abstract bool TryTake(out byte[] contents, out bool safe);
 
     /// <summary>A regular configuration was installed; called before any message is originated on it.</summary>
@@ -15,7 +18,7 @@ public abstract class OutgoingQueue
     }
 }
 
-/// <summary>One entry, one message: for tests and for simple users.</summary>
+/// <summary>A queue that sends each entry as one message, for tests and simple uses.</summary>
 public sealed class SimpleOutgoingQueue : OutgoingQueue
 {
     private readonly Queue<(byte[] Contents, bool Safe)> _queue = new();
@@ -23,7 +26,7 @@ public sealed class SimpleOutgoingQueue : OutgoingQueue
     /// <inheritdoc/>
     public override int Count => _queue.Count;
 
-    /// <summary>Adds a message; tell the core afterwards (<see cref="TotemCore.OnMessageQueued"/>).</summary>
+    /// <summary>Queues a message. Call <see cref="TotemCore.OnMessageQueued"/> afterwards.</summary>
     public void Add(byte[] contents, bool safe = false) => _queue.Enqueue((contents, safe));
 
     /// <inheritdoc/>

@@ -1,7 +1,8 @@
 namespace Buoy.Membership.Totem;
 
 /// <summary>
-/// The messages of one ring as one node holds them, with its water marks. Sequence numbers start at 1.
+/// The messages of one ring that this node holds, and how far it has received and delivered them. Sequence numbers
+/// start at 1.
 /// </summary>
 public sealed class RingLog(RingId id)
 {
@@ -11,20 +12,21 @@ public sealed class RingLog(RingId id)
     /// <summary>The ring.</summary>
     public RingId Id { get; } = id;
 
-    /// <summary>Every message up to here was received.</summary>
+    /// <summary>"All received up to": every message up to this sequence number was received.</summary>
     public ulong Aru { get; private set; }
 
     /// <summary>Highest number received.</summary>
     public ulong HighSeqReceived { get; private set; }
 
-    /// <summary>Every message up to here was delivered (or skipped by right).</summary>
+    /// <summary>Every message up to this sequence number was delivered, or skipped as the protocol allows.</summary>
     public ulong HighDelivered { get; set; }
 
     /// <summary>Messages held.</summary>
     public int Count => _messages.Count;
 
     /// <summary>
-    /// Takes a message in. False: it was here before, or is farther ahead than flow control lets anybody send.
+    /// Stores a message. Returns false if it is a duplicate, or is further ahead than flow control allows any node to
+    /// send.
     /// </summary>
     public bool Add(RegularMessage message)
     {
@@ -43,10 +45,10 @@ public sealed class RingLog(RingId id)
         return true;
     }
 
-    /// <summary>The message of a number, or null where it is missing or discarded.</summary>
+    /// <summary>Returns the message with a sequence number, or null if it is missing or was discarded.</summary>
     public RegularMessage? Find(ulong seq) => _messages.GetValueOrDefault(seq);
 
-    /// <summary>Forgets what was delivered and is held by everybody: up to the given number.</summary>
+    /// <summary>Discards the delivered messages up to a sequence number that all members have received.</summary>
     public void Discard(ulong upTo)
     {
         for (upTo = Math.Min(upTo, HighDelivered); _discarded < upTo; _discarded++)

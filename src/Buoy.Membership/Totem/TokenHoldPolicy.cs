@@ -1,8 +1,8 @@
 namespace Buoy.Membership.Totem;
 
 /// <summary>
-/// When the representative of one ring keeps the token, and when a member must request it (design/ring.md, "The
-/// token"). A member requests it whenever it cannot tell that the token will come by itself.
+/// Decides when a ring's representative holds the token, and when a member must request it (design/ring.md, "The
+/// token"). A member requests the token unless it knows that the token will arrive anyway.
 /// </summary>
 internal sealed class TokenHoldPolicy
 {
@@ -11,13 +11,16 @@ internal sealed class TokenHoldPolicy
     private bool _isComing, _isWanted;
     private int _repeatMs = FirstRepeatMs;
 
-    /// <summary>The token rests once all have all. Members of 0.2.0 would not request it that soon.</summary>
+    /// <summary>
+    /// If true, the token is held as soon as all members have all messages. Members that run 0.2.0 would not request it
+    /// that early.
+    /// </summary>
     public bool IsEarly { get; set; }
 
     /// <summary>Rotations without a new message.</summary>
     public int IdleRounds { get; private set; }
 
-    /// <summary>This node has sent what it may in a visit of the token.</summary>
+    /// <summary>Called after this node has sent its messages during a visit of the token.</summary>
     public void OnVisit(TokenMessage received, TokenMessage forward)
     {
         IdleRounds = forward.Seq == _seq ? IdleRounds + 1 : 0;
@@ -26,9 +29,9 @@ internal sealed class TokenHoldPolicy
         _isComing = forward.Seq != received.Seq;
     }
 
-    /// <summary>For the representative, once in each visit.</summary>
+    /// <summary>Returns true if the token should be held. The representative calls this once in each visit.</summary>
     /// <param name="isSettled">All members have and can deliver all messages, and none has more.</param>
-    /// <param name="rounds">Idle rotations after which it rests in any case.</param>
+    /// <param name="rounds">The number of idle rotations after which the token is held in any case.</param>
     public bool Rests(bool isSettled, int rounds)
     {
         bool rests = IdleRounds > rounds || (IsEarly && isSettled && !_isWanted);
@@ -37,14 +40,14 @@ internal sealed class TokenHoldPolicy
         return rests;
     }
 
-    /// <summary>A member requests the token. The request may have overtaken it.</summary>
+    /// <summary>Called when a member requests the token. The request may arrive before the token does.</summary>
     public void OnRequest(bool isHeld)
     {
         IdleRounds = 0;
         _isWanted = !isHeld;
     }
 
-    /// <summary>A message waits here. True: the token is to be requested.</summary>
+    /// <summary>Called when this node has a message to send. Returns true if it must request the token.</summary>
     public bool Requests(bool isRepresentative, int rounds)
     {
         if (_isComing || (IsEarly ? isRepresentative : IdleRounds < rounds))
@@ -57,6 +60,8 @@ internal sealed class TokenHoldPolicy
         return true;
     }
 
-    /// <summary>Ms until a request is repeated: a lost one would cost the whole hold time.</summary>
+    /// <summary>
+    /// Returns the ms until a request is repeated. Without repeats, a lost request would cost the whole hold time.
+    /// </summary>
     public int NextRepeat(int max) => _repeatMs = Math.Min(_repeatMs * 2, Math.Max(max, FirstRepeatMs));
 }

@@ -8,7 +8,9 @@ namespace Buoy.Membership.Totem;
 /// </content>
 public sealed partial class TotemCore
 {
-    /// <summary>When the token was seen, or the state entered, that the TokenLoss timer counts from.</summary>
+    /// <summary>
+    /// The time from which the TokenLoss timer counts: when the token was last seen, or the state was entered.
+    /// </summary>
     private long _tokenLossFrom;
 
     private int GraceMsOf(Peer peer) => Math.Max(_parameters.Token, peer.GraceMs);
@@ -17,7 +19,7 @@ public sealed partial class TotemCore
     {
         if (voucher.IsLast)
         {
-            // Its kernel has told its heartbeat process: there is nothing to wait for.
+            // The heartbeat process has seen its daemon exit, so there is nothing to wait for.
             LeaveOut(now, from, "member ended");
             return;
         }
@@ -28,10 +30,10 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// Whether an expiry waits, because every one of these nodes is vouched for: until the first of them is not, or
-    /// until the longest that a living one can take. Arms the timer anew.
+    /// Postpones a timer while heartbeats arrive for all of these nodes, and returns true if it did. The timer is set
+    /// to when the first node's heartbeat times out, but no later than the stall limit allows.
     /// </summary>
-    /// <param name="due">When it would have expired at first.</param>
+    /// <param name="due">When the timer was originally due.</param>
     private bool WaitsFor(long now, NodeSet nodes, TotemTimer timer, long due)
     {
         long until = due + _parameters.StallLimit;

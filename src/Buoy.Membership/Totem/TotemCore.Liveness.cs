@@ -17,7 +17,7 @@ public sealed partial class TotemCore
     private long _lastTurn;
     private bool _dropHistory;
 
-    /// <summary>When the token was here last, and when it left on the last round that it completed.</summary>
+    /// <summary>When the token was last here, and when it left here on the last rotation that it completed.</summary>
     private long _roundBegan = long.MinValue / 2, _roundAt = long.MinValue / 2;
 
     private sealed class Peer
@@ -28,34 +28,36 @@ public sealed partial class TotemCore
         public long ConfirmedAt { get; set; } = long.MinValue / 2;
         public long RespondedAt { get; set; } = long.MinValue / 2;
 
-        /// <summary>As <see cref="ConfirmedAt"/>, by a process that was on this node's ring.</summary>
+        /// <summary>
+        /// Like <see cref="ConfirmedAt"/>, but counts only echoes from a process that was on this node's ring.
+        /// </summary>
         public long EvidenceAt { get; set; } = long.MinValue / 2;
 
-        /// <summary>When this node last installed a ring without it, after one with it.</summary>
+        /// <summary>When this node last installed a ring without the peer, after a ring with it.</summary>
         public long PartedAt { get; set; } = long.MinValue / 2;
         public ulong LastNumber { get; set; }
         public ulong EchoedNumber { get; set; }
 
         /// <summary>
-        /// This incarnation has said goodbye: what of it still arrives was sent before, and means nothing.
+        /// True if this incarnation of the peer has left. Anything that still arrives from it is stale and is ignored.
         /// </summary>
         public bool Departed { get; set; }
 
-        /// <summary>It did so itself, rather than by its end.</summary>
+        /// <summary>True if it left with a Leave message, and not by exiting.</summary>
         public bool SentLeave { get; set; }
 
-        /// <summary>When a voucher for it came last.</summary>
+        /// <summary>When the last heartbeat for the peer arrived.</summary>
         public long VouchedAt { get; set; } = long.MinValue / 2;
 
-        /// <summary>Shorter silence of it means nothing, ms.</summary>
+        /// <summary>How long the peer may be silent before that counts as a failure, in ms.</summary>
         public int GraceMs { get; set; }
     }
 
-    /// <summary>Peers heard of, and whether round trips to them work.</summary>
+    /// <summary>Returns the known peers, and whether round trips to them work.</summary>
     public IEnumerable<(uint NodeId, bool Reachable)> PeerStates(long now) =>
         _peers.Select(p => (p.Key, IsReachable(now, p.Key))).OrderBy(p => p.Key);
 
-    /// <summary>Signs between this node and another.</summary>
+    /// <summary>Returns the times of the last contact with a node.</summary>
     public PeerLiveness SignsOf(uint id)
     {
         if (_peers.TryGetValue(id, out var p))
@@ -67,19 +69,22 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// The latest moment at which another node is known to have been on this node's ring. The token counts beside the
-    /// probes: it can go round where no two members hear each other both ways.
+    /// Returns the last time at which another node is known to have been on this node's ring. Token rotations count as
+    /// well as probes, because the token can circulate even if no two members can reach each other in both directions.
     /// </summary>
     public long TogetherAt(uint id) =>
         Math.Max(SignsOf(id).RespondedAt, _myMemb.Contains(id) ? _roundAt : long.MinValue / 2);
 
     /// <summary>
-    /// When this node last left a ring with a node that it still hears: that one lives, and may not know yet.
+    /// Returns when this node last left a ring that it shared with a node from which it still receives packets. That
+    /// node is alive, and may not know of the change yet.
     /// </summary>
     public long PartedAt(long now) => HeardSet(now).Except(_myMemb).Select(id => _peers[id])
         .Where(static p => !p.Departed).Select(static p => p.PartedAt).DefaultIfEmpty(long.MinValue / 2).Max();
 
-    /// <summary>The token has come: every member has had it since it was here before.</summary>
+    /// <summary>
+    /// Called when the token arrives, which shows that every member has had it since its previous visit.
+    /// </summary>
     private void NoteRound(long now)
     {
         if (State is TotemState.Operational)
@@ -90,13 +95,15 @@ public sealed partial class TotemCore
         _roundBegan = now;
     }
 
-    /// <summary>Things remembered by message, node or ring; the limits bound it whatever arrives.</summary>
+    /// <summary>
+    /// The number of entries stored for messages, nodes and rings. The protocol's limits bound it, whatever arrives.
+    /// </summary>
     public int Retained => _old.Count + (ReferenceEquals(_ring, _old) ? 0 : _ring.Count) + _peers.Count + _myLast.Count
         + _latestJoin.Count + _mergeHistory.Count + _mergeWanted.Count + _respondedAt.Count + _joinedAt.Count
         + _missCount.Count
         + _digestWarned.Count + _myProcSet.Count + _myFailSet.Count + _retransQueue.Count + _counters.Count;
 
-    /// <summary>Nodes that were only told of and did not come leave nothing behind.</summary>
+    /// <summary>Removes the state of nodes that other members named, but that never sent anything or joined.</summary>
     private void ForgetStrangers()
     {
         foreach (uint id in _peers.Where(p => p.Value.Incarnation == 0 && !_myMemb.Contains(p.Key))
@@ -127,15 +134,16 @@ public sealed partial class TotemCore
         return peer;
     }
 
-    /// <summary>The process of this node that was last heard left with a word.</summary>
+    /// <summary>Returns true if the node's last known process left with a Leave message.</summary>
     public bool HasSentLeave(uint id) => _peers.TryGetValue(id, out var p) && p.SentLeave;
 
     private bool HasDeparted(uint id, ulong incarnation) =>
         _peers.TryGetValue(id, out var p) && p.Departed && p.Incarnation == incarnation;
 
     /// <summary>
-    /// A Leave that took effect ends its sender's incarnation. Without that a datagram of it that was overtaken by the
-    /// change of ring would be foreign traffic, and the ring would wait a whole token time for a node that is gone.
+    /// Marks the sender's incarnation as departed once its Leave has taken effect. Otherwise a datagram of that sender
+    /// that arrives after the ring change would count as foreign traffic, and the ring would wait a whole token timeout
+    /// for a node that is gone.
     /// </summary>
     private void NoteLeave(JoinMessage join)
     {
@@ -147,8 +155,8 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// Leaves out a node whose messages this one cannot use, until it starts anew. Any node may accuse any other at any
-    /// moment, so this is as safe as an expired timer.
+    /// Excludes a node whose messages this node cannot use, until that node restarts. Any node may mark any other as
+    /// failed at any time, so this is as safe as an expired timer.
     /// </summary>
     public void Refuse(long now, uint id)
     {
@@ -160,7 +168,7 @@ public sealed partial class TotemCore
         Step(() => LeaveOut(now, id, "node refused"), now);
     }
 
-    /// <summary>What of this process still comes means nothing, and no ring has it.</summary>
+    /// <summary>Excludes the node's current process from the ring, and ignores what still arrives from it.</summary>
     private void LeaveOut(long now, uint id, string cause)
     {
         PeerOf(now, id).Departed = true;
@@ -215,7 +223,7 @@ public sealed partial class TotemCore
         _consensus.Remove(from);
         if (restarted && State is TotemState.Operational && _myMemb.Contains(from))
         {
-            // The life that was a member is proven dead; the new one comes in as a newcomer.
+            // The process that was a member has exited. The new one joins as a newcomer.
             EnterGather(now, "member restarted");
         }
 
@@ -255,14 +263,14 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// Does a probe answer one that this node sent within the link time-out? Only a living process can; a recording
-    /// cannot.
+    /// Returns true if a probe echoes one that this node sent within the link timeout. Only a running process can send
+    /// such a probe. A replayed one cannot.
     /// </summary>
     public bool ProvesLife(long now, ProbeMessage probe) => probe.Echoes.Any(e => e.NodeId == _myId
         && e.Incarnation == _myIncarnation && e.Number <= _probeNumber && e.Number + ProbeMemory > _probeNumber
         && now - _probeSentAt[e.Number % ProbeMemory] < _parameters.LinkTimeout);
 
-    /// <summary>A probe out of turn, so that a new link is confirmed within a round trip.</summary>
+    /// <summary>Sends an extra probe, so that a new link is confirmed within one round trip.</summary>
     private void Respond(long now, Peer peer)
     {
         if (now - peer.RespondedAt >= _parameters.Join || peer.EchoedNumber == 0)
@@ -330,8 +338,9 @@ public sealed partial class TotemCore
         NodeSet.Of(_peers.Where(p => now - p.Value.LastReceived < GraceMsOf(p.Value)).Select(p => p.Key));
 
     /// <summary>
-    /// Adds to the fail set everybody who was silent for token (design/ring.md, "Silence"), whom no one else who
-    /// was asked heard; all at once. True: the set grew. Arms the Silence timer for the next moment to look.
+    /// Adds to the fail set, all at once, every node that has been silent for the token timeout and that no other
+    /// responding member has received from (design/ring.md, "Silence"). Returns true if the set grew. Sets the Silence
+    /// timer for the next check.
     /// </summary>
     private bool FailSilentPeers(long now)
     {

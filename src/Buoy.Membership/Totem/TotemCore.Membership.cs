@@ -40,7 +40,7 @@ public sealed partial class TotemCore
         _tokenOverdueSince = null;
     }
 
-    /// <summary>Shift to Gather: propose my sets to everybody, and count again who proposes the same.</summary>
+    /// <summary>Enters Gather: broadcasts this node's sets, and counts again which nodes propose the same.</summary>
     private void EnterGather(long now, string cause)
     {
         if (State is TotemState.Operational)
@@ -188,7 +188,8 @@ public sealed partial class TotemCore
             case TotemState.Commit or TotemState.Recovery:
                 _highestRingSeq = Math.Max(_highestRingSeq, join.RingSeq);
 
-                // A node that receives nothing never learns the new number. Waiting for it would cost a second token.
+                // A node that receives nothing never learns the new ring sequence number. Waiting for it would cost a
+                // second token timeout.
                 if (_myNewMemb.Contains(q)
                     && (join.RingSeq >= _myRingId.Seq || (join.FailSet.Contains(_myId) && !IsReachable(now, q))))
                 {
@@ -226,7 +227,8 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// The merge rule: remembers the Join and takes what may be taken of it. True: a set of mine grew.
+    /// The merge rule: stores the Join and merges its sets into this node's, as far as allowed. Returns true if one of
+    /// this node's sets grew.
     /// </summary>
     private bool Merge(JoinMessage join)
     {
@@ -235,7 +237,8 @@ public sealed partial class TotemCore
         _latestJoin[q] = join;
         _highestRingSeq = Math.Max(_highestRingSeq, join.RingSeq);
 
-        // 1. The accused are ignored until a ring is installed. 2. Equal sets are agreement. 3. Older news.
+        // 1. Nodes in the fail set are ignored until a ring is installed. 2. Equal sets mean agreement. 3. Subsets of
+        // this node's sets are outdated.
         if (_myFailSet.Contains(q) || SetsEqualMine(join)
             || (join.ProcSet.IsSubsetOf(_myProcSet) && join.FailSet.IsSubsetOf(_myFailSet)))
         {
@@ -274,7 +277,9 @@ public sealed partial class TotemCore
 
     // ── Foreign messages ─────────────────────────────────────────────────────────────────────────────────────────
 
-    /// <summary>A message of another ring: a partition healed, or a node came.</summary>
+    /// <summary>
+    /// Handles a message of another ring, which means that a partition has healed or a node has started.
+    /// </summary>
     private void OnForeign(long now, uint from, RingId ring)
     {
         if (from == _myId || ring == _myRingId || ring == _old.Id)
@@ -330,8 +335,8 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// A call is answered now and then even while its sender's foreign traffic is left alone: two nodes that both pause
-    /// would else call each other in turn for ever.
+    /// Returns true if a non-member's Join may be answered. That is allowed now and then even while merging with the
+    /// sender is paused. Otherwise two nodes that both pause would send each other Joins in turn for ever.
     /// </summary>
     private bool MayRespond(long now, uint from)
     {
@@ -348,9 +353,9 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// After an installation: who was wanted but did not come, or came and went within
-    /// <see cref="TotemLimits.MergeBackoff"/>, is left alone for a while, twice as long each time. A new incarnation
-    /// begins with a clean record.
+    /// Called after a ring is installed. Pauses merging with each node that was expected but did not join, or that
+    /// joined and left within <see cref="TotemLimits.MergeBackoff"/>. The pause doubles each time. A new incarnation
+    /// starts without this history.
     /// </summary>
     private void SettleMerges(long now, NodeSet before)
     {
@@ -367,7 +372,8 @@ public sealed partial class TotemCore
             long pause = fruitless < TotemLimits.FruitlessMerges ? 0
                 : Math.Min(TotemLimits.MergeBackoff, (long)_parameters.Merge << Math.Min(fruitless, 16));
 
-            // Where one link of three nodes is broken, attempts end by time-outs. The ring must work between them.
+            // If one link among three nodes is broken, each merge attempt ends in a timeout. The ring needs time to
+            // work between the attempts.
             bool wasCostly = !before.Contains(q) && now - _firstSign >= _parameters.Token;
             _mergeHistory[q] = (fruitless, now + Math.Max(pause, wasCostly ? _parameters.Token : 0));
         }
@@ -411,7 +417,8 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// An attempt that died twice of token loss is not repeated: somebody on the token's path must go.
+    /// Excludes a node on the token's path, so that an attempt to form a ring that has lost the token twice is not
+    /// repeated.
     /// </summary>
     private void ExcludeByForce(long now, NodeSet proposal)
     {

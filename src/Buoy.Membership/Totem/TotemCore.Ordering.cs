@@ -46,7 +46,8 @@ public sealed partial class TotemCore
             return;
         }
 
-        // Only from my predecessor, or made by myself: a stranger's token could spin for ever in a ring of one.
+        // Accept a token only from the predecessor or from this node. Another node's token could circulate for ever in
+        // a ring of one.
         NodeSet ring = State is TotemState.Recovery ? _myNewMemb : _myMemb;
         if (from != _myId && (!ring.Contains(from) || Successor(ring, from) != _myId))
         {
@@ -63,11 +64,11 @@ public sealed partial class TotemCore
         NoteToken(now, (uint)_outgoing.Count);
         NoteRound(now);
 
-        // 1. It is neither held nor requested any more.
+        // 1. The token is no longer held or requested.
         _heldToken = null;
         Cancel(TotemTimer.Hold);
 
-        // 2. Allowance of this visit.
+        // 2. Compute how much may be sent in this visit.
         bool recovering = State is TotemState.Recovery;
         uint waiting = (uint)(recovering ? _retransQueue.Count : _outgoing.Count);
         long backlog = Math.Max(0, (long)token.Backlog + waiting - _myPbl);
@@ -94,7 +95,7 @@ public sealed partial class TotemCore
             }
         }
 
-        // 4. Broadcast new messages: the first of them now, what is more behind the token.
+        // 4. Broadcast new messages. The first ones are sent now, and the rest after the token is forwarded.
         ulong seq = token.Seq;
         while (sent < allowance && seq - token.Aru < TotemLimits.RetransmitWindow && Originate(seq + 1,
             recovering) is { } message)
@@ -113,7 +114,7 @@ public sealed partial class TotemCore
             sent += Units(message);
         }
 
-        // 5-6. Low-water mark: whoever lowered it may raise it.
+        // 5-6. Update the token's aru (all received up to). Only the node that lowered it may raise it.
         ulong aru = token.Aru;
         uint aruId = token.AruId;
         if (_ring.Aru < aru || aruId == _myId || aruId == 0)
@@ -122,7 +123,7 @@ public sealed partial class TotemCore
             aruId = aru == seq ? 0 : _myId;
         }
 
-        // 7. A member that receives tokens but no messages.
+        // 7. Detect a member that receives tokens but no messages.
         _myAruCount = aru == _myLastAru && aruId != 0 ? _myAruCount + 1 : 0;
         if (_myAruCount > _parameters.FailRecvConst && aruId != _myId)
         {
@@ -136,10 +137,10 @@ public sealed partial class TotemCore
             return;
         }
 
-        // 8. Ask for what is missing here.
+        // 8. Request the messages that this node is missing.
         RequestMissing(seq, rtr);
 
-        // 9. Forward.
+        // 9. Forward the token.
         RecoveryVerdict verdict = recovering ? ObserveRecoveryToken(token.RetransFlag, seq, aru) : default;
         _myTokenSeq = token.TokenSeq;
         _myPrevAru = _myLastAru;
@@ -170,7 +171,7 @@ public sealed partial class TotemCore
 
         BroadcastBehindToken();
 
-        // 10. Deliver, discard; install when the exchange is complete.
+        // 10. Deliver and discard messages. Install the ring if the recovery exchange is complete.
         if (verdict.Install)
         {
             Install(now);
@@ -185,8 +186,9 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// The next member seals and sends its own messages while this one still does: the token need not wait for what it
-    /// announces, as whoever misses a message asks for it only after some visits (miss_count_const).
+    /// Broadcasts the messages that were deferred until after the token, so that the next member encrypts and sends its
+    /// own in parallel. The token may overtake the messages that it announces, because a member requests a missing
+    /// message only after several visits (miss_count_const).
     /// </summary>
     private void BroadcastBehindToken()
     {
@@ -205,7 +207,7 @@ public sealed partial class TotemCore
         long share = total > 0 ? _parameters.Window * waiting / total : long.MaxValue;
         long allowance = Math.Min(_parameters.VisitWindow, Math.Min(window, share));
 
-        // Rounding starves nobody.
+        // Do not let rounding down starve a member.
         if (allowance == 0 && waiting > 0 && window > 0)
         {
             return 1;
@@ -214,7 +216,7 @@ public sealed partial class TotemCore
         return allowance;
     }
 
-    /// <summary>What a message counts in the window.</summary>
+    /// <summary>Returns the units that a message counts as in the flow control window.</summary>
     private static uint Units(RegularMessage m) =>
         1 + (uint)((m.Contents.Length + (m.Encapsulated?.Contents.Length ?? 0)) / TotemLimits.FlowUnit);
 
@@ -287,8 +289,9 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// Who sends a message that is newer than the token forwarded here holds that token: it need not be sent again.
-    /// An older message proves nothing; with several links it may come after the token that followed it.
+    /// Stops retransmitting the token if a message is newer than the token that this node forwarded, because its sender
+    /// must have received that token. An older message proves nothing: with several links it may arrive after the token
+    /// that followed it.
     /// </summary>
     private void OnProofOfToken(RegularMessage message)
     {
@@ -324,7 +327,10 @@ public sealed partial class TotemCore
         }
     }
 
-    /// <summary>Agreed: contiguous. Safe: seen at or below aru on two successive forwards of the token.</summary>
+    /// <summary>
+    /// Delivers the messages that are ready. An agreed message is ready when all before it were delivered. A safe
+    /// message must also have been at or below aru on two successive forwards of the token.
+    /// </summary>
     private void DeliverReady()
     {
         while (_old.Find(_old.HighDelivered + 1) is { } next && (!next.Safe || next.Seq <= SafeUpTo))

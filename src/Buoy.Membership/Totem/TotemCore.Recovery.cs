@@ -49,7 +49,9 @@ public sealed partial class TotemCore
         }
     }
 
-    /// <summary>The next old message, in a message of the new ring.</summary>
+    /// <summary>
+    /// Encapsulates the next message of the old ring in a message of the new ring. Returns null if none is left.
+    /// </summary>
     private RegularMessage? OriginateRecovered(ulong seq)
     {
         if (_retransQueue.Count == 0)
@@ -75,12 +77,10 @@ public sealed partial class TotemCore
         }
     }
 
-    /// <summary>
-    /// The flag protocol on each token.
-    /// </summary>
+    /// <summary>Runs the recovery's retransmission flag protocol on each visit of the token.</summary>
     private RecoveryVerdict ObserveRecoveryToken(bool flag, ulong seq, ulong aru)
     {
-        // 1. Whoever has more raises the flag; only who raised it lowers it.
+        // 1. A node with old messages to send sets the flag. Only the node that set it clears it.
         if (_retransQueue.Count > 0 && !flag)
         {
             flag = _mySetRetransFlag = true;
@@ -90,26 +90,26 @@ public sealed partial class TotemCore
             flag = _mySetRetransFlag = false;
         }
 
-        // 2-3. Two rotations without it: everything old has been sent.
+        // 2-3. After two rotations without the flag, all old messages have been sent.
         _myRetransFlagCount = flag ? 0 : _myRetransFlagCount + 1;
         if (_myRetransFlagCount == 2)
         {
             _myInstallSeq = seq;
         }
 
-        // 4. I have it all: from here on I have promised the old messages of these originators.
+        // 4. This node has all of them. From here on it is committed to delivering the old messages of these senders.
         if (_myRetransFlagCount >= 2 && _ring.Aru >= _myInstallSeq && !_myReceivedFlag)
         {
             _myReceivedFlag = true;
             _myDeliverMemb = _myTransMemb;
         }
 
-        // 5. All have it all, and all know.
+        // 5. Install when all members have all messages, and all know that.
         _aruOkRotations = _myRetransFlagCount >= 3 && aru >= _myInstallSeq ? _aruOkRotations + 1 : 0;
         return new RecoveryVerdict(flag, _aruOkRotations >= 2);
     }
 
-    /// <summary>Back to the old ring, which may have grown; promises made stay.</summary>
+    /// <summary>Returns to the old ring, which may have gained messages. Commitments to deliver them remain.</summary>
     private void AbortRecovery()
     {
         if (State is TotemState.Recovery)
@@ -120,12 +120,13 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// One atomic step: old messages, transitional configuration, remaining old messages, regular configuration.
+    /// Installs the new ring in one atomic step. It delivers the old messages, the transitional configuration, the
+    /// remaining old messages, and then the regular configuration.
     /// </summary>
     private void Install(long now)
     {
         _parameters = _nextParameters ?? _parameters;
-        // 1. What may be delivered in the old regular configuration.
+        // 1. Deliver what may be delivered in the old regular configuration.
         while (_old.Find(_old.HighDelivered + 1) is { } next && (!next.Safe || next.Seq <= _highRingDelivered))
         {
             _old.HighDelivered++;
@@ -138,7 +139,8 @@ public sealed partial class TotemCore
             true, _old.Id, transitional, _old.HighDelivered, _myTransMemb, NodeSet.Empty,
                 _myMemb.Except(_myTransMemb), _firstSign));
 
-        // 3. The rest: all up to the first gap; behind it only messages of originators that are bound by the exchange.
+        // 3. Deliver the rest up to the first gap. After a gap, deliver only the messages of senders that the recovery
+        // exchange has committed this node to.
         bool gap = false;
         for (ulong seq = _old.HighDelivered + 1; seq <= _old.HighSeqReceived; seq++)
         {
@@ -154,7 +156,7 @@ public sealed partial class TotemCore
         Emit(new ConfigurationChange(
             false, _myRingId, transitional, 0, _myNewMemb, _myNewMemb.Except(_myTransMemb), NodeSet.Empty, _firstSign));
 
-        // 5. The new ring is the ring.
+        // 5. The new ring becomes the current one.
         NodeSet before = _myMemb;
         _myMemb = _myProcSet = _myNewMemb;
         _myFailSet = NodeSet.Empty;

@@ -5,13 +5,15 @@ namespace Buoy.Membership.Totem;
 /// </content>
 public sealed partial class TotemCore
 {
-    /// <summary>Attempts in a row without a ring after which something else than a crash must be wrong.</summary>
+    /// <summary>
+    /// After this many consecutive Gather attempts without a ring, the cause must be something other than a crash.
+    /// </summary>
     private const int HopelessGathers = 3;
 
-    /// <summary>Times this node did not run that are remembered, as many as Corosync shows.</summary>
+    /// <summary>The number of this node's stalls that are remembered, which is as many as Corosync shows.</summary>
     private const int MaxPauses = 10;
 
-    /// <summary>Beginnings of counters that <see cref="Statistics"/> shows by Corosync's names.</summary>
+    /// <summary>The prefixes of the counters that <see cref="Statistics"/> shows under Corosync's names.</summary>
     public const string Entered = "entered.", TokenLost = "token-lost.";
 
     private const int Types = (int)TotemMessageType.Voucher + 1;
@@ -24,7 +26,7 @@ public sealed partial class TotemCore
     private int _continuousGather;
 
     /// <summary>
-    /// Times this node did not run when it had to: when it ran again and for how long, ms; latest first.
+    /// This node's recent stalls, newest first: when it ran again, and how long it had stalled, in ms.
     /// </summary>
     public IReadOnlyList<(long At, long Delay)> Pauses => _pauses;
 

@@ -57,11 +57,13 @@ public sealed partial class TotemCore
     /// <summary>A processor that is not started yet.</summary>
     /// <param name="parameters">Timers and constants.</param>
     /// <param name="myId">Non-zero node id.</param>
-    /// <param name="incarnation">Names this start of the process.</param>
-    /// <param name="storedRingSeq">The highest ring seq ever made durable; 0 = none.</param>
+    /// <param name="incarnation">Identifies this run of the process.</param>
+    /// <param name="storedRingSeq">The highest ring sequence number ever stored, or 0 if there is none.</param>
     /// <param name="outgoing">Source of new messages.</param>
-    /// <param name="random">A number in [0, n): the core's only randomness.</param>
-    /// <param name="allowed">Configured nodes, the only ones considered; null = whoever has the key.</param>
+    /// <param name="random">Returns a random number in [0, n). It is the core's only source of randomness.</param>
+    /// <param name="allowed">
+    /// The configured nodes, which are the only ones accepted. If null, any node with the key is accepted.
+    /// </param>
     public TotemCore(
         TotemParameters parameters, uint myId, ulong incarnation, ulong storedRingSeq, OutgoingQueue outgoing,
         Func<int, int> random, NodeSet? allowed)
@@ -80,10 +82,9 @@ public sealed partial class TotemCore
         Array.Fill(_deadlines, Never);
     }
 
-    /// <summary>A token that should have come has not: the first sign that somebody is gone.</summary>
+    /// <summary>True if the token is overdue, which is the first sign that a member has failed.</summary>
     public bool IsTokenOverdue => _tokenOverdueSince is not null;
 
-    /// <summary>State now.</summary>
     public TotemState State { get; private set; } = TotemState.Operational;
 
     /// <summary>The ring last accepted or installed.</summary>
@@ -99,7 +100,7 @@ public sealed partial class TotemCore
     public IReadOnlyDictionary<string, long> Counters => _counters;
 
     /// <summary>
-    /// The next moment <see cref="OnTimers"/> must be called, ms; <see cref="long.MaxValue"/> = none.
+    /// When <see cref="OnTimers"/> must be called next, in ms, or <see cref="long.MaxValue"/> for never.
     /// </summary>
     public long NextDeadline => _stopped ? Never : _deadlines.Min();
 
@@ -115,8 +116,8 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// Start: a singleton ring of its own, one above whatever was stored, then a Join that calls the others. A node
-    /// never resumes a ring it was in before a restart.
+    /// Starts with a ring of this node alone, numbered one above the stored sequence number, and sends a Join to find
+    /// the others. A node never resumes a ring that it was in before a restart.
     /// </summary>
     public void Start(long now) => Step(() =>
     {
@@ -133,7 +134,7 @@ public sealed partial class TotemCore
         _toMyself.Enqueue(new TokenMessage { RingId = _myRingId });
     }, now);
 
-    /// <summary>Clean stop: tells the others and does nothing any more.</summary>
+    /// <summary>Broadcasts a Leave message and stops for good.</summary>
     public void Leave(long now)
     {
         if (!_stopped)
@@ -148,9 +149,9 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// A reloaded configuration. Each member reloads at its own moment: until the next installation the larger of the
-    /// old and the new token, consensus and retransmission times hold, so that no member's token expires because
-    /// another's became longer. A member that is not considered any more is accused at once.
+    /// Applies a reloaded configuration. Members reload at different times, so the larger of the old and new token and
+    /// consensus timeouts apply until the next ring is installed. That way no member's token timeout expires because
+    /// another member's has become longer. A member that is no longer configured is marked as failed at once.
     /// </summary>
     public void Reconfigure(long now, TotemParameters parameters, NodeSet? allowed)
     {
@@ -196,9 +197,9 @@ public sealed partial class TotemCore
     /// <summary>Call when the datagrams that were queued at <see cref="BeginTurn"/> have all been fed.</summary>
     public void EndDrain() => _dropHistory = false;
 
-    /// <summary>A fresh, authentic message arrived.</summary>
+    /// <summary>Handles an authenticated message that is not a replay.</summary>
     /// <param name="from">The node that physically sent it.</param>
-    /// <param name="incarnation">Of the sending process.</param>
+    /// <param name="incarnation">The incarnation of the sending process.</param>
     public void OnMessage(long now, uint from, ulong incarnation, TotemMessage message)
     {
         if (_stopped || from == _myId)
@@ -218,7 +219,7 @@ public sealed partial class TotemCore
             return;
         }
 
-        // One absurd ring seq, once believed, would be everybody's from then on.
+        // Reject an absurd ring sequence number. Once accepted, it would spread to all nodes for good.
         ulong ringSeq = message switch { JoinMessage j => j.RingSeq, CommitTokenMessage c => c.RingId.Seq, _ => 0 };
         if (ringSeq > _highestRingSeq + TotemLimits.RingSeqJump)
         {
@@ -244,7 +245,9 @@ public sealed partial class TotemCore
         }, now);
     }
 
-    /// <summary>A <see cref="SendTo"/> this node itself: it never uses the network.</summary>
+    /// <summary>
+    /// Handles a <see cref="SendTo"/> that is addressed to this node itself, and so never uses the network.
+    /// </summary>
     public void OnOwnMessage(long now, TotemMessage message)
     {
         if (!_stopped)
@@ -253,7 +256,7 @@ public sealed partial class TotemCore
         }
     }
 
-    /// <summary>Deadlines that have passed.</summary>
+    /// <summary>Runs the timers that have expired.</summary>
     public void OnTimers(long now)
     {
         if (_stopped)
@@ -285,7 +288,9 @@ public sealed partial class TotemCore
         }, now);
     }
 
-    /// <summary>A message waits in the outgoing queue: a held token must travel at once.</summary>
+    /// <summary>
+    /// Call this after queueing an outgoing message. A held token is then released or requested at once.
+    /// </summary>
     public void OnMessageQueued(long now)
     {
         if (_stopped || State is not TotemState.Operational)
@@ -383,7 +388,8 @@ public sealed partial class TotemCore
 
     private void Send(uint nodeId, TotemMessage message, bool again = false)
     {
-        // A commit token to myself goes through the host, which first makes its ring seq durable.
+        // A commit token to this node itself goes through the host, which first stores its ring sequence number
+        // durably.
         if (nodeId == _myId && message is not CommitTokenMessage)
         {
             _toMyself.Enqueue(message);
@@ -404,6 +410,8 @@ public sealed partial class TotemCore
 
     private void Count(string name) => _counters[name] = _counters.GetValueOrDefault(name) + 1;
 
-    /// <summary>The member after me in token order (ascending, the representative after the last).</summary>
+    /// <summary>
+    /// Returns the member after a node in token order, which is ascending and wraps around to the representative.
+    /// </summary>
     private static uint Successor(NodeSet members, uint id) => members[(members.IndexOf(id) + 1) % members.Count];
 }

@@ -16,7 +16,6 @@ public enum TotemMessageType : byte
 /// <summary>A message of the ring protocol. Instances are never changed after they were sent or received.</summary>
 public abstract record TotemMessage
 {
-    /// <summary>Which one it is.</summary>
     public abstract TotemMessageType Type { get; }
 }
 
@@ -27,24 +26,24 @@ public sealed record RegularMessage : TotemMessage
 {
     public override TotemMessageType Type => TotemMessageType.Regular;
 
-    /// <summary>Originator; a retransmission comes from another node but keeps it.</summary>
+    /// <summary>The node that originated the message. A retransmission by another node keeps this value.</summary>
     public required uint SenderId { get; init; }
 
-    /// <summary>Ring it was originated on; with <see cref="Seq"/> the message's identity.</summary>
+    /// <summary>The ring it was originated on. Together with <see cref="Seq"/>, this identifies the message.</summary>
     public required RingId RingId { get; init; }
     public required ulong Seq { get; init; }
 
     /// <summary>Safe rather than agreed delivery.</summary>
     public bool Safe { get; init; }
 
-    /// <summary>What it carries, where it is an old ring's message; else null.</summary>
+    /// <summary>The old ring's message that this one carries during recovery, or null.</summary>
     public RegularMessage? Encapsulated { get; init; }
 
     /// <summary>The application's bytes; empty where <see cref="Encapsulated"/> is given.</summary>
     public required byte[] Contents { get; init; }
 }
 
-/// <summary>A message wanted again.</summary>
+/// <summary>A request to retransmit a message.</summary>
 public readonly record struct RetransmitRequest(RingId RingId, ulong Seq);
 
 /// <summary>The regular token (Corosync: ORF token).</summary>
@@ -53,30 +52,35 @@ public sealed record TokenMessage : TotemMessage
     public override TotemMessageType Type => TotemMessageType.Token;
     public required RingId RingId { get; init; }
 
-    /// <summary>Hop counter; the duplicate filter.</summary>
+    /// <summary>Counts the token's hops, so that duplicates can be dropped.</summary>
     public ulong TokenSeq { get; init; }
 
     /// <summary>Highest message number broadcast.</summary>
     public ulong Seq { get; init; }
 
-    /// <summary>All members have every message up to here, once it went round.</summary>
+    /// <summary>
+    /// "All received up to": after a full rotation, all members have every message up to this sequence number.
+    /// </summary>
     public ulong Aru { get; init; }
 
-    /// <summary>Who lowered <see cref="Aru"/>; 0 = nobody.</summary>
+    /// <summary>The node that lowered <see cref="Aru"/>, or 0 if none did.</summary>
     public uint AruId { get; init; }
     public IReadOnlyList<RetransmitRequest> Rtr { get; init; } = [];
 
-    /// <summary>Somebody still has old-ring messages to broadcast.</summary>
+    /// <summary>True while some member still has messages of its old ring to broadcast.</summary>
     public bool RetransFlag { get; init; }
 
-    /// <summary>Units (<see cref="TotemLimits.FlowUnit"/>) broadcast in the last rotation, by all.</summary>
+    /// <summary>
+    /// The flow control count: the units (<see cref="TotemLimits.FlowUnit"/>) that all members broadcast in the last
+    /// rotation.
+    /// </summary>
     public uint Fcc { get; init; }
 
-    /// <summary>Units waiting, at all.</summary>
+    /// <summary>The units waiting to be sent, summed over all members.</summary>
     public uint Backlog { get; init; }
 }
 
-/// <summary>A proposal of membership; a Leave where the sender is in its own fail set.</summary>
+/// <summary>A membership proposal. If the sender is in its own fail set, it is a Leave message.</summary>
 public sealed record JoinMessage : TotemMessage
 {
     public override TotemMessageType Type => TotemMessageType.Join;
@@ -90,13 +94,13 @@ public sealed record JoinMessage : TotemMessage
     /// <summary>Tokens forwarded since the last consensus.</summary>
     public uint RotationCount { get; init; }
 
-    /// <summary>Nodes the sender heard within its token time-out.</summary>
+    /// <summary>The nodes from which the sender has received anything within its token timeout.</summary>
     public NodeSet HeardSet { get; init; } = NodeSet.Empty;
 
     /// <summary>Digest of the timers, to warn of members that differ.</summary>
     public uint ConfigDigest { get; init; }
 
-    /// <summary>The sender goes.</summary>
+    /// <summary>True if the sender is leaving the cluster.</summary>
     public bool IsLeave => FailSet.Contains(SenderId);
 }
 
@@ -104,7 +108,10 @@ public sealed record JoinMessage : TotemMessage
 public sealed record CommitEntry(uint Id, RingId OldRingId, ulong OldAru, ulong HighDelivered, bool ReceivedFlag,
     bool Filled);
 
-/// <summary>Visits the proposed members twice: to agree and collect, then to tell.</summary>
+/// <summary>
+/// The commit token. It visits the proposed members twice: first to get their agreement and collect their state, then
+/// to distribute it.
+/// </summary>
 public sealed record CommitTokenMessage : TotemMessage
 {
     public override TotemMessageType Type => TotemMessageType.CommitToken;
@@ -117,24 +124,29 @@ public sealed record CommitTokenMessage : TotemMessage
     public required IReadOnlyList<CommitEntry> Members { get; init; }
 }
 
-/// <summary>Sent by the representative of an idle ring, to be foreign to somebody.</summary>
+/// <summary>
+/// Broadcast by the representative of an idle ring, so that nodes of another ring notice it and start a merge.
+/// </summary>
 public sealed record MergeDetectMessage(uint SenderId, RingId RingId) : TotemMessage
 {
     public override TotemMessageType Type => TotemMessageType.MergeDetect;
 }
 
-/// <summary>A member queued a message while the representative holds the token.</summary>
+/// <summary>
+/// Requests the token. A member sends it when it has queued a message while the representative holds the token.
+/// </summary>
 public sealed record HoldCancelMessage(uint SenderId, RingId RingId) : TotemMessage
 {
     public override TotemMessageType Type => TotemMessageType.HoldCancel;
 }
 
-/// <summary>The highest probe number heard from a peer, and of which incarnation.</summary>
+/// <summary>The highest probe number received from a peer, and the peer's incarnation.</summary>
 public readonly record struct ProbeEcho(uint NodeId, ulong Incarnation, ulong Number);
 
 /// <summary>
-/// A sign of life to everybody, sent by the core's own timer. One probe echoes the last number heard from every peer,
-/// so that probes confirm each other's round trips and no separate replies are needed (fewer wake-ups on an idle ring).
+/// A liveness probe, which the core broadcasts on a timer. Each probe echoes the last number received from every peer,
+/// so that probes confirm each other's round trips. No separate replies are needed, which saves wake-ups on an idle
+/// ring.
 /// </summary>
 public sealed record ProbeMessage : TotemMessage
 {
@@ -143,20 +155,24 @@ public sealed record ProbeMessage : TotemMessage
     public required ulong Number { get; init; }
     public required TotemState State { get; init; }
 
-    /// <summary>The ring installed last: an attempt to form another says nothing of whom the sender has left.</summary>
+    /// <summary>
+    /// The sender's last installed ring. A ring that it is only trying to form would not show which nodes it has left.
+    /// </summary>
     public required RingId RingId { get; init; }
     public required IReadOnlyList<ProbeEcho> Echoes { get; init; }
 }
 
 /// <summary>
-/// A sign of life for a daemon whose loop turned a moment ago, sent by its heartbeat process, which goes on while the
-/// daemon stands still for a moment (<c>Heartbeat/LIFECYCLE.md</c>).
+/// A heartbeat for a daemon whose event loop has run recently. The daemon's heartbeat process sends it, and keeps
+/// running while the daemon briefly stalls (<c>Heartbeat/LIFECYCLE.md</c>).
 /// </summary>
-/// <param name="GraceMs">Silence of less than this, ms, means nothing with this node; 0: token alone decides.</param>
-/// <param name="IsLast">The daemon's process has ended.</param>
+/// <param name="GraceMs">
+/// How long, in ms, this node may be silent without counting as failed. With 0, only the token timeout applies.
+/// </param>
+/// <param name="IsLast">True if the daemon has exited.</param>
 public sealed record HeartbeatMessage(uint SenderId, int GraceMs, bool IsLast) : TotemMessage
 {
-    /// <summary>What a node may ask for, ms: more would hide a crash.</summary>
+    /// <summary>The longest grace time that a node may request, in ms. A longer one would hide a crash.</summary>
     public const int MaxGraceMs = 1000;
 
     public override TotemMessageType Type => TotemMessageType.Voucher;

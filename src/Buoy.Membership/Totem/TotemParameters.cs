@@ -1,6 +1,6 @@
 namespace Buoy.Membership.Totem;
 
-/// <summary>Limits of the protocol: one place, each with its derivation.</summary>
+/// <summary>The limits of the protocol, each with the reason for its value.</summary>
 public static class TotemLimits
 {
     /// <summary>Members in one set; Corosync's PROCESSOR_COUNT_MAX.</summary>
@@ -9,21 +9,30 @@ public static class TotemLimits
     /// <summary>Retransmission requests in one token; as Corosync. The token stays within one datagram.</summary>
     public const int RetransmitRequests = 30;
 
-    /// <summary>Messages between a ring's low and high water mark; bounds the store behind a deaf member.</summary>
+    /// <summary>
+    /// The most messages between a ring's aru and its highest sequence number. It bounds the messages stored while a
+    /// member receives nothing.
+    /// </summary>
     public const int RetransmitWindow = 16384;
 
-    /// <summary>A ring seq this far above all known ones is a fault: a thousand rings a second for weeks.</summary>
+    /// <summary>
+    /// A ring sequence number this far above all known ones is invalid. Reaching it would take a thousand rings a
+    /// second for weeks.
+    /// </summary>
     public const ulong RingSeqJump = 1UL << 32;
 
-    /// <summary>Highest ring seq and message number believed; arithmetic beyond it cannot overflow.</summary>
+    /// <summary>
+    /// The highest ring sequence number and message number that is accepted, so that arithmetic on them cannot
+    /// overflow.
+    /// </summary>
     public const ulong MaxSeq = 1UL << 62;
 
     /// <summary>Contents of one regular message: a UDP datagram less all headers.</summary>
     public const int Contents = 60000;
 
     /// <summary>
-    /// Bytes of contents that flow control counts as one message: an Ethernet's datagram. A larger message counts as
-    /// several, so that members with unlike MTUs mean the same by the token's sums.
+    /// The bytes that flow control counts as one unit, which is the size of an Ethernet datagram. A larger message
+    /// counts as several units, so that the token's sums mean the same to members with different MTUs.
     /// </summary>
     public const int FlowUnit = 1500;
 
@@ -32,10 +41,10 @@ public static class TotemLimits
     /// </summary>
     public const int VisitBytes = 256_000;
 
-    /// <summary>Longest time foreign traffic of a peer is left alone after fruitless merges, ms.</summary>
+    /// <summary>The longest time, in ms, that a peer's foreign traffic is ignored after failed merges.</summary>
     public const long MergeBackoff = 10_000;
 
-    /// <summary>Fruitless merges with a peer before the first pause.</summary>
+    /// <summary>The number of failed merges with a peer before the first pause.</summary>
     public const int FruitlessMerges = 3;
 
     /// <summary>A ring seq grows by this much per ring, so that transitional ids fit between.</summary>
@@ -46,7 +55,7 @@ public static class TotemLimits
 }
 
 /// <summary>
-/// Timers (ms) and constants of totem {} in corosync.conf(5), already effective: the configuration room computes
+/// The effective timers (in ms) and constants of totem {} in corosync.conf(5). The configuration reader computes the
 /// defaults.
 /// </summary>
 public sealed record TotemParameters
@@ -65,40 +74,44 @@ public sealed record TotemParameters
     public int MaxMessages { get; init; } = 17;
 
     /// <summary>
-    /// Units (<see cref="TotemLimits.FlowUnit"/>) that one message of <see cref="WindowSize"/> and <see
-    /// cref="MaxMessages"/> stands for. Corosync counts messages of netmtu bytes, which over knet are far larger than a
-    /// datagram; ours are datagrams, so a count taken literally would make every visit of the token a small one.
+    /// The units (<see cref="TotemLimits.FlowUnit"/>) that one message stands for in <see cref="WindowSize"/> and
+    /// <see cref="MaxMessages"/>. Corosync counts messages of netmtu bytes, which over knet are far larger than a
+    /// datagram. Buoy's messages are datagrams, so taking the counts literally would allow very little in each visit of
+    /// the token.
     /// </summary>
     public int MessageUnits { get; init; } = 1;
 
     /// <summary>
-    /// Units of new messages that leave before the token, what follows leaves behind it. So many pass in one system
-    /// call: few messages are delivered sooner so, and many keep the token no longer than these take.
+    /// The units of new messages that are sent before the token is forwarded. The rest are sent after it. This many fit
+    /// into one system call, so a few messages are delivered sooner, and many messages delay the token by no more than
+    /// that call.
     /// </summary>
     public int UnitsBeforeToken { get; init; } = 43;
 
     public int MissCountConst { get; init; } = 5;
     public bool CancelTokenHoldOnRetransmit { get; init; }
 
-    /// <summary>Accuse the silent at once, rather than when Consensus runs out.</summary>
+    /// <summary>
+    /// If true, silent nodes are marked as failed at once, instead of when the consensus timeout expires.
+    /// </summary>
     public bool SilenceRule { get; init; } = true;
 
     /// <summary>
-    /// Between probes, ms: eight or more fit into one token time-out. Not oftener than needed for that: probes are most
-    /// of an idle ring's work, and detection counts from the last one heard, so that a longer interval makes it no
-    /// slower.
+    /// The interval between probes, in ms. At least eight fit into one token timeout. It is no shorter than that
+    /// requires, because probes are most of an idle ring's work. Failure detection counts from the last probe received,
+    /// so a longer interval does not slow it down.
     /// </summary>
     public int ProbeInterval => Math.Max(5, Math.Min(TokenRetransmit, Token / 8));
 
     /// <summary>
-    /// Probes name the sender's ring as MergeDetect does; where they are about as frequent it is not sent besides.
+    /// True if probes are frequent enough to replace MergeDetect messages, since they also name the sender's ring.
     /// </summary>
     public bool ProbesDetectMerges => ProbeInterval <= 2 * Merge;
 
     /// <summary>
-    /// A daemon that is vouched for may stand still for so long, ms; its silence counts from then on. Together with
-    /// token that is a second, what was measured to be safe without vouchers, or half more than token where that is
-    /// longer.
+    /// How long a daemon with a heartbeat process may stall, in ms. It counts as silent only after that. Together with
+    /// the token timeout this makes one second, which was measured to be safe without heartbeats, or 1.5 token timeouts
+    /// if that is longer.
     /// </summary>
     public int StallLimit => Math.Max(1000 - Token, Token / 2);
 
@@ -108,12 +121,17 @@ public sealed record TotemParameters
     /// <summary>Units one member may send in one visit of the token.</summary>
     public long VisitWindow => (long)MaxMessages * MessageUnits;
 
-    /// <summary>A tick later than this makes the node doubt itself rather than its peers, ms.</summary>
+    /// <summary>
+    /// If its own probe timer fires more than this many ms late, the node blames itself instead of its peers for their
+    /// silence.
+    /// </summary>
     public int LateLimit => Math.Min(ProbeInterval, Token / 8);
 
-    /// <summary>A peer that echoed none of my probes for this long is not reachable both ways, ms.</summary>
+    /// <summary>
+    /// A peer that has echoed none of this node's probes for this many ms is not reachable in both directions.
+    /// </summary>
     public int LinkTimeout => Math.Max(Token / 2, 4 * ProbeInterval);
 
-    /// <summary>To tell members whose timers differ.</summary>
+    /// <summary>A hash of the timers, to detect members whose timers differ.</summary>
     public uint Digest => unchecked(((((((uint)Token * 31) + (uint)Consensus) * 31) + (uint)Hold) * 31) + (uint)Join);
 }

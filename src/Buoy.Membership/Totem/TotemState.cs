@@ -1,6 +1,6 @@
 namespace Buoy.Membership.Totem;
 
-/// <summary>The paper's states of one processor.</summary>
+/// <summary>The states of one processor, as named in the Totem paper.</summary>
 public enum TotemState : byte
 {
     /// <summary>A ring is installed: the token goes round, messages are ordered and delivered.</summary>
@@ -12,7 +12,9 @@ public enum TotemState : byte
     /// <summary>A membership is agreed; the commit token makes its first rotation.</summary>
     Commit,
 
-    /// <summary>The new ring runs, only to exchange what members of the same old ring miss of it.</summary>
+    /// <summary>
+    /// The new ring runs, but only so that members of the same old ring can exchange the messages that they missed.
+    /// </summary>
     Recovery,
 }
 

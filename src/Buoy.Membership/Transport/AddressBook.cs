@@ -6,8 +6,8 @@ using Buoy.Membership.Configuration;
 namespace Buoy.Membership.Transport;
 
 /// <summary>
-/// Addresses of the node list's names. Literals are known at once; libc's resolver blocks, so it works aside, and its
-/// answers come back to the loop.
+/// Resolves the host names in the node list. Address literals are known at once. libc's resolver blocks, so it runs on
+/// the thread pool, and its results are posted to the event loop.
 /// </summary>
 internal sealed class AddressBook(EventLoop loop, Action<string> fault)
 {
@@ -19,7 +19,7 @@ internal sealed class AddressBook(EventLoop loop, Action<string> fault)
     /// <summary>Called when a name was resolved.</summary>
     public Action? Changed { get; set; }
 
-    /// <summary>The names that matter from now on.</summary>
+    /// <summary>Takes the names to resolve from a configuration.</summary>
     public void Use(CorosyncConfig config)
     {
         _version = config.IpVersion;
@@ -37,7 +37,7 @@ internal sealed class AddressBook(EventLoop loop, Action<string> fault)
     /// <summary>The address, or null while it is not known.</summary>
     public UdpAddress? Find(string name) => _known.TryGetValue(name, out var address) ? address : null;
 
-    /// <summary>Looks up what is missing, unless it is being looked up.</summary>
+    /// <summary>Looks up the unresolved names, unless a lookup is already running.</summary>
     public void Resolve()
     {
         string[] open = [.. _names.Where(n => !_known.ContainsKey(n))];

@@ -19,27 +19,34 @@ public sealed class DatagramCrypto : IDisposable
     /// <summary>Bytes of the plain header.</summary>
     public const int HeaderSize = 36;
 
-    /// <summary>Shortest key file; what corosync-keygen always wrote.</summary>
+    /// <summary>The minimum size of the key file, which is what corosync-keygen has always written.</summary>
     public const int MinKeySize = 128;
 
     /// <summary>
-    /// A drop reason: authentic, never seen here, but of an incarnation that a newer one replaced. Recorded datagrams
-    /// look so too, which is why it proves nothing by itself. The message was unwrapped all the same.
+    /// The drop reason for a datagram that is authentic and was not seen before, but comes from an incarnation that a
+    /// newer one has replaced. A recorded datagram looks the same, so this alone does not prove that the sender is
+    /// alive. The message is decrypted all the same.
     /// </summary>
     public const string Superseded = "drop.superseded-incarnation";
 
-    /// <summary>Senders remembered; the protocol's limit of members and as many strangers.</summary>
+    /// <summary>
+    /// The most senders that are remembered: the protocol's limit of members, and as many non-members.
+    /// </summary>
     private const int MaxSenders = 1024;
 
     private const uint Magic = 0x594f5542; // "BUOY"
     private const byte Version = 1;
 
     /// <summary>
-    /// A voucher's envelope: members from before there were any drop it by this, as its counter would end their window.
+    /// The envelope version of a heartbeat. It makes members that predate heartbeats drop them, because a heartbeat's
+    /// counter would push their replay window past all ordinary datagrams.
     /// </summary>
     private const byte HeartbeatVersion = 2;
 
-    /// <summary>Set in the counters of vouchers, which wait before they are sent and so count for themselves.</summary>
+    /// <summary>
+    /// Set in the counter of a heartbeat. Heartbeats are prepared long before they are sent, so they are counted
+    /// separately.
+    /// </summary>
     private const ulong HeartbeatBit = 1UL << 63;
 
     private readonly ulong _cluster;
@@ -51,7 +58,9 @@ public sealed class DatagramCrypto : IDisposable
     private ulong _counter;
     private ulong _heartbeats;
 
-    /// <summary>One process of a node as heard here, and the one it replaced.</summary>
+    /// <summary>
+    /// The replay state of one incarnation of a node, with a link to the incarnation that it replaced.
+    /// </summary>
     private sealed class Sender(ulong incarnation, long since, Sender? replaced)
     {
         public ulong Incarnation { get; } = incarnation;
@@ -60,13 +69,19 @@ public sealed class DatagramCrypto : IDisposable
         public long Since { get; } = since;
         public long LastSeen { get; set; } = since;
 
-        /// <summary>Its window goes on, so that a recording of it does not pass for a sign of life.</summary>
+        /// <summary>
+        /// The previous incarnation. Its replay window is kept, so that a recording of it is not taken for a sign of
+        /// life.
+        /// </summary>
         public Sender? Replaced { get; set; } = replaced;
 
-        /// <summary>Two processes have this node id, and both talk: neither is believed.</summary>
+        /// <summary>True if two running processes use this node ID. Both are then refused.</summary>
         public bool Refused { get; set; }
 
-        /// <summary>True once per counter. Vouchers come in their order: one that was overtaken is of no use.</summary>
+        /// <summary>
+        /// Returns true only once for each counter. Heartbeats must arrive in order, because one that was overtaken is
+        /// useless.
+        /// </summary>
         public bool Accept(ulong counter)
         {
             if ((counter & HeartbeatBit) == 0)
@@ -80,10 +95,10 @@ public sealed class DatagramCrypto : IDisposable
         }
     }
 
-    /// <summary>For one process of one node.</summary>
+    /// <summary>Creates the envelope state for one incarnation of this node.</summary>
     /// <param name="authkey">Contents of the key file; empty without crypto.</param>
     /// <param name="deadAfter">
-    /// After so many ms of silence an incarnation that seems older may replace the known one.
+    /// After this many ms of silence from the known incarnation, one that seems older may replace it.
     /// </param>
     public DatagramCrypto(
         CryptoSettings crypto, ReadOnlySpan<byte> authkey, string cluster, uint myId, ulong myIncarnation,
@@ -99,13 +114,13 @@ public sealed class DatagramCrypto : IDisposable
     /// <summary>Bytes of the tag; 0 without crypto.</summary>
     public int TagSize => _keys[0].TagSize;
 
-    /// <summary>Bytes added to a message at most, with any key that may be sent with.</summary>
+    /// <summary>The most bytes that are added to a message, with any of the accepted keys.</summary>
     public int Overhead { get; private set; }
 
-    /// <summary>What is sent with.</summary>
+    /// <summary>The key that is used for sending.</summary>
     public DatagramKey Current => _keys[0];
 
-    /// <summary>Datagrams that a key opens are taken from now on, beside those of the others.</summary>
+    /// <summary>Adds a key to those that received datagrams may use.</summary>
     public void Accept(DatagramKey key)
     {
         _keys.Add(key);
@@ -121,7 +136,7 @@ public sealed class DatagramCrypto : IDisposable
         }
     }
 
-    /// <summary>Ends a key: what it would open is dropped from now on.</summary>
+    /// <summary>Removes a key, so that datagrams that use it are dropped.</summary>
     public void Forget(DatagramKey key)
     {
         if (_keys.Count > 1 && _keys.Remove(key))
@@ -135,10 +150,13 @@ public sealed class DatagramCrypto : IDisposable
     public int Protect(ReadOnlySpan<byte> message, Span<byte> to) => Protect(message, to, Version, ++_counter);
 
     /// <summary>
-    /// Wraps a message that is sent later by somebody else, if at all; vouchers must be sent in the order they were
-    /// made in.
+    /// Wraps a heartbeat that the heartbeat process may send later. Heartbeats must be sent in the order in which they
+    /// were made.
     /// </summary>
-    /// <param name="last">It goes behind all others, whenever they are made. One for each key.</param>
+    /// <param name="last">
+    /// True for the final heartbeat, whose counter is above all others, whenever they are made. There is one for each
+    /// key.
+    /// </param>
     public int ProtectHeartbeat(ReadOnlySpan<byte> message, Span<byte> to, bool last = false) =>
         Protect(message, to, HeartbeatVersion, last ? ulong.MaxValue : HeartbeatBit | ++_heartbeats);
 
@@ -227,8 +245,9 @@ public sealed class DatagramCrypto : IDisposable
     }
 
     /// <summary>
-    /// A <see cref="Superseded"/> datagram proved that its sender lives: it answers what this node sent since. Two
-    /// daemons have one id; after deadAfter of that neither is believed, until one of them was silent for as long.
+    /// Called when a <see cref="Superseded"/> datagram has proved its sender alive by answering a recent probe of this
+    /// node. Two daemons then have the same ID. Once that has lasted for deadAfter, both are refused until one of them
+    /// has been silent for as long.
     /// </summary>
     public void OnProvenAlive(long now, uint sender)
     {
@@ -242,9 +261,10 @@ public sealed class DatagramCrypto : IDisposable
     public void Dispose() => _keys.ForEach(k => k.Dispose());
 
     /// <summary>
-    /// Freshness of an authentic datagram; null = fresh. A newer incarnation replaces the known one at once (a
-    /// restart). Where the replaced one lives on (<see cref="OnProvenAlive"/>), two daemons have one id: both are
-    /// refused until one of them was silent for that long.
+    /// Checks an authentic datagram for replay. Returns the drop reason, or null if it is fresh. A newer incarnation,
+    /// which means a restart, replaces the known one at once. If the replaced one is still alive
+    /// (<see cref="OnProvenAlive"/>), two daemons have the same ID, and both are refused until one of them has been
+    /// silent for deadAfter.
     /// </summary>
     private string? Stale(long now, uint id, ulong incarnation, ulong counter)
     {

@@ -18,10 +18,10 @@ public sealed class DatagramKey : IDisposable
 {
     private const int IvSize = 16, BlockSize = 16;
 
-    /// <summary>AES-GCM's place among the codes of the hashes.</summary>
+    /// <summary>The code of AES-GCM, which takes the place of the hash's code in <see cref="Protection"/>.</summary>
     private const int GcmCode = 6;
 
-    /// <summary>Bytes drawn from the system's source at once.</summary>
+    /// <summary>The number of random bytes fetched from the system at once.</summary>
     private const int RandomSize = 4096;
 
     private readonly Aes? _aes;
@@ -87,7 +87,7 @@ public sealed class DatagramKey : IDisposable
         CryptographicOperations.ZeroMemory(key);
     }
 
-    /// <summary>Names key and algorithms without telling anything of them; 0 without crypto.</summary>
+    /// <summary>Identifies the key and algorithms without revealing them. It is 0 without crypto.</summary>
     public ulong Id { get; }
 
     /// <summary>Code of the algorithms in the envelope; 0 without crypto.</summary>
@@ -99,7 +99,7 @@ public sealed class DatagramKey : IDisposable
     /// <summary>Bytes added to a message at most, the envelope's header not counted.</summary>
     public int Overhead => TagSize + (_aes is null ? 0 : IvSize + BlockSize);
 
-    /// <summary>Bytes that cannot be missing.</summary>
+    /// <summary>The fewest bytes that are added to a message. A shorter datagram is truncated.</summary>
     internal int MinOverhead => Overhead;
 
     private ulong IdOf(byte[] secret, byte[] salt) => BinaryPrimitives.ReadUInt64LittleEndian(
@@ -132,12 +132,14 @@ public sealed class DatagramKey : IDisposable
         return length;
     }
 
-    /// <summary>Of a datagram at least as long as header and <see cref="MinOverhead"/>.</summary>
+    /// <summary>
+    /// Verifies the tag. The datagram must be at least as long as the header plus <see cref="MinOverhead"/>.
+    /// </summary>
     internal bool IsAuthentic(ReadOnlySpan<byte> datagram)
     {
         if (_gcm is not null)
         {
-            // One pass does both: TryOpen finds the message here.
+            // GCM authenticates and decrypts in one pass. The plaintext stays in the work buffer for TryOpen.
             int length = datagram.Length - DatagramCrypto.HeaderSize - TagSize;
             return _gcm.TryOpen(datagram, DatagramCrypto.HeaderSize, Work(length).AsSpan(0, length));
         }
@@ -180,7 +182,7 @@ public sealed class DatagramKey : IDisposable
         body.CopyTo(work);
         _decrypt.TransformBlock(work, 0, body.Length, work, 0);
 
-        // PKCS #7. The datagram is authentic: that the padding is wrong tells nobody anything.
+        // Check the PKCS #7 padding. The datagram is already authenticated, so a failure here is no padding oracle.
         int padding = work[body.Length - 1];
         if (padding is < 1 or > BlockSize
             || work.AsSpan(body.Length - padding, padding).ContainsAnyExcept((byte)padding))
@@ -203,7 +205,7 @@ public sealed class DatagramKey : IDisposable
         _gcm?.Dispose();
     }
 
-    /// <summary>IV and ciphertext; returns their length.</summary>
+    /// <summary>Writes the IV and the ciphertext, and returns their length.</summary>
     private int Encrypt(ReadOnlySpan<byte> message, Span<byte> to)
     {
         if (_drawn == RandomSize)

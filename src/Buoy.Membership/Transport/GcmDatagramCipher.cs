@@ -16,18 +16,21 @@ internal sealed class GcmDatagramCipher(byte[] secret, byte[] salt, int keyBits)
 
     private const int NonceSize = 12;
 
-    /// <summary>Where sender and incarnation, and then the counter, stand in the header.</summary>
+    /// <summary>The offsets in the header of the sender with its incarnation, and of the counter.</summary>
     private const int Process = 16, Counter = 28;
 
-    /// <summary>Processes whose keys are remembered; more only after hundreds of restarts, then anew.</summary>
+    /// <summary>
+    /// The most senders' keys that are cached. It takes hundreds of restarts to reach this, and the cache is then
+    /// cleared.
+    /// </summary>
     private const int MaxKeys = 1024;
 
     private readonly Dictionary<(uint Node, ulong Incarnation), AesGcm> _keys = [];
     private AesGcm? _mine;
 
     /// <summary>
-    /// Encrypts behind the header that is in <paramref name="to"/>, which names the same process each time; returns the
-    /// datagram's length.
+    /// Encrypts a message after the header that is already in <paramref name="to"/>, and returns the datagram's length.
+    /// The header must name the same process in every call.
     /// </summary>
     public int Protect(ReadOnlySpan<byte> message, Span<byte> to, int header)
     {
@@ -39,7 +42,7 @@ internal sealed class GcmDatagramCipher(byte[] secret, byte[] salt, int keyBits)
         return header + message.Length + TagSize;
     }
 
-    /// <summary>Decrypts a datagram. False: it is not authentic.</summary>
+    /// <summary>Decrypts a datagram. Returns false if it is not authentic.</summary>
     public bool TryOpen(ReadOnlySpan<byte> datagram, int header, Span<byte> plain)
     {
         var process = ProcessOf(datagram);
@@ -59,7 +62,7 @@ internal sealed class GcmDatagramCipher(byte[] secret, byte[] salt, int keyBits)
 
         if (!known && authentic)
         {
-            Remember(process, key); // only who has the secret gets a place
+            Remember(process, key); // Only a sender that has the secret gets a cache entry.
         }
         else if (!known)
         {

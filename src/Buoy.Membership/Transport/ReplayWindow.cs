@@ -1,15 +1,17 @@
 namespace Buoy.Membership.Transport;
 
-/// <summary>Which datagram counters of a sender were seen: each passes once, and none that is far behind.</summary>
+/// <summary>
+/// The replay window of one sender. It accepts each datagram counter once, and none that is far behind the highest.
+/// </summary>
 public sealed class ReplayWindow
 {
-    /// <summary>Datagrams one may overtake; more than any switch reorders.</summary>
+    /// <summary>How far datagrams may be reordered. It is more than any switch causes.</summary>
     public const int Size = 1024;
 
     private readonly ulong[] _seen = new ulong[Size / 64];
     private ulong _highest;
 
-    /// <summary>True once per counter.</summary>
+    /// <summary>Returns true only once for each counter.</summary>
     public bool Accept(ulong counter)
     {
         if (counter == 0 || counter + Size <= _highest)

@@ -26,7 +26,7 @@ internal sealed class RingTransport : IDisposable
     private string? _lastFault;
     private bool _allKnown;
 
-    /// <param name="isFloating">The cluster moves this address.</param>
+    /// <param name="isFloating">Returns whether an address is one of the cluster's floating addresses.</param>
     public RingTransport(
         EventLoop loop, CorosyncConfig config, Action<bool, string> log, Func<UdpAddress, bool> isFloating)
     {
@@ -47,13 +47,15 @@ internal sealed class RingTransport : IDisposable
 
     public Func<IReadOnlyList<UdpInterface>> Interfaces { get; init; } = UdpInterfaces.List;
 
-    /// <summary>Called when a datagram may wait.</summary>
+    /// <summary>Called when a socket becomes readable.</summary>
     public Action? Readable { get; set; }
 
     /// <summary>Called when names were resolved, which may have opened a link.</summary>
     public Action? Resolved { get; set; }
 
-    /// <summary>Which links work; runs where there may be several.</summary>
+    /// <summary>
+    /// Tracks which links work. It runs only if there may be several links (see <see cref="IsMonitored"/>).
+    /// </summary>
     public LinkMonitor Monitor { get; } = new();
 
     /// <summary>The links, by number.</summary>
@@ -68,15 +70,17 @@ internal sealed class RingTransport : IDisposable
     /// <summary>Sends that failed.</summary>
     public long SendErrors => _links.Sum(l => l.SendErrors);
 
-    /// <summary>Every link is there and every name is resolved: nothing to check until a send fails.</summary>
+    /// <summary>
+    /// True if every link is open and every name is resolved, so that nothing needs checking until a send fails.
+    /// </summary>
     public bool Settled => _allKnown && _links.TrueForAll(l => l.Settled);
 
-    /// <summary>This node listens on a link at least.</summary>
+    /// <summary>True if this node listens on at least one link.</summary>
     public bool IsOpen => _links.Exists(l => l.IsOpen);
 
     /// <summary>
-    /// Why this node listens on no configured link, though it has an address there; null where it does, or waits for
-    /// one.
+    /// The reason why this node cannot listen on any configured link although it has an address there. It is null if
+    /// the node listens, or is still waiting for an address.
     /// </summary>
     public string? Refusal
     {
@@ -92,7 +96,9 @@ internal sealed class RingTransport : IDisposable
         }
     }
 
-    /// <summary>This node's addresses on the configured links, open or not. Null: a name is not resolved yet.</summary>
+    /// <summary>
+    /// This node's addresses on the configured links, whether open or not. It is null while a name is unresolved.
+    /// </summary>
     public IReadOnlyList<UdpAddress>? OwnAddresses
     {
         get
@@ -125,14 +131,16 @@ internal sealed class RingTransport : IDisposable
     /// <summary>Sockets and addresses that reach all others over every link.</summary>
     public IEnumerable<(int Socket, UdpEndpoint To)> Everybody(uint self) => _links.SelectMany(l => l.Everybody(self));
 
-    /// <summary>Links are watched by pings.</summary>
+    /// <summary>True if the links are monitored with pings.</summary>
     public bool IsMonitored => IsKnet || HasSpare;
 
     private bool IsKnet => _config.Transport is TransportKind.Knet;
 
     private bool HasSpare => _config.Links[^1].IsSpare;
 
-    /// <summary>Takes a configuration: links and peers come and go; those that stay go on.</summary>
+    /// <summary>
+    /// Applies a configuration, adding and removing links and peers. Those that remain keep their state.
+    /// </summary>
     public void Use(CorosyncConfig config, NodeSettings? self)
     {
         _config = config;
@@ -161,13 +169,14 @@ internal sealed class RingTransport : IDisposable
     }
 
     /// <summary>
-    /// Who has no address on the spare link may be of a version that has none, and answers no ping without knet.
+    /// Returns whether a peer should be pinged on a link. A peer without an address on the spare link may run a version
+    /// that has no spare link, and such a version answers pings only with knet.
     /// </summary>
     private bool IsOn(uint node, int link) => (IsKnet && !_links[link].IsSpare) || _links[^1].Peers.ContainsKey(node);
 
     /// <summary>
-    /// Who this node is: the node of the list whose address is here, or whose name is this host's; without a list the
-    /// id comes from the IPv4 address. Id 0 while that cannot be told yet.
+    /// Identifies this node: it is the entry of the node list whose address is local, or whose name is this host's.
+    /// Without a node list, the ID is derived from the IPv4 address. The ID is 0 while it cannot be determined.
     /// </summary>
     public (uint NodeId, NodeSettings? Node) Identify(string hostName)
     {
@@ -186,7 +195,9 @@ internal sealed class RingTransport : IDisposable
         return (IdOf(_links[0].FindLocal(here, null)), null);
     }
 
-    /// <summary>The node of a list that is this host: by an address that is here, else by its name.</summary>
+    /// <summary>
+    /// Returns the entry of the node list that is this host, matched by a local address or else by name.
+    /// </summary>
     public NodeSettings? Find(CorosyncConfig config, string hostName)
     {
         var here = Interfaces();
@@ -202,7 +213,8 @@ internal sealed class RingTransport : IDisposable
     public void Resolve() => _book.Resolve();
 
     /// <summary>
-    /// Opens what can be opened, finds out what is gone, resolves names; cheap enough for every downcheck.
+    /// Resolves names, opens the links that can be opened, and closes those whose address is gone. It is cheap enough
+    /// to run at every downcheck.
     /// </summary>
     public void Check()
     {
@@ -210,7 +222,8 @@ internal sealed class RingTransport : IDisposable
         _book.Resolve();
         var here = Interfaces();
 
-        // The spare link may have opened before a name was resolved. Its port is the configured link's.
+        // The spare link may have opened on a configured link's address before that name was resolved. Release the port
+        // for the configured link.
         if (_links[^1] is { IsSpare: true, IsOpen: true } spare && IsConfigured(spare.Local))
         {
             spare.Release();
@@ -248,10 +261,10 @@ internal sealed class RingTransport : IDisposable
         }
     }
 
-    /// <summary>To one node.</summary>
-    /// <param name="datagrams">One, or several one after another.</param>
-    /// <param name="size">Bytes of each; the last may be shorter.</param>
-    /// <param name="everywhere">Over every link, whatever is known of them.</param>
+    /// <summary>Sends to one node.</summary>
+    /// <param name="datagrams">One datagram, or several in a row.</param>
+    /// <param name="size">The size of each datagram in bytes. The last may be shorter.</param>
+    /// <param name="everywhere">If true, sends on every link, whether it is up or not.</param>
     public void SendTo(uint node, ReadOnlySpan<byte> datagrams, int size, bool everywhere)
     {
         if (_links.Count == 1)
@@ -267,7 +280,7 @@ internal sealed class RingTransport : IDisposable
         }
     }
 
-    /// <summary>To everybody; otherwise as <see cref="SendTo"/>.</summary>
+    /// <summary>Sends to all other nodes. The parameters are as for <see cref="SendTo"/>.</summary>
     public void Broadcast(uint self, ReadOnlySpan<byte> datagrams, int size, bool everywhere)
     {
         if (_links[0].Multicast(datagrams, size))
@@ -276,7 +289,7 @@ internal sealed class RingTransport : IDisposable
             return;
         }
 
-        // Also where the group's link is closed and only the spare one knows who is there.
+        // Send by unicast. This also covers a closed multicast link, when only the spare link knows the peers.
         foreach (uint node in _peers)
         {
             if (node != self)
@@ -286,7 +299,7 @@ internal sealed class RingTransport : IDisposable
         }
     }
 
-    /// <summary>Over the spare link, to whom the group's datagrams do not reach.</summary>
+    /// <summary>Sends over the spare link to the nodes that the multicast does not reach.</summary>
     private void BroadcastBeside(uint self, ReadOnlySpan<byte> datagrams, int size, bool everywhere)
     {
         if (!HasSpare)
@@ -304,7 +317,7 @@ internal sealed class RingTransport : IDisposable
         }
     }
 
-    /// <summary>Over one link.</summary>
+    /// <summary>Sends on one link. With <paramref name="whole"/>, the datagram must not be fragmented.</summary>
     public void SendOn(int link, uint node, ReadOnlySpan<byte> datagram, bool whole)
     {
         if (link < _links.Count && whole)
@@ -317,7 +330,7 @@ internal sealed class RingTransport : IDisposable
         }
     }
 
-    /// <summary>Hands every waiting datagram over, link by link.</summary>
+    /// <summary>Passes every waiting datagram to the handler, link by link.</summary>
     public void Drain(LinkHandler feed)
     {
         int budget = MaxDrain;
@@ -327,7 +340,7 @@ internal sealed class RingTransport : IDisposable
         }
     }
 
-    /// <summary>Gives all ports back until the next <see cref="Check"/>.</summary>
+    /// <summary>Closes all sockets until the next <see cref="Check"/>.</summary>
     public void Release() => _links.ForEach(l => l.Release());
 
     public void Dispose() => _links.ForEach(l => l.Dispose());

@@ -3,9 +3,9 @@ using Buoy.Linux;
 namespace Buoy.Membership.Transport;
 
 /// <summary>
-/// Datagrams to everybody that leave together: one system call for each peer instead of one for each datagram. They
-/// must be of one size but for the last, so another size begins another batch. Whoever sends anything else calls <see
-/// cref="Flush"/> first: what was broadcast before a token must leave before it.
+/// Collects broadcasts, so that they take one system call for each peer instead of one for each datagram. All but the
+/// last must have the same size, so a different size ends the batch. Call <see cref="Flush"/> before sending anything
+/// else, because a message that was broadcast before a token must be sent before it.
 /// </summary>
 internal sealed class SendBatch(RingTransport transport)
 {
@@ -15,7 +15,8 @@ internal sealed class SendBatch(RingTransport transport)
     private int _count;
 
     /// <summary>
-    /// Room for one more datagram of so many bytes at most; write it there, then call <see cref="Add"/>.
+    /// Returns space for one more datagram of at most <paramref name="max"/> bytes. Write it there, then call
+    /// <see cref="Add"/>.
     /// </summary>
     public Span<byte> Reserve(uint self, int max)
     {
@@ -27,7 +28,7 @@ internal sealed class SendBatch(RingTransport transport)
         return _bytes.AsSpan(_length);
     }
 
-    /// <summary>The datagram in <see cref="Reserve"/> is complete.</summary>
+    /// <summary>Adds the datagram that was written into the space from <see cref="Reserve"/>.</summary>
     /// <param name="self">This node.</param>
     public void Add(uint self, int length)
     {
@@ -51,7 +52,7 @@ internal sealed class SendBatch(RingTransport transport)
         }
     }
 
-    /// <summary>Sends what waits.</summary>
+    /// <summary>Sends the collected datagrams.</summary>
     public void Flush(uint self)
     {
         if (_count > 0)

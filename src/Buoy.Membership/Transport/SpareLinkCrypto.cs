@@ -4,9 +4,9 @@ using Buoy.Linux;
 namespace Buoy.Membership.Transport;
 
 /// <summary>
-/// Protects the spare link of a ring without crypto. Such a ring trusts its own network; the segment of a floating
-/// address has the cluster's clients on it. Each member has a key of its own, which it tells the others over the ring:
-/// AES-256-GCM, as <c>nonce:12 tag:16 datagram</c>.
+/// Protects the spare link of a ring that has no crypto. Such a ring trusts its own network, but the segment of a
+/// floating address also has the cluster's clients on it. Each member has its own key, which it sends to the others
+/// over the ring. The format is <c>nonce:12 tag:16 datagram</c>, with AES-256-GCM.
 /// </summary>
 internal sealed class SpareLinkCrypto : IDisposable
 {
@@ -27,7 +27,7 @@ internal sealed class SpareLinkCrypto : IDisposable
     /// <summary>A new key.</summary>
     public static byte[] NewKey() => RandomNumberGenerator.GetBytes(KeySize);
 
-    /// <summary>What leaves in place of a datagram.</summary>
+    /// <summary>Encrypts and authenticates a datagram.</summary>
     public byte[] Protect(ReadOnlySpan<byte> datagram)
     {
         byte[] whole = new byte[NonceSize + TagSize + datagram.Length];
@@ -37,7 +37,7 @@ internal sealed class SpareLinkCrypto : IDisposable
         return whole;
     }
 
-    /// <summary>The datagram that came in this one; null: it is no member's.</summary>
+    /// <summary>Decrypts a datagram. Returns null if it is not from a member.</summary>
     public byte[]? Open(UdpAddress from, ReadOnlySpan<byte> whole)
     {
         if (whole.Length < NonceSize + TagSize || !_others.TryGetValue(from, out var key))

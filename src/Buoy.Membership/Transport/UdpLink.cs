@@ -9,7 +9,9 @@ namespace Buoy.Membership.Transport;
 /// Sockets of one link of this node. A missing interface is no error: the link is down until it appears
 /// (<see cref="Check"/>, every downcheck ms).
 /// </summary>
-/// <param name="isFloating">The cluster moves this address: the ring must not depend on it.</param>
+/// <param name="isFloating">
+/// Returns whether an address is a floating address, which the ring must not depend on.
+/// </param>
 internal sealed class UdpLink(
     EventLoop loop, int number, Action<bool, string> log, Action readable,
     Func<UdpAddress, bool> isFloating) : IDisposable
@@ -35,13 +37,16 @@ internal sealed class UdpLink(
     private bool _suspect;
     private uint _interface;
 
-    /// <summary>With multicast: no send fails when the own address moves to another interface.</summary>
+    /// <summary>
+    /// Reports address changes. Multicast needs it, because no send fails when the local address moves to another
+    /// interface.
+    /// </summary>
     private NetlinkSocket? _addressNotices;
 
     /// <summary>Number of the link.</summary>
     public int Number { get; } = number;
 
-    /// <summary>This node's address on it; none while it has none.</summary>
+    /// <summary>This node's address on the link, or the default value while the link is closed.</summary>
     public UdpAddress Local { get; private set; }
 
     /// <summary>MTU of its interface, bytes.</summary>
@@ -50,25 +55,31 @@ internal sealed class UdpLink(
     /// <summary>Its sockets are open.</summary>
     public bool IsOpen => _unicast is not null;
 
-    /// <summary>Nothing to check: no send has failed, and no address has changed since the last call.</summary>
+    /// <summary>
+    /// True if nothing needs checking: no send has failed, and no address has changed since the last call.
+    /// </summary>
     public bool Settled => IsAbsent || (IsOpen && !_suspect && _addressNotices?.Discard() != true);
 
-    /// <summary>No node has an address on it: it was removed, and later ones keep their numbers.</summary>
+    /// <summary>
+    /// True if no node has an address on this link. It was removed, and the higher links keep their numbers.
+    /// </summary>
     public bool IsAbsent => _settings.IsAbsent;
 
     /// <summary>
-    /// Why the kernel does not let this node listen on the link, though its address is here: another program has the
-    /// port, for instance. Null where it listens, or waits for an interface.
+    /// The reason why the kernel does not let this node listen on the link although it has the address, for example
+    /// that another program has the port. It is null if the node listens, or is waiting for an interface.
     /// </summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>Not configured, for when the others are down.</summary>
+    /// <summary>
+    /// True for the spare link, which is not in corosync.conf and is used when the other links are down.
+    /// </summary>
     public bool IsSpare => _settings.IsSpare;
 
     /// <summary>Sends that failed.</summary>
     public long SendErrors { get; private set; }
 
-    /// <summary>Changes with its sockets and with the addresses of peers.</summary>
+    /// <summary>A counter that changes when the link's sockets or its peers' addresses change.</summary>
     public int Generation { get; private set; }
 
     /// <summary>Peers' addresses by node.</summary>
@@ -76,7 +87,10 @@ internal sealed class UdpLink(
 
     private ushort Port => (ushort)_settings.McastPort;
 
-    /// <summary>Takes the configuration; a changed port or group opens the sockets anew.</summary>
+    /// <summary>
+    /// Applies a configuration. If the port, the group or another socket setting has changed, the sockets are closed,
+    /// to be opened again.
+    /// </summary>
     public void Use(CorosyncConfig config, AddressBook book)
     {
         var settings = config.Links[Number];
@@ -134,17 +148,19 @@ internal sealed class UdpLink(
     /// <summary>Remembers where an authentic datagram of a node came from.</summary>
     public void Learn(uint node, UdpEndpoint from) => _learned[node] = from;
 
-    /// <summary>Does a listed node have this address?</summary>
+    /// <summary>Returns true if a node in the node list has this address and port.</summary>
     public bool IsListed(UdpEndpoint from) => _listed.Contains(from);
 
     /// <summary>Whether some node has this address on the link, as far as names are resolved.</summary>
     public bool Uses(UdpAddress address) =>
         (IsOpen && Local.IsSame(address)) || _listed.Any(listed => listed.Address.IsSame(address));
 
-    /// <summary>Opens what can be opened and finds out what is gone. True: something changed.</summary>
+    /// <summary>
+    /// Opens the link if possible, and closes it if its address is gone. Returns true if anything changed.
+    /// </summary>
     public bool Check(IReadOnlyList<UdpInterface> here, UdpAddress? listed)
     {
-        // A membership belongs to an interface, and the address may have moved to a bridge or a new bond.
+        // A multicast membership belongs to an interface, and the address may have moved to a bridge or a new bond.
         _suspect |= _multicast is not null && !Local.IsLoopback
             && !here.Any(i => i.Index == _interface && i.Address.Bits == Local.Bits);
         if (IsAbsent || (IsOpen && !_suspect && IsHere(here, Local) && !(IsSpare && listed?.IsSame(Local) == false)))
@@ -206,12 +222,12 @@ internal sealed class UdpLink(
             + "expected a port of the ring's own: stop that program, or set another mcastport on all nodes";
     }
 
-    /// <summary>Gives its port back until the next <see cref="Check"/>.</summary>
+    /// <summary>Closes the link's sockets until the next <see cref="Check"/>.</summary>
     public void Release() => Close();
 
-    /// <summary>To one node; not at all where its address is unknown.</summary>
-    /// <param name="datagrams">One, or several one after another.</param>
-    /// <param name="size">Bytes of each; the last may be shorter.</param>
+    /// <summary>Sends to one node. Does nothing if its address is unknown.</summary>
+    /// <param name="datagrams">One datagram, or several in a row.</param>
+    /// <param name="size">The size of each datagram in bytes. The last may be shorter.</param>
     public void SendTo(uint node, ReadOnlySpan<byte> datagrams, int size)
     {
         if (_unicast is null || AddressOf(node) is not { } to)
@@ -231,20 +247,20 @@ internal sealed class UdpLink(
         }
     }
 
-    /// <summary>To one node, not to be cut into pieces on its way.</summary>
+    /// <summary>Sends to one node, with fragmentation forbidden.</summary>
     public void SendWhole(uint node, ReadOnlySpan<byte> datagram)
     {
         if (_unicast is not null && AddressOf(node) is { } to)
         {
             _unicast.SetFragmentation(allowed: false);
 
-            // Too large for the interface: an answer that does not come says so.
+            // Ignore errors. If the datagram is too large for the interface, the missing pong shows that.
             _ = _unicast.Send(_settings.SpareCrypto is { } seal ? seal.Protect(datagram) : datagram, to);
             _unicast.SetFragmentation(allowed: true);
         }
     }
 
-    /// <summary>To the group. False: there is none.</summary>
+    /// <summary>Sends to the multicast group. Returns false if the link has no open multicast socket.</summary>
     public bool Multicast(ReadOnlySpan<byte> datagrams, int size)
     {
         if (_multicast is null || _unicast is null)
@@ -263,8 +279,8 @@ internal sealed class UdpLink(
         : _configured.Where(p => p.Key != self).Select(p => (socket.Fd, p.Value));
 
     /// <summary>
-    /// Hands every waiting datagram over. Multicasts first, and again before each unicast: what was sent before a
-    /// token is fed before the token.
+    /// Passes every waiting datagram to the handler. Multicasts are read first, and again before each unicast, so that
+    /// a message that was sent before a token is handled before the token.
     /// </summary>
     public void Drain(byte[] buffer, byte[] unicastBuffer, LinkHandler feed, ref int budget)
     {
@@ -284,13 +300,17 @@ internal sealed class UdpLink(
 
     public void Dispose() => Close();
 
-    /// <summary>Every address of 127/8 is the loop-back interface's, though it shows only one.</summary>
+    /// <summary>
+    /// Returns true if the address is local. All of 127/8 belongs to the loopback interface, although it lists only one
+    /// address.
+    /// </summary>
     public static bool IsHere(IReadOnlyList<UdpInterface> here, UdpAddress address) =>
         here.Any(i => i.Address.IsSame(address))
         || (!address.IsV6 && address.IsLoopback && here.Any(i => !i.Address.IsV6 && i.Address.IsLoopback));
 
     /// <summary>
-    /// The node list's address where it is here; else one that stays here, of the network that bindnetaddr names.
+    /// Returns the node list's address if it is local. Otherwise returns a local address, other than a floating one, in
+    /// the network that bindnetaddr names.
     /// </summary>
     public UdpAddress FindLocal(IReadOnlyList<UdpInterface> here, UdpAddress? listed)
     {
@@ -324,7 +344,9 @@ internal sealed class UdpLink(
         }
     }
 
-    /// <summary>What one call received, datagram by datagram; an empty one is one, too.</summary>
+    /// <summary>
+    /// Splits the result of one receive call into datagrams for the handler. An empty datagram counts too.
+    /// </summary>
     private void Feed(byte[] buffer, int length, int size, UdpEndpoint from, LinkHandler feed, ref int budget)
     {
         Feed(buffer.AsMemory(0, Math.Min(size, length)), from, feed);
@@ -342,7 +364,8 @@ internal sealed class UdpLink(
             return;
         }
 
-        // What no member sealed is fed as an empty one, which is dropped and counted as not ours.
+        // A datagram that fails authentication is passed on as an empty one, which is then dropped and counted as
+        // drop.not-ours.
         feed(Number, _settings.SpareCrypto is { } seal ? seal.Open(from.Address, datagram.Span) : datagram, from);
     }
 
@@ -400,12 +423,13 @@ internal sealed class UdpLink(
         loop.Add(_multicast.Fd, PollEvents.Readable, _ => readable());
     }
 
-    /// <summary>All hosts of the interface's network.</summary>
+    /// <summary>Returns the broadcast address of the interface's network.</summary>
     private static UdpAddress BroadcastAddress(UdpAddress local, UdpAddress netmask) =>
         UdpAddress.V4(local.Low | ~netmask.Low);
 
     /// <summary>
-    /// mcastaddr, else made of the cluster's name within 239.192/14 or ff15::/16 (man corosync.conf: cluster_name).
+    /// Returns mcastaddr, or else an address in 239.192/14 or ff15::/16 that is derived from the cluster's name (man
+    /// corosync.conf: cluster_name).
     /// </summary>
     private UdpAddress GroupAddress(bool v6)
     {
@@ -468,5 +492,5 @@ internal sealed class UdpLink(
     }
 }
 
-/// <summary>A datagram of a link. The memory is the receiver's only during the call.</summary>
+/// <summary>Receives a datagram from a link. The memory is valid only during the call.</summary>
 internal delegate void LinkHandler(int link, ReadOnlyMemory<byte> datagram, UdpEndpoint from);

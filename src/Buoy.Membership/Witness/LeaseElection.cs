@@ -1,13 +1,13 @@
 namespace Buoy.Membership.Witness;
 
-/// <summary>What a Lease object says.</summary>
-/// <param name="Holder">The node that had the right last; 0: none.</param>
-/// <param name="TokenMs">How long that right lasted.</param>
-/// <param name="IsLong">It lasts until the holder ends it.</param>
-/// <param name="IsWanted">The other node has said that it is there.</param>
+/// <summary>The contents of a Kubernetes Lease object.</summary>
+/// <param name="Holder">The node that last held the lease, or 0 for none.</param>
+/// <param name="TokenMs">The duration of that lease, in ms.</param>
+/// <param name="IsLong">True if the lease does not expire, and lasts until its holder releases it.</param>
+/// <param name="IsWanted">True if the other node has marked the Lease to show that it is alive and wants it.</param>
 public readonly record struct LeaseSpec(uint Holder, int TokenMs, bool IsLong = false, bool IsWanted = false);
 
-/// <summary>A Lease as the store had it. Each write gives it a version that it never had.</summary>
+/// <summary>A Lease as the store returned it. Each write gives it a version that it never had before.</summary>
 public sealed record LeaseState(string Version, LeaseSpec Spec);
 
 /// <summary>Read the Lease.</summary>
@@ -16,10 +16,13 @@ public sealed record ReadLease : LeaseStep;
 /// <summary>Write the Lease, if it still has this version.</summary>
 public sealed record WriteLease(string Version, LeaseSpec Spec) : LeaseStep;
 
-/// <summary>The question has its answer.</summary>
+/// <summary>Pass this response to the node's request.</summary>
 public sealed record LeaseResponse(WitnessResponse Response) : LeaseStep;
 
-/// <summary>What the host does next. A read or a write ends with one call of the election.</summary>
+/// <summary>
+/// The host's next action. When a read or write finishes, the host calls one of the election's OnDone, OnConflict and
+/// OnFailed.
+/// </summary>
 public abstract record LeaseStep;
 
 /// <summary>
@@ -34,7 +37,7 @@ public abstract record LeaseStep;
 /// after its node has taken an answer that says so.</item>
 /// </list>
 /// </summary>
-/// <param name="run">A random number of this election.</param>
+/// <param name="run">A random number that identifies this instance of the election.</param>
 public sealed class LeaseElection(ulong run)
 {
     private const int LongAfterMs = 60_000, WantAfterMs = 10_000;
@@ -46,10 +49,14 @@ public sealed class LeaseElection(ulong run)
     private long _waitingSince, _askedAt, _wroteAt;
     private ulong _stamps, _lastLongStamp;
 
-    /// <summary>The version with which this election made its right long, until it begins to end that.</summary>
+    /// <summary>
+    /// The version with which this election made its lease long. It is null again once it starts to end that.
+    /// </summary>
     private string? _longVersion;
 
-    /// <summary>The node asks. While the store is busy only the newest question waits.</summary>
+    /// <summary>
+    /// Handles a request of the node. While a call to the store is in progress, only the newest request is kept.
+    /// </summary>
     public IReadOnlyList<LeaseStep> OnRequest(in WitnessRequest query, long now)
     {
         _waiting = query;
@@ -57,7 +64,7 @@ public sealed class LeaseElection(ulong run)
         return _underWay is null ? Next(now) : [];
     }
 
-    /// <summary>The read or the write was done, and this is the Lease after it.</summary>
+    /// <summary>Called when a read or write has succeeded, with the resulting Lease.</summary>
     public IReadOnlyList<LeaseStep> OnDone(LeaseState state, long now)
     {
         if (state.Version != _known?.Version)
@@ -85,7 +92,7 @@ public sealed class LeaseElection(ulong run)
             return [_underWay = write];
         }
 
-        // After a read the Lease is this node's only where it is long: else it would have been written.
+        // After a read, this node holds the Lease only if it is long. Otherwise it would have written to renew it.
         bool isLong = state.Version == _longVersion;
         _stamps++;
         if (isLong)
@@ -98,14 +105,14 @@ public sealed class LeaseElection(ulong run)
         return [new LeaseResponse(reply), .. Next(now)];
     }
 
-    /// <summary>The Lease had another version, and was not written.</summary>
+    /// <summary>Called when a write has failed because the Lease had a different version.</summary>
     public IReadOnlyList<LeaseStep> OnConflict(long now)
     {
         TakeRequest(now);
         return [_underWay = new ReadLease()];
     }
 
-    /// <summary>No server answered. A write may still be done later.</summary>
+    /// <summary>Called when no server has responded. A write may still take effect later.</summary>
     public IReadOnlyList<LeaseStep> OnFailed(long now) => Next(now);
 
     private IReadOnlyList<LeaseStep> Next(long now)
@@ -135,7 +142,9 @@ public sealed class LeaseElection(ulong run)
         return true;
     }
 
-    /// <summary>The write that takes, renews or shortens this node's right; null: none is due.</summary>
+    /// <summary>
+    /// Returns the write that acquires, renews or shortens this node's lease, or null if none is due.
+    /// </summary>
     private WriteLease? Claim(long now)
     {
         if (_known is not var (version, terms))
@@ -176,7 +185,10 @@ public sealed class LeaseElection(ulong run)
             ? own with { IsWanted = terms.IsWanted } : own with { IsLong = !terms.IsWanted });
     }
 
-    /// <summary>The mark costs the holder a conflict, so it waits until the split has settled.</summary>
+    /// <summary>
+    /// Returns the write that marks the other node's Lease as wanted, or null. It causes a write conflict for the
+    /// holder, so it waits until the split has settled.
+    /// </summary>
     private WriteLease? Want(LeaseState state, long now)
     {
         if (_request.Wants && state.Spec is { IsWanted: false, Holder: not 0 } terms && terms.Holder != _request.Node

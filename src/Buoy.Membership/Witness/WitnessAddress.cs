@@ -3,10 +3,10 @@ using System.Net;
 
 namespace Buoy.Membership.Witness;
 
-/// <summary>Where a witness is, as people write it: NAME, ADDRESS, NAME:PORT, ADDRESS:PORT, [IPV6]:PORT.</summary>
+/// <summary>Parses the address of a witness: NAME, ADDRESS, NAME:PORT, ADDRESS:PORT or [IPV6]:PORT.</summary>
 public static class WitnessAddress
 {
-    /// <summary>Reads it; false: it is none.</summary>
+    /// <summary>Returns false if the text is not a valid address.</summary>
     public static bool TryParse(string text, out string host, out ushort port, ushort usualPort = WitnessCodec.Port)
     {
         host = text;

@@ -19,19 +19,24 @@ namespace Buoy.Membership.Witness;
 /// What a token is longer than a lease covers the clocks' drift and the kernel's timers.
 /// </summary>
 /// <param name="me">This node's id.</param>
-/// <param name="firstNumber">Of the questions: random, so that no answer to a process before this one is taken.</param>
-/// <param name="startedAt">When this node's daemon began.</param>
+/// <param name="firstNumber">
+/// The number at which requests start. It is random, so that no response to an earlier process is accepted.
+/// </param>
+/// <param name="startedAt">When this node's daemon started.</param>
 public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 {
     /// <summary>
-    /// A lease is so much shorter than a token: two clocks that drift by a thousandth each, the kernel's timer and the
-    /// clock's own grain, 10 ms each at worst.
+    /// How much shorter a lease is than the token timeout. It covers two clocks that drift by a thousandth each, the
+    /// kernel's timer, and the clock's resolution, at 10 ms each at worst.
     /// </summary>
     public const int MarginMs = 30;
 
     private const int PingMs = 1000, LostMs = 10_000, Remembered = 64, AsksInToken = 6, UrgentMs = 100;
 
-    /// <summary>Less than a daemon that starts alone waits before it starts anything.</summary>
+    /// <summary>
+    /// How long a node stays quorate after the other has left cleanly. It is less than a daemon that starts alone waits
+    /// before it starts any resource.
+    /// </summary>
     private const int GraceMs = 1000;
 
     private const long Never = long.MinValue / 2;
@@ -48,52 +53,60 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     private long _requestedAt = Never, _grantedAt = Never, _respondedAt = Never;
     private bool _wanted;
 
-    /// <summary>Since when this node has a reason to ask, and when it sent the last question that was answered.
-    /// </summary>
+    /// <summary>Since when this node has needed the witness's decision, or null while it does not.</summary>
     private long? _needsSince;
     private long _reachedAt = Never;
 
-    /// <summary>The other node has left in order: the ring's verdict holds until the witness gives its own.</summary>
+    /// <summary>
+    /// After the other node has left cleanly, this node stays quorate until this time, unless the witness refuses it
+    /// first.
+    /// </summary>
     private long _graceUntil = Never;
     private ReportReach? _reported;
 
-    /// <summary>The other node's lease is measured by its own token, which differs where the files do.</summary>
+    /// <summary>
+    /// The other node's token timeout, which determines its lease. It differs if the nodes' corosync.conf files do.
+    /// </summary>
     private int _otherTokenMs;
 
-    /// <summary>The cluster's token, ms.</summary>
+    /// <summary>The cluster's token timeout, in ms.</summary>
     public int TokenMs { get; set; } = 1000;
 
-    /// <summary>The verdict.</summary>
     public bool IsQuorate { get; private set; }
 
-    /// <summary>A witness decides here.</summary>
+    /// <summary>True if a witness is configured and the cluster has two nodes, so that the witness decides.</summary>
     public bool Applies => _set.Exists && _view.Nodes == 2 && _view.Members.Count <= 2;
 
-    /// <summary>The members have agreed that nobody reaches it.</summary>
+    /// <summary>True if the members have agreed that none of them reaches the witness.</summary>
     public bool IsAbsent { get; private set; }
 
-    /// <summary>This node's right needs no witness.</summary>
+    /// <summary>
+    /// True if this node has a long lease, which does not expire and needs no renewal by the witness.
+    /// </summary>
     public bool IsLong { get; private set; }
 
-    /// <summary>The witness's last word.</summary>
+    /// <summary>The verdict in the witness's last response.</summary>
     public WitnessVerdict Verdict { get; private set; } = WitnessVerdict.Noted;
 
-    /// <summary>Members by whether they reach the witness, as they said.</summary>
+    /// <summary>For each member, whether it has reported that it reaches the witness.</summary>
     public IReadOnlyDictionary<uint, bool> Reach => _reach;
 
-    /// <summary>This node has had an answer lately.</summary>
+    /// <summary>Returns true if the witness has responded to this node recently.</summary>
     public bool Reaches(long now) => now - _respondedAt < LostMs;
 
-    /// <summary>A new witness counts as reached for a while, though it has not responded yet.</summary>
+    /// <summary>
+    /// True once the witness has responded. A newly configured witness counts as reached for a while even before that.
+    /// </summary>
     public bool HasResponded { get; private set; }
 
-    /// <summary>N3: nothing of a lost node is taken before.</summary>
+    /// <summary>N3: the earliest time at which anything may be taken over from a lost node.</summary>
     public long TakeFrom { get; private set; } = Never;
 
     /// <summary>
-    /// N1: until then this node may speak for what it has; <see cref="long.MaxValue"/>: there is no end.
+    /// N1: returns the time until which this node may serve its addresses, or <see cref="long.MaxValue"/> if there is
+    /// no limit.
     /// </summary>
-    /// <param name="shortUntil">When the right from the other node ends by the heartbeats.</param>
+    /// <param name="shortUntil">When the short lease expires that the other node's heartbeats grant.</param>
     public long LeaseUntil(PeerLiveness peer, long shortUntil = long.MaxValue)
     {
         if (!Applies || IsAbsent || (IsAlone && IsLong))
@@ -105,8 +118,9 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     }
 
     /// <summary>
-    /// N8: this node does not leave in order before then. The witness would refuse the other node, whose lease would
-    /// end. A Lease of Kubernetes is read once a second, so the other node learns of the last write that much later.
+    /// N8: the earliest time at which this node may leave cleanly. Before it, the witness would refuse the other node,
+    /// whose lease would then expire. A Kubernetes Lease is read once a second, so the other node learns of the last
+    /// write that much later.
     /// </summary>
     public long LeavesFrom
     {
@@ -121,7 +135,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         }
     }
 
-    /// <summary>When a <see cref="WitnessTick"/> is wanted.</summary>
+    /// <summary>When the next <see cref="WitnessTick"/> is due.</summary>
     public long NextAt
     {
         get
@@ -170,7 +184,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
     private bool IsParted => Applies && (IsAlone || _silent);
 
-    /// <summary>N2.</summary>
+    /// <summary>N2: the time from which this node requests the lease while the ring is silent.</summary>
     private long AsksFrom
     {
         get
@@ -184,7 +198,10 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         }
     }
 
-    /// <summary>W6. Nothing may be served or asked after it.</summary>
+    /// <summary>
+    /// W6: the last request of a daemon that exits. After it, this node must not serve anything or send another
+    /// request.
+    /// </summary>
     public WitnessRequest Farewell => new(me, _number + 1, _seen, TokenMs: 1, Wants: false);
 
     /// <summary>Handles one event; the effects are to be carried out in order.</summary>
@@ -224,7 +241,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     {
         if (set.Exists && !_set.Exists)
         {
-            // It has its time to answer before anybody says that it does not.
+            // Give a new witness time to respond before it is reported as unreachable.
             _respondedAt = now;
             HasResponded = false;
         }
@@ -246,7 +263,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
             return;
         }
 
-        // Each says it anew: who has just come must know it, too.
+        // Each member reports again whether it reaches the witness, because a node that has just joined must know too.
         TakeFrom = Never;
         IsAbsent = IsLong = false;
         _reach.Clear();
@@ -262,7 +279,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
         if (IsLong && !a.IsLong && now - _sentAt[a.Number % Remembered] >= LeaseMs)
         {
-            // The kernel's lease cannot be cut to a right that is over: the long one ends with a quicker answer.
+            // The lease from this late response has already expired, and the kernel's lease cannot be shortened to
+            // that. Wait for a quicker response to end the long lease.
             return;
         }
 
@@ -291,17 +309,18 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
         if (isAnother)
         {
-            // It knows now that this question was no recording of an old one.
+            // This is a new witness process. Request again at once: echoing its stamp proves that the request is not a
+            // replay.
             _requestedAt = Never;
         }
     }
 
-    /// <summary>R1.</summary>
+    /// <summary>R1: records whether a member reaches the witness, and decides whether the witness is absent.</summary>
     private void OnMember(MemberReaches m)
     {
         if (IsAlone)
         {
-            // Its own word, from before: the other may not have had it.
+            // This is this node's own report from before the split, which the other node may not have received.
             IsAbsent &= !m.Reaches;
             return;
         }
@@ -327,7 +346,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         bool begins = needs && _needsSince is null;
         _needsSince = needs ? _needsSince ?? now : null;
 
-        // A node that receives nothing would get a right that it never learns of, and keep the other from taking over.
+        // A node that receives nothing would be granted a lease that it never learns of, and would keep the other node
+        // from taking over.
         bool wants = needs && (_wanted || IsAlone || !_signs.HasShortLease || _reachedAt >= _needsSince);
         if (begins || now >= _requestedAt + IntervalMs || (wants && !_wanted))
         {

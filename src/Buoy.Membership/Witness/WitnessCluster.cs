@@ -1,8 +1,10 @@
 namespace Buoy.Membership.Witness;
 
-/// <summary>What the witness's disk says of a cluster.</summary>
-/// <param name="Owner">The node that may have the right; 0: none has had it for long.</param>
-/// <param name="IsLong">It needs no witness to keep it.</param>
+/// <summary>The state of a cluster that the witness stores on disk.</summary>
+/// <param name="Owner">
+/// The node that may hold the lease, or 0 if no node has held it long enough to be recorded.
+/// </param>
+/// <param name="IsLong">True for a long lease, which the owner keeps without renewing it at the witness.</param>
 public readonly record struct WitnessRecord(uint Owner, bool IsLong)
 {
     public static readonly WitnessRecord Nobody = new(0, false);
@@ -25,9 +27,9 @@ public readonly record struct WitnessRecord(uint Owner, bool IsLong)
 /// Who has the right for a second is written down, so that a witness that is started again in the middle of a split
 /// gives it to nobody else. No other node gets it while the disk may name the one before.
 /// </summary>
-/// <param name="run">A random number of this process.</param>
-/// <param name="startedAt">When it began, ms of the clock of <c>now</c>.</param>
-/// <param name="stored">What the disk said then.</param>
+/// <param name="run">A random number that identifies this process.</param>
+/// <param name="startedAt">When this process started, in ms of the clock of <c>now</c>.</param>
+/// <param name="stored">The record that was on disk at the start.</param>
 public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stored)
 {
     private const int WriteAfterMs = 1000, LongAfterMs = 60_000, MaxNodes = 64;
@@ -41,8 +43,10 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
     private long _until = startedAt;
     private ulong _stamps;
 
-    /// <summary>From this answer on the owner was told that its right is no longer long; null: it was not
-    /// yet.</summary>
+    /// <summary>
+    /// The stamp of the first response that informed the owner that its long lease is revoked, or null if none was sent
+    /// yet.
+    /// </summary>
     private ulong? _takenBackAt;
     private bool _takesBack;
 
@@ -55,18 +59,19 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         public long ReceivedAt { get; set; } = long.MinValue / 2;
     }
 
-    /// <summary>The node that has the right now; 0: none.</summary>
+    /// <summary>Returns the node that has the lease, or 0 for none.</summary>
     public uint OwnerAt(long now) => _isLong || now < _until ? _owner : 0;
 
-    /// <summary>The owner's right is long.</summary>
+    /// <summary>True if the owner's lease is long, and so does not expire.</summary>
     public bool IsLong => _isLong;
 
-    /// <summary>Answers a question; null: it is not heeded.</summary>
+    /// <summary>Returns the response to a request, or null if the request is ignored.</summary>
     public WitnessResponse? OnRequest(in WitnessRequest q, long now)
     {
         if (q.Seen.Run != run)
         {
-            // The first since this process or the node's began, or a recording. The next one proves which.
+            // This is the first request since this process or the node's daemon started, or it is a replay. The next
+            // request shows which.
             return Respond(q, WitnessVerdict.NotYet);
         }
 
@@ -90,7 +95,9 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         return Respond(q, q.Wants ? Decide(q, now) : Release(q.Node));
     }
 
-    /// <summary>What is to be written now; <see cref="OnStored"/> is to follow. Null: nothing.</summary>
+    /// <summary>
+    /// Returns the record to write to disk, or null if none is due. Call <see cref="OnStored"/> after the write.
+    /// </summary>
     public WitnessRecord? TakeRecord()
     {
         if (_writing is not null || _wanted == _stored)
@@ -102,7 +109,9 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         return _writing;
     }
 
-    /// <summary>The record is on the disk, or the one before still is.</summary>
+    /// <summary>
+    /// Called when the write has finished. If <paramref name="done"/> is false, the disk still has the previous record.
+    /// </summary>
     public void OnStored(bool done)
     {
         if (done)
@@ -117,7 +126,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         }
     }
 
-    /// <summary>W5.</summary>
+    /// <summary>W5: revokes a long lease, and ends it once the owner has acknowledged that.</summary>
     private void TakeBack(in WitnessRequest q)
     {
         if (!_isLong)
@@ -125,7 +134,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
             return;
         }
 
-        // An owner that does not want it has the other in its ring.
+        // An owner that does not request the lease is in one ring with the other node again.
         _takesBack |= q.Node != _owner || !q.Wants;
         if (q.Node == _owner && (q.IsFarewell || q.Seen.Number >= _takenBackAt))
         {
@@ -154,7 +163,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
             _since = now;
         }
 
-        // Reserved meanwhile, where the disk must forget the owner before.
+        // Reserve the lease even if it cannot be granted until the previous owner is removed from the disk.
         _until = now + q.TokenMs;
         if (!Allows(q.Node))
         {
@@ -166,7 +175,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         return WitnessVerdict.Granted;
     }
 
-    /// <summary>The disk names nobody else, whatever becomes of a write that is under way.</summary>
+    /// <summary>Returns true if the disk names no other node, whether or not a write in progress succeeds.</summary>
     private bool Allows(uint node) => (_stored.Owner == 0 || _stored.Owner == node)
         && (_writing is not { Owner: not 0 } w || w.Owner == node);
 
@@ -184,7 +193,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         }
     }
 
-    /// <summary>The ring is whole again: nobody needs a witness's right.</summary>
+    /// <summary>Handles a node that does not request the lease, because both nodes are in one ring again.</summary>
     private WitnessVerdict Release(uint node)
     {
         if (node == _owner && !_isLong)

@@ -27,7 +27,7 @@ public static class WitnessCodec
 
     private static ReadOnlySpan<byte> Magic => "BUOYW"u8;
 
-    /// <summary>What tells one cluster's datagrams from another's.</summary>
+    /// <summary>Derives from a cluster's key the ID that identifies its datagrams.</summary>
     public static UInt128 IdOf(ReadOnlySpan<byte> key)
     {
         Span<byte> hash = stackalloc byte[HMACSHA256.HashSizeInBytes];
@@ -35,7 +35,7 @@ public static class WitnessCodec
         return BinaryPrimitives.ReadUInt128LittleEndian(hash);
     }
 
-    /// <summary>The cluster that a question is of; null: it is none.</summary>
+    /// <summary>Returns the cluster ID of a request, or null if the datagram is not a request.</summary>
     public static UInt128? ClusterOf(ReadOnlySpan<byte> datagram)
     {
         if (!IsOne(datagram, RequestKind))
@@ -46,7 +46,7 @@ public static class WitnessCodec
         return BinaryPrimitives.ReadUInt128LittleEndian(datagram[8..]);
     }
 
-    /// <summary>Writes a question.</summary>
+    /// <summary>Writes a request.</summary>
     public static void Write(Span<byte> to, in WitnessRequest q, ReadOnlySpan<byte> key)
     {
         Begin(to, RequestKind, key, q.Number, q.Seen);
@@ -56,7 +56,7 @@ public static class WitnessCodec
         Tag(to, key, to[Tagged..Size]);
     }
 
-    /// <summary>Writes an answer.</summary>
+    /// <summary>Writes a response.</summary>
     public static void Write(Span<byte> to, in WitnessResponse a, ReadOnlySpan<byte> key)
     {
         Begin(to, ResponseKind, key, a.Number, a.Stamp);
@@ -65,7 +65,9 @@ public static class WitnessCodec
         Tag(to, key, to[Tagged..Size]);
     }
 
-    /// <summary>Reads a question; null: it is none, or was not made with this key.</summary>
+    /// <summary>
+    /// Reads a request. Returns null if the datagram is not a valid request, or was not authenticated with this key.
+    /// </summary>
     public static WitnessRequest? ReadRequest(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key)
     {
         if (!IsOne(datagram, RequestKind) || !IsTagged(datagram, key))
@@ -84,7 +86,9 @@ public static class WitnessCodec
             datagram[57] == 1);
     }
 
-    /// <summary>Reads an answer; null: it is none, or was not made with this key.</summary>
+    /// <summary>
+    /// Reads a response. Returns null if the datagram is not a valid response, or was not authenticated with this key.
+    /// </summary>
     public static WitnessResponse? ReadResponse(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key)
     {
         if (IsOne(datagram, ResponseKind) && IsTagged(datagram, key) && datagram[56] <= (byte)WitnessVerdict.NotYet)
@@ -96,7 +100,7 @@ public static class WitnessCodec
         return null;
     }
 
-    /// <summary>No ring waits longer for its token.</summary>
+    /// <summary>The longest token timeout that a request may name.</summary>
     private const int MaxTokenMs = 3_600_000;
 
     private static bool IsOne(ReadOnlySpan<byte> datagram, byte kind) =>

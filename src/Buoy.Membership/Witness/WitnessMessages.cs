@@ -1,47 +1,56 @@
 namespace Buoy.Membership.Witness;
 
-/// <summary>The place of an answer among all that a witness ever gave: newer ones have higher numbers.</summary>
-/// <param name="Run">The witness's process.</param>
+/// <summary>
+/// The position of a response among all that a witness has sent. Newer responses have higher numbers.
+/// </summary>
+/// <param name="Run">A random number that identifies the witness's process.</param>
 public readonly record struct WitnessStamp(ulong Run, ulong Number);
 
-/// <summary>What a node says to the witness.</summary>
-/// <param name="Node">Who asks.</param>
-/// <param name="Number">Grows with each question of this process; the answer repeats it.</param>
+/// <summary>A node's request to the witness.</summary>
+/// <param name="Node">The ID of the requesting node.</param>
+/// <param name="Number">Increases with each request of this process. The response repeats it.</param>
 /// <param name="Seen">
-/// The newest answer that it has taken: proof that the question is no recording, and a promise to heed that answer.
+/// The stamp of the newest response that the node has accepted. It proves that the request is not a replay, and
+/// acknowledges that response.
 /// </param>
-/// <param name="TokenMs">How long a right lasts in its cluster.</param>
-/// <param name="Wants">It asks for the right to go on without the other node; else it only says that it is
-/// there.</param>
+/// <param name="TokenMs">The cluster's token timeout, which is how long the witness grants a lease.</param>
+/// <param name="Wants">
+/// True if the node requests the lease, to continue without the other node. Otherwise it only reports that it is alive.
+/// </param>
 public readonly record struct WitnessRequest(uint Node, ulong Number, WitnessStamp Seen, int TokenMs, bool Wants)
 {
-    /// <summary>W6: its daemon has ended, and runs nothing. A witness up to 0.3.0 only notes it.</summary>
+    /// <summary>
+    /// W6: true if the node's daemon has exited and runs no resources. A witness up to version 0.3.0 only notes this
+    /// request.
+    /// </summary>
     public bool IsFarewell => TokenMs == 1 && !Wants;
 }
 
-/// <summary>What the witness says to that.</summary>
+/// <summary>The witness's decision on a request.</summary>
 public enum WitnessVerdict : byte
 {
-    /// <summary>Nothing was asked for.</summary>
+    /// <summary>The node did not request the lease.</summary>
     Noted,
 
-    /// <summary>The right is the node's for a token, counted from when it sent the question.</summary>
+    /// <summary>The node has the lease for one token timeout, counted from when it sent the request.</summary>
     Granted,
 
-    /// <summary>The other node has the right.</summary>
+    /// <summary>The other node has the lease.</summary>
     Refused,
 
-    /// <summary>It cannot be said yet who has it: ask again.</summary>
+    /// <summary>The witness cannot decide yet. The node should repeat its request.</summary>
     NotYet,
 }
 
-/// <summary>The witness's answer.</summary>
-/// <param name="Number">The question's.</param>
+/// <summary>The witness's response.</summary>
+/// <param name="Number">The number of the request.</param>
 /// <param name="IsLong">
-/// The right lasts until an answer says otherwise and the node has confirmed that one: it needs no witness meanwhile.
+/// True for a long lease. It needs no renewal, and lasts until a response revokes it and the node has acknowledged that
+/// response.
 /// </param>
 /// <param name="WaitedMs">
-/// The question waited on its own node for so long before it left: the right counts from then. In no datagram.
+/// How long the request waited on its own node before it was sent. The lease counts from the sending. This is not part
+/// of the datagram.
 /// </param>
 public readonly record struct WitnessResponse(
     ulong Number, WitnessStamp Stamp, WitnessVerdict Verdict, bool IsLong, long WaitedMs = 0);

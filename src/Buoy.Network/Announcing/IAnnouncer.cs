@@ -6,7 +6,7 @@ public enum AnnounceKind
     /// <summary>By ARP or neighbour discovery. Only here can a node probe for another owner.</summary>
     Arp,
 
-    /// <summary>By a route that BIRD or FRR passes on.</summary>
+    /// <summary>By a route that BIRD or FRR announces.</summary>
     Route,
 
     /// <summary>By a program that calls the provider's API.</summary>
@@ -19,12 +19,12 @@ public enum AnnounceKind
     Agent,
 }
 
-/// <summary>What follows from an <see cref="AnnounceKind"/>. The daemon and <c>buoy check</c> use the same.</summary>
+/// <summary>The properties of each <see cref="AnnounceKind"/>, shared by the daemon and <c>buoy check</c>.</summary>
 public static class AnnounceKinds
 {
     public const string Parameter = "announce", Expected = "arp, route, command, probe or agent";
 
-    /// <summary>Null: no kind has this name.</summary>
+    /// <summary>Returns null if no kind has this name.</summary>
     public static AnnounceKind? Parse(string? text) => text?.ToLowerInvariant() switch
     {
         "arp" => AnnounceKind.Arp,
@@ -35,10 +35,14 @@ public static class AnnounceKinds
         _ => null,
     };
 
-    /// <summary>The shortest silence before a takeover, ms. A call to a provider costs seconds and quota.</summary>
+    /// <summary>
+    /// The minimum time, in ms, that the active node must be unresponsive before a takeover. A call to a cloud provider
+    /// costs seconds and API quota.
+    /// </summary>
     public static int LeastWaitMs(this AnnounceKind kind) => kind == AnnounceKind.Command ? 1000 : 0;
 
-    /// <summary>For so long after the successor has announced it, new clients may reach the previous node, ms.
+    /// <summary>
+    /// How long, in ms, new clients may still reach the previous node after the successor has announced the address.
     /// </summary>
     public static int SettleMs(this AnnounceKind kind) => kind switch
     {
@@ -50,19 +54,21 @@ public static class AnnounceKinds
 }
 
 /// <summary>
-/// Draws a floating IP's packets to this node where ARP does not. What cannot be done is a
-/// <see cref="Linux.LinuxException"/>. Disposal leaves the network as it is.
+/// Directs a floating IP's packets to this node in networks where ARP cannot. Failures throw
+/// <see cref="Linux.LinuxException"/>. Disposing it leaves the network unchanged.
 /// </summary>
 public interface IAnnouncer : IDisposable
 {
     /// <summary>The last claim has taken effect, as far as this node can tell.</summary>
     bool IsAnnounced { get; }
 
-    /// <summary>This node serves the address. Of two claims the one with the later epoch shall win.</summary>
+    /// <summary>
+    /// Announces that this node serves the address. Of two claims, the one with the later epoch must win.
+    /// </summary>
     void Claim(ulong epoch);
 
     void Withdraw();
 
-    /// <summary>Another program may have removed what a claim has set up.</summary>
+    /// <summary>Restores what the claim has set up, in case another program has removed it.</summary>
     void Repair();
 }

@@ -6,7 +6,7 @@ namespace Buoy.Network.Announcing;
 
 /// <summary>Accepts TCP connections at the port that a provider's load balancer probes, while this node is active.
 /// </summary>
-/// <param name="changed"><see cref="IsAnnounced"/> has become true.</param>
+/// <param name="changed">Called when <see cref="IsAnnounced"/> becomes true.</param>
 public sealed class ProbeAnnouncer(EventLoop loop, AddressFamily family, ushort port, Action changed) : IAnnouncer
 {
     /// <summary>Google's load balancer wants two good probes by default, Azure's one.</summary>

@@ -3,19 +3,19 @@ namespace Buoy.Network.Announcing;
 /// <summary>The first argument of an <c>announce_command</c>.</summary>
 public enum ProviderCall
 {
-    /// <summary>On a standby: could this node claim the address?</summary>
+    /// <summary>Checks, on a standby, whether this node could claim the address.</summary>
     Prepare,
 
-    /// <summary>Move the address to this node, and wait for that.</summary>
+    /// <summary>Moves the address to this node, and waits until that is done.</summary>
     Claim,
 
-    /// <summary>On the active node: does the provider have the address here?</summary>
+    /// <summary>Checks, on the active node, whether the provider still routes the address here.</summary>
     Observe,
 }
 
 /// <summary>
-/// When a provider's API is called for a floating IP: one call at a time, and seldom. A call that fails or does not end
-/// says nothing about the address, which is served on. Pure.
+/// Schedules the calls to a provider's API for a floating IP, one at a time and seldom. A call that fails or times out
+/// proves nothing about the address, so the node keeps serving it. This class does no I/O.
 /// </summary>
 public sealed class ProviderCalls
 {
@@ -24,30 +24,37 @@ public sealed class ProviderCalls
 
     private const int CalmMs = 60_000, FirstRetryMs = 1000, LastRetryMs = 10_000, FailuresToReport = 3;
 
-    /// <summary>The previous node's claim may be carried out after this one's, so the first look comes soon.</summary>
+    /// <summary>
+    /// The delay of the first observe call. It is short, because the provider may carry out the previous node's claim
+    /// after this one's.
+    /// </summary>
     private const int FirstObserveMs = 5000;
 
     private ProviderCall _next = ProviderCall.Prepare;
     private long _claimedAt, _pauseMs;
     private int _failures;
 
-    /// <summary>The call that runs. One that is no longer named here is to be aborted.</summary>
+    /// <summary>
+    /// The call in progress, or null. The caller must abort a running call once it is no longer named here.
+    /// </summary>
     public ProviderCall? Running { get; private set; }
 
-    /// <summary>When <see cref="Begin"/> has a call.</summary>
+    /// <summary>The time from which <see cref="Begin"/> returns the next call.</summary>
     public long NextAt { get; private set; }
 
     public bool IsAnnounced { get; private set; }
 
-    /// <summary>Why this node could not claim the address; null: it could, as far as is known.</summary>
+    /// <summary>The reason why this node would be unable to claim the address, or null if none is known.</summary>
     public string? Obstacle { get; private set; }
 
     public void Claim(long now) => Change(ProviderCall.Claim, now);
 
-    /// <summary>No call gives the address up: the next claim takes it away.</summary>
+    /// <summary>
+    /// Stops claiming the address. No API call releases it, because the next node's claim takes it away.
+    /// </summary>
     public void Withdraw(long now) => Change(ProviderCall.Prepare, now);
 
-    /// <summary>The call to make now; null: none.</summary>
+    /// <summary>Returns the call to make now, or null if none is due.</summary>
     public ProviderCall? Begin(long now)
     {
         if (Running is null && now >= NextAt)
@@ -58,8 +65,8 @@ public sealed class ProviderCalls
         return null;
     }
 
-    /// <param name="status">Its exit status; null: it did not end in time, or could not be run.</param>
-    /// <param name="reason">For people, where the status is not 0.</param>
+    /// <param name="status">The call's exit status, or null if it timed out or could not be run.</param>
+    /// <param name="reason">The error message, if the status is not 0.</param>
     public void End(int? status, string reason, long now)
     {
         switch (Running)
@@ -85,7 +92,8 @@ public sealed class ProviderCalls
 
                 break;
             case ProviderCall.Observe when status == Elsewhere:
-                // In a split brain two nodes take it from each other. That must not use up the quota.
+                // In a split brain, two nodes keep taking the address from each other. Pause so that they do not use up
+                // the API quota.
                 IsAnnounced = false;
                 _next = ProviderCall.Claim;
                 _pauseMs = _claimedAt + LastRetryMs - now;

@@ -4,13 +4,15 @@ namespace Buoy.Network.Announcing;
 
 /// <summary>
 /// Keeps one host route in kernel table 198, which BIRD or FRR announces. Its metric becomes BGP's MED and falls with
-/// each epoch, so the router prefers the new active node long before it misses a dead one.
+/// each epoch, so the router prefers the new active node long before it notices that the old one is dead.
 /// </summary>
 /// <param name="isConnected">Whether the routing daemon has a session.</param>
 public sealed class RouteAnnouncer(NetworkStack stack, IPAddress address, int link, Func<bool> isConnected)
     : IAnnouncer
 {
-    /// <summary>Those of kube-vip, so that its recipes for routing daemons fit.</summary>
+    /// <summary>
+    /// The same routing table and protocol number as kube-vip uses, so that its recipes for routing daemons apply.
+    /// </summary>
     public const byte Table = 198, Protocol = 248;
 
     /// <summary>
@@ -27,8 +29,8 @@ public sealed class RouteAnnouncer(NetworkStack stack, IPAddress address, int li
     public static uint MetricOf(ulong epoch) => WorstMetric - (uint)(epoch % Epochs);
 
     /// <summary>
-    /// FRR takes an address with /32 for a connected route, which hides ours. With a peer it takes the peer's: the
-    /// dummy address of RFC 7600.
+    /// Gives a /32 address a peer address, the dummy address of RFC 7600. Otherwise FRR would treat the /32 as a
+    /// connected route, which hides Buoy's route. With a peer, FRR's connected route is the peer's instead.
     /// </summary>
     public static AddressInfo ForFrr(AddressInfo address)
     {
@@ -57,7 +59,7 @@ public sealed class RouteAnnouncer(NetworkStack stack, IPAddress address, int li
 
     public void Claim(ulong epoch)
     {
-        // Never two at a time: FRR 8 withdraws the address when either is removed.
+        // Never have two routes at once, because FRR 8 withdraws the address when either of them is removed.
         Withdraw();
         _metric = MetricOf(epoch);
         Repair();

@@ -3,21 +3,28 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// A host outside the cluster that uses a floating IP. It keeps a new address from starting. It does not prevent the
-/// failover of one that has clients: a refusal would leave all of them to that host. Pure.
+/// Tracks a host outside the cluster that uses a floating IP. Such a host keeps a new address from starting. It does
+/// not prevent the failover of an address that has clients, because refusing would leave all of them to that host.
 /// </summary>
 public sealed class AddressConflict
 {
-    /// <summary>Such a host shows only when it sends ARP, which a quiet one seldom does.</summary>
+    /// <summary>
+    /// How long such a host is remembered. It is noticed only when it sends ARP, which a quiet host seldom does.
+    /// </summary>
     private const int RememberMs = 300_000;
 
     private (MacAddress Mac, long At)? _last;
 
-    /// <summary>Null: none was heard lately.</summary>
+    /// <summary>Returns the MAC address of the conflicting host, or null if none was seen recently.</summary>
     public MacAddress? Stranger(long now) => now - _last?.At < RememberMs ? _last?.Mac : null;
 
-    /// <summary>Notes a claim. True: the guard is not to hear of it.</summary>
-    /// <param name="wasServed">A node has answered for the address, and nobody has stopped it since.</param>
+    /// <summary>
+    /// Records a claim of the address by a host outside the cluster. Returns true if the claim must not be passed to
+    /// the guard.
+    /// </summary>
+    /// <param name="wasServed">
+    /// True if a node has answered ARP for the address, and the address has not been stopped since.
+    /// </param>
     internal bool Ignores(AddressPacket claim, AddressNode node, bool wasServed, GuardState state)
     {
         // Only nodes announce an epoch, and a node that has never met another one does not know their MAC addresses.

@@ -2,7 +2,7 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
 
-// Carries out what the guard says.
+// Runs the AddressGuard and carries out its effects.
 public sealed partial class AddressHost
 {
     private void RunGuard(Parts p)

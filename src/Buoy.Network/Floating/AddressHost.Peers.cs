@@ -3,7 +3,7 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
 
-// What the host looks at from time to time, and what it exchanges with the other nodes.
+// The host's periodic checks, and the status that it exchanges with the other nodes.
 public sealed partial class AddressHost
 {
     private const int CountMs = 1000, LostCountMs = 10_000;
@@ -15,7 +15,7 @@ public sealed partial class AddressHost
     private bool _hasNews, _wasLeaving, _wasHandingOver;
     private long _countAt, _seekAt, _publishedUntil;
 
-    /// <summary>As the other nodes were told last.</summary>
+    /// <summary>The status that was last sent to the other nodes.</summary>
     public AddressStatus Status { get; private set; }
 
     public AddressDetails Details => _details with { LeftMs = IsLeaving ? Math.Max(1, Machine!.Until - Now) : 0 };
@@ -24,7 +24,7 @@ public sealed partial class AddressHost
 
     internal IEnumerable<IPAddress> PeersNeighbours => _peers.SelectMany(static p => p.Details.Neighbours);
 
-    /// <summary>Hosts on the segment that the other nodes shall know too.</summary>
+    /// <summary>Sets the known hosts on the segment, which are shared with the other nodes.</summary>
     internal void SetNeighbours(IReadOnlyList<IPAddress> neighbours)
     {
         if (!neighbours.SequenceEqual(_details.Neighbours))
@@ -51,7 +51,8 @@ public sealed partial class AddressHost
 
     internal void OnView(IReadOnlyCollection<uint> members, IReadOnlyCollection<uint> leftInOrder)
     {
-        // An earlier release that shuts down falls silent on the request, and can leave before it has said so.
+        // A node of an earlier release that shuts down stops answering ARP when it gets the request, and can leave
+        // before it has reported that.
         if (Machine is { Role: AddressRole.Requesting, Giver: { IsLegacy: true } giver }
             && leftInOrder.Contains(giver.Node))
         {
@@ -64,14 +65,14 @@ public sealed partial class AddressHost
         Turn();
     }
 
-    /// <summary>A node has another daemon.</summary>
+    /// <summary>Called when a node's daemon has restarted.</summary>
     internal void OnNewDaemon(uint node)
     {
         PeerOf(node).Forget(drains: true);
         Clients.OnNewDaemon(PeerOf(node));
     }
 
-    /// <summary>New members must be told everything.</summary>
+    /// <summary>Sends the whole state again, for new members.</summary>
     internal void Repeat()
     {
         _published = null;
@@ -124,7 +125,9 @@ public sealed partial class AddressHost
         Clients.Poll(m, p.Kernel, p.Agent.Spliced);
     }
 
-    /// <summary>Without heartbeats, only a probe tells a node whose link is back that it is a second owner.</summary>
+    /// <summary>
+    /// Without heartbeats, a node whose link has come back can detect a split brain only by probing for another owner.
+    /// </summary>
     private bool SeeksOwner(AddressMachine m) =>
         m is { SeemsCutOff: true, HasJustArrived: true } && !_node.SendsHeartbeats;
 
@@ -155,10 +158,14 @@ public sealed partial class AddressHost
         });
     }
 
-    /// <summary>Whether every port that is open on the active node is open here, whatever opens it.</summary>
+    /// <summary>
+    /// Returns true if every port that is open on the active node is open here too, whichever program opens it, or if
+    /// the wait for that is over.
+    /// </summary>
     private bool IsServiceReady(Parts p)
     {
-        // Where all nodes are active no node names its ports, so only a balancer can end the wait early.
+        // If the address is active on all nodes, no node reports its ports, so only a ready balancer can end the wait
+        // early.
         if (p.Machine is { IsShared: false, Giver: null })
         {
             return false;
@@ -185,7 +192,8 @@ public sealed partial class AddressHost
         if ((Status.Role, status.Role) == (AddressRole.Passive, AddressRole.Requesting)
             && !p.Kernel.IsForwardingSettled)
         {
-            // The active node lets go at the request, so this node's rule must be there first.
+            // The active node releases the address when it gets the request, so this node's forwarding rule must be
+            // installed first.
             status = status with { Role = AddressRole.Passive };
         }
 
@@ -209,7 +217,7 @@ public sealed partial class AddressHost
         bool changed = status != Status;
         if (changed && status.Role == AddressRole.Active && Status.Role != AddressRole.Active)
         {
-            // Whoever took over meanwhile has dropped the list.
+            // A node that took over in the meantime has dropped this node's list of clients, so send it again.
             Clients.Repeat();
         }
 

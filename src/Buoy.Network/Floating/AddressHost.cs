@@ -5,9 +5,9 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// Runs one floating IP's <see cref="AddressMachine"/> and <see cref="AddressGuard"/> against a kernel. It decides
-/// nothing and does no I/O of its own, so the simulator runs it too. Whatever happens ends in <see cref="Turn()"/>,
-/// which makes kernel and status what the machine says.
+/// Runs one floating IP's <see cref="AddressMachine"/> and <see cref="AddressGuard"/> against a kernel. It makes no
+/// decisions and does no I/O of its own, so the simulator can run it too. Every event leads to <see cref="Turn()"/>,
+/// which brings the kernel and the published status in line with the machine's state.
 /// </summary>
 public sealed partial class AddressHost
 {
@@ -60,36 +60,38 @@ public sealed partial class AddressHost
 
     internal WorkSlices Work => _node.Work;
 
-    /// <summary>Null: no operation has named the address and its interface yet.</summary>
+    /// <summary>The state machine, or null until an operation has supplied the address and its interface.</summary>
     public AddressMachine? Machine => _parts?.Machine;
 
     public IAddressKernel? Kernel => _parts?.Kernel;
 
     public IReadOnlyList<AddressPeer> Peers => _peers;
 
-    /// <summary>The kernel answers for the address now.</summary>
+    /// <summary>True if the kernel currently answers ARP for the address.</summary>
     public bool AnswersArp => _parts?.Guard.IsOwner(Now) == true;
 
-    /// <summary>It is this node's, though perhaps silent for a moment.</summary>
+    /// <summary>True if this node owns the address, even if it is briefly muted.</summary>
     public bool IsOwn => _parts?.Guard.IsOwn == true;
 
-    /// <summary>It was stopped here, and is still served or drained.</summary>
+    /// <summary>True if the address was stopped on this node, but is still served or drained.</summary>
     public bool IsLeaving => Machine is { IsOffering: true } or { Drains: true };
 
-    /// <summary>It was started here, waits for nothing on this node, and is not here yet.</summary>
+    /// <summary>
+    /// True if the address was started on this node and nothing here delays it, but the node does not own it yet.
+    /// </summary>
     public bool IsArriving => Machine is { IsStarted: true, Role: AddressRole.Requesting or AddressRole.Taking };
 
-    /// <summary>It was stopped here, and the network still sends new clients here.</summary>
+    /// <summary>True if the address was stopped on this node, but the network still sends new clients here.</summary>
     public bool IsHandingOver => _parts is { Machine.AwaitsQuorum: false } p
         && (p.Machine.IsOffering || p.Machine.AwaitsSuccessor || (p.Machine.Drains && !p.Announcing.IsSettled(Now)));
 
     /// <summary>
-    /// A cloud's agent may remove and add the address itself, as aws-vpc-move-ip does, and fails if it is put back. So
-    /// a local route keeps the connections.
+    /// True if a cloud's resource agent announces the address. Such an agent may remove and add the address itself, as
+    /// aws-vpc-move-ip does, and fails if Buoy puts it back. So a local route keeps the connections instead.
     /// </summary>
     public bool SharesInterface => _parts is { Settings.Announce: AnnounceKind.Agent, Kernel.CanBeMuted: true };
 
-    /// <summary>The kernel guards it.</summary>
+    /// <summary>True while the kernel rules that guard the address are installed.</summary>
     public bool IsOpen => _isOpen;
 
     internal uint Name { get; }
@@ -100,9 +102,13 @@ public sealed partial class AddressHost
 
     private AddressPlan Plan => _node.PlanOf(Resource);
 
-    /// <summary>From now on the address is this kernel's. What an earlier one served ends.</summary>
+    /// <summary>
+    /// Binds this host to a kernel interface and settings. If it served an address before, that address is removed
+    /// first.
+    /// </summary>
     /// <param name="left">
-    /// A previous daemon's drain. The first status must have it, or the active node would stop forwarding.
+    /// The drain that a previous daemon left. The first status must include it, or the active node would stop
+    /// forwarding its connections.
     /// </param>
     public void Configure(
         IAddressKernel kernel, IAddressAgent agent, AddressSettings settings, DrainInherited? left = null)
@@ -124,8 +130,13 @@ public sealed partial class AddressHost
         NotifyContext();
     }
 
-    /// <summary>Starts it. <paramref name="done"/> gets null, or why it failed. It may still be silent then.</summary>
-    /// <param name="answersArp">It answers already without a guard, and goes on so while the segment is probed.</param>
+    /// <summary>
+    /// Starts the address. <paramref name="done"/> gets null on success, or the reason for the failure. The address may
+    /// still be muted at that point.
+    /// </summary>
+    /// <param name="answersArp">
+    /// True if the address already answers ARP without a guard. It then continues to do so while the segment is probed.
+    /// </param>
     public void Start(Action<string?> done, bool answersArp = false)
     {
         _started = done;
@@ -134,7 +145,7 @@ public sealed partial class AddressHost
         Turn(new StartRequested());
     }
 
-    /// <summary>When this returns, the cluster may count it as stopped.</summary>
+    /// <summary>Stops the address. When this returns, the cluster may consider it stopped.</summary>
     public void Stop(StopRequested stop)
     {
         _started = null;
@@ -143,14 +154,16 @@ public sealed partial class AddressHost
         _isStopping = false;
     }
 
-    /// <summary>Hands over a command of the operator's.</summary>
+    /// <summary>Handles an event, such as a command of the operator.</summary>
     public void Turn(AddressEvent e)
     {
         _events.Enqueue(e);
         Turn();
     }
 
-    /// <summary>Before the daemon ends: no other node may be left that knows the youngest clients.</summary>
+    /// <summary>
+    /// Stores the known clients before the daemon exits, because no other node may be left that knows the newest ones.
+    /// </summary>
     public void StoreClients()
     {
         if (_parts is { } p && _isOpen)
@@ -159,17 +172,17 @@ public sealed partial class AddressHost
         }
     }
 
-    /// <summary>Ends what is served, and leaves nothing behind.</summary>
+    /// <summary>Stops serving the address, and removes everything that was set up for it.</summary>
     public void Remove()
     {
         if (_parts is { } parts && !_isOpen && !parts.Machine.IsStarted)
         {
-            // An address that is on the interface is not this host's.
+            // This host never set the address up, so if it is on the interface, it must stay.
             Abandon();
         }
         else if (_parts is { } used)
         {
-            // The first stop leaves the drain of a node that was started and never active.
+            // Stop twice, because the first stop leaves a drain behind on a node that was started but never active.
             Stop(new StopRequested(Moves: false));
             Stop(new StopRequested(Moves: false));
             Close(used);
@@ -177,7 +190,8 @@ public sealed partial class AddressHost
         }
     }
 
-    /// <summary>The address serves on without a guard. The other nodes stop watching it, and end their drains.
+    /// <summary>
+    /// Removes the guard and leaves the address in service. The other nodes stop watching it, and end their drains.
     /// </summary>
     public void Unguard()
     {
@@ -190,7 +204,9 @@ public sealed partial class AddressHost
         }
     }
 
-    /// <summary>Ends without touching address, connections or rules. The lease runs out.</summary>
+    /// <summary>
+    /// Stops managing the address without touching it, its connections or its rules. The kernel's lease then expires.
+    /// </summary>
     public void Abandon()
     {
         _parts?.Kernel.Dispose();
@@ -201,7 +217,7 @@ public sealed partial class AddressHost
         _local.Forget();
     }
 
-    /// <summary>A packet about the address, a daemon's response, or a change of the interface.</summary>
+    /// <summary>Handles a packet about the address, another daemon's response, or a change of the interface.</summary>
     public void OnGuardEvent(GuardEvent e)
     {
         _guardEvents.Enqueue(e);
@@ -214,7 +230,7 @@ public sealed partial class AddressHost
         Poll();
     }
 
-    /// <summary>A turn that nothing calls for but the time.</summary>
+    /// <summary>Runs a periodic <see cref="Turn()"/>, unless one has run recently.</summary>
     internal void Poll()
     {
         if (Now - _decidedAt >= _node.PollMs)
@@ -223,7 +239,7 @@ public sealed partial class AddressHost
         }
     }
 
-    /// <summary>As <see cref="Repair"/>, in the next free slice of the loop.</summary>
+    /// <summary>Schedules <see cref="Repair"/> for the event loop's next free time slice.</summary>
     public void RepairSoon()
     {
         if (!_awaitsRepair)
@@ -237,7 +253,9 @@ public sealed partial class AddressHost
         }
     }
 
-    /// <summary>Somebody has changed the interface, or removed routes or addresses.</summary>
+    /// <summary>
+    /// Restores the address, routes and forwarding after another program has changed the interface or removed them.
+    /// </summary>
     public void Repair()
     {
         if (_parts is not { } p || !_isOpen)
@@ -263,14 +281,16 @@ public sealed partial class AddressHost
         });
     }
 
-    /// <summary>The view, the right to renew, or the ring's silence has changed.</summary>
+    /// <summary>Called when the view, the permission to renew leases, or the ring's silence has changed.</summary>
     internal void NotifyContext()
     {
         _guardEvents.Enqueue(new MembersChanged(_node.Members));
         OnGuardEvent(new PermissionChanged(_node.Denied, _node.Yield.IsUrgent));
     }
 
-    /// <summary>Does what is due. A call from within is left to the turn that runs.</summary>
+    /// <summary>
+    /// Processes the pending events and timers. A nested call returns at once and leaves the work to the outer one.
+    /// </summary>
     public void Turn()
     {
         if (_isTurning)
@@ -289,12 +309,13 @@ public sealed partial class AddressHost
         {
             if (p.Guard.NextAt <= Now)
             {
-                // What was heard before the deadline counts before it.
+                // Packets that arrived before the deadline must be handled before it.
                 Try("segment", p.Kernel.Read);
                 _guardEvents.Enqueue(new GuardTick());
             }
 
-            // Probes, leases and commands cannot wait. The rest can, and with hundreds of addresses it must.
+            // Probes, leases and commands cannot wait. Other work can be deferred, and with hundreds of addresses it
+            // must be.
             if (_events.Count == 0 && p.Machine.Role != AddressRole.Taking && _timer.Defers())
             {
                 RunGuard(p);
@@ -323,7 +344,7 @@ public sealed partial class AddressHost
         Settle(p);
     }
 
-    /// <summary>True: the machine has done something, and must look again.</summary>
+    /// <summary>Runs one step of the machine. Returns true if it did something, so that it must run again.</summary>
     private bool Step(Parts p)
     {
         RunGuard(p);
@@ -335,8 +356,9 @@ public sealed partial class AddressHost
             _closingUntil = Now + AddressTimes.ClosingMs;
         }
 
-        // Route and forwarding come first: the guard's next step makes packets arrive that need them.
-        // The probes of a barred node would only end the active node's long lease.
+        // Set up the route and forwarding first, because the guard's next step attracts packets that need them. A node
+        // that is barred from the address does not watch it, because its probes would only end the active node's long
+        // lease.
         bool watches = ((_node.Suspicious && !Plan.IsBarred) || p.Machine.Watch.Suspects) && p.Kernel.IsUsable;
         if (!_isOpen && (watches || p.Machine is not { Role: AddressRole.Passive, Drains: false, IsPrepared: false })
             && !Open(p))
@@ -473,7 +495,9 @@ public sealed partial class AddressHost
         }
     }
 
-    /// <summary>The machine is at rest: everybody who depends on it is brought up to date.</summary>
+    /// <summary>
+    /// Called when the machine has no more steps to take. Updates everything that depends on its state.
+    /// </summary>
     private void Settle(Parts p)
     {
         Try("announcement", () => p.Announcing.Poll(p.Machine, p.Guard.IsOwn, _peers, Now));
@@ -535,7 +559,9 @@ public sealed partial class AddressHost
         }
     }
 
-    /// <summary>What fails in every turn is logged once.</summary>
+    /// <summary>
+    /// Logs an error, unless it is the same as the last one, so that a failure in every turn is logged only once.
+    /// </summary>
     internal void Report(string what, string error)
     {
         if (_lastError != (what, error))
@@ -548,7 +574,10 @@ public sealed partial class AddressHost
     internal void Log(AddressNotice notice, string text) => _parts?.Agent.Log(Resource, "handover",
         notice is AddressNotice.AssertionFailed or AddressNotice.TooManyClients, text + Fields(_parts, notice));
 
-    /// <summary>All these lines have one number, so scripts tell them apart by the event's name.</summary>
+    /// <summary>
+    /// Formats the fields at the end of a log line. All these lines have the same message number, so scripts
+    /// distinguish them by the event's name.
+    /// </summary>
     private string Fields<T>(Parts p, T notice)
         where T : struct, Enum =>
         $" [event={NoticeNames.Of(notice)} resource={Resource} address={p.Kernel.Address} epoch={p.Machine.Epoch}]";

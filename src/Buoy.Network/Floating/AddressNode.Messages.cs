@@ -5,10 +5,14 @@ using static Buoy.Network.Floating.AddressTimes;
 
 namespace Buoy.Network.Floating;
 
-// A status goes into the ring when it changes. Where early takeovers are allowed, every heartbeat repeats it.
+// An address's status is sent over the ring when it changes. If early takeovers are allowed, every heartbeat repeats
+// it.
 public sealed partial class AddressNode
 {
-    /// <summary>First bytes of messages in the ring. Release 0.1.0 ignores those of ours with the second.</summary>
+    /// <summary>
+    /// The first bytes of this class's messages in the ring. Release 0.1.0 ignores messages that begin with
+    /// StatusPrefix.
+    /// </summary>
     public const byte HandoverPrefix = 3, StatusPrefix = 6;
 
     private const byte KeyKind = 1, StatusKind = 2, HealthKind = 3, PortsKind = 4;
@@ -35,12 +39,12 @@ public sealed partial class AddressNode
     /// <summary><see cref="WantsWitness"/> has changed.</summary>
     public event Action? WitnessWanted;
 
-    /// <summary>Another node's <see cref="ReportPorts"/>.</summary>
+    /// <summary>Raised when another node's <see cref="ReportPorts"/> message arrives.</summary>
     internal event Action<uint, byte[]>? PortsReported;
 
     /// <summary>
-    /// All nodes are in contact, and nothing changes. So heartbeats may take one path each and wait to be read, and
-    /// the floating IPs need no look with each.
+    /// True while all nodes are in contact and nothing changes. Each heartbeat may then take just one path and need not
+    /// be read at once, and the floating IPs need not be polled at every heartbeat.
     /// </summary>
     public bool IsCalm { get; private set; }
 
@@ -50,10 +54,15 @@ public sealed partial class AddressNode
     /// <summary>A member runs an earlier release.</summary>
     public bool HasLegacyMembers { get; private set; }
 
-    /// <summary>This node has promised, or is about to, that its right ends soon after the other's consent.</summary>
+    /// <summary>
+    /// True if this node has promised, or is about to promise, that its lease expires soon after the other node last
+    /// confirmed it by heartbeat.
+    /// </summary>
     public bool HasShortLease => Clock.Now < _shortUntil;
 
-    /// <summary>When the right ends that the other node's consent gives.</summary>
+    /// <summary>
+    /// When the short lease expires that the other node's heartbeats grant, or <see cref="long.MaxValue"/> without one.
+    /// </summary>
     public long ShortLeaseUntil
     {
         get
@@ -68,8 +77,9 @@ public sealed partial class AddressNode
     }
 
     /// <summary>
-    /// Where a majority decides, a node that hears no other must not answer beside a standby that took over early
-    /// until the token is lost. So its right ends one lease after the last heartbeat that another node has heard.
+    /// When this node must stop answering ARP if it is isolated, in a cluster where a majority decides. A standby may
+    /// take over early, and this node must not keep answering until the token is lost. So its permission ends one lease
+    /// after its last heartbeat that another node has received.
     /// </summary>
     public long IsolatedUntil
     {
@@ -85,10 +95,10 @@ public sealed partial class AddressNode
         }
     }
 
-    /// <summary>The heartbeats call for the witness's decision.</summary>
+    /// <summary>True if heartbeats have been missing for so long that the witness must decide.</summary>
     public bool WantsWitness => _wantsWitness;
 
-    /// <summary>What this node lacks for serving.</summary>
+    /// <summary>The failed health checks that keep a node from serving.</summary>
     public NodeHealthTracker Health => field ??= new(() => Clock, message => SendToMembers(HealthKind, message));
 
 #pragma warning disable RS0030 // No decision depends on the key.
@@ -97,12 +107,14 @@ public sealed partial class AddressNode
 
     internal bool SendsClients => _sendsStatuses && Nodes.Count > 1;
 
-    /// <summary>Whether a message of the ring is one of these.</summary>
+    /// <summary>Returns true if a message of the ring is for this class.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message is [HandoverPrefix or StatusPrefix, ..];
 
-    /// <summary>The members of a new view have told their releases.</summary>
-    /// <param name="ignoreUnknown">None of them is of the first release, which logs what it does not know.</param>
-    /// <param name="areCurrent">All of them exchange statuses.</param>
+    /// <summary>Called when the members of a new view have reported which release they run.</summary>
+    /// <param name="ignoreUnknown">
+    /// True if no member runs the first release, which logs messages that it does not know.
+    /// </param>
+    /// <param name="areCurrent">True if all members run a release that exchanges statuses.</param>
     public void SetReleases(bool ignoreUnknown, bool areCurrent)
     {
         HasLegacyMembers = !areCurrent;
@@ -112,8 +124,8 @@ public sealed partial class AddressNode
     }
 
     /// <summary>
-    /// No member of a new view is of the first release. So the statuses go ahead of the members' state, and the first
-    /// decision knows which node has the clients.
+    /// Called when no member of a new view runs the first release. The statuses are then sent before the members'
+    /// state, so that the cluster's first decision knows which node has the clients.
     /// </summary>
     public void SendStatuses()
     {
@@ -131,7 +143,7 @@ public sealed partial class AddressNode
         }
     }
 
-    /// <summary>A message of the ring. False: it cannot be read.</summary>
+    /// <summary>Handles a message from the ring. Returns false if it is malformed.</summary>
     public bool Receive(uint sender, ReadOnlySpan<byte> message)
     {
         if (sender == Node)
@@ -186,7 +198,7 @@ public sealed partial class AddressNode
         return true;
     }
 
-    /// <summary>A datagram that may be a heartbeat, or name new clients.</summary>
+    /// <summary>Handles a datagram, which may be a heartbeat or a report of new clients.</summary>
     public void ReceiveHeartbeat(ReadOnlySpan<byte> datagram)
     {
         if (NewClients.Is(datagram))
@@ -258,7 +270,7 @@ public sealed partial class AddressNode
 
     internal void SendHandover(byte[] word) => Cluster?.SendOrdered([HandoverPrefix, .. word]);
 
-    /// <summary>A host has come to rest.</summary>
+    /// <summary>Called when an <see cref="AddressHost"/> has finished a turn.</summary>
     internal void OnTurn(AddressHost host, bool hasNewStatus)
     {
         _ = host.Machine!.Watch.Suspects ? _suspecting.Add(host) : _suspecting.Remove(host);
@@ -281,7 +293,7 @@ public sealed partial class AddressNode
         _suspects = _suspecting.Count > 0;
     }
 
-    /// <summary>The news of floating IPs that change together share their heartbeats.</summary>
+    /// <summary>Sends a changed status in a heartbeat. Floating IPs that change together share one heartbeat.</summary>
     private void SendUpdate(AddressHost host)
     {
         _ = _unsent.Add(host);
@@ -305,8 +317,9 @@ public sealed partial class AddressNode
     }
 
     /// <summary>
-    /// A member that passes the token on for long without contact is behind a firewall. From then on only the ring
-    /// judges it, as if the port had always been closed. Otherwise it would stay suspect, and get no floating IP.
+    /// A member that keeps forwarding the token for a long time while no heartbeats are exchanged is behind a firewall.
+    /// From then on only the ring decides whether it is alive, as if the heartbeat port had always been closed.
+    /// Otherwise it would stay suspect, and never get a floating IP.
     /// </summary>
     private void ForgetBlockedContacts(long now)
     {
@@ -344,8 +357,8 @@ public sealed partial class AddressNode
         IsCalm = now >= _calmAt;
         Heartbeats.Rests = IsCalm && !HasWitness;
 
-        // At rest a standby reads each heartbeat at once, so that its wait counts from the right moment. In a pair it
-        // also sends its own then, and needs no tick.
+        // At the slow heartbeat rate, a standby reads each heartbeat at once, so that its timeout counts from the right
+        // moment. In a cluster of two it also sends its own heartbeat then, and needs no timer for it.
         bool rests = Heartbeats.Rests && allRest;
         bool watches = rests && Array.Exists(_all, static h => h.Machine?.Watch.Owner is not null);
         _follows = watches && _current.Count == 1 && !HoldsAny;
@@ -358,7 +371,7 @@ public sealed partial class AddressNode
         return (int)Math.Min(_follows ? LateMs : UntilTick(now), LateMs - silentMs);
     }
 
-    /// <summary>Unless it is planned for sooner.</summary>
+    /// <summary>Schedules the next heartbeat, unless one is already scheduled for sooner.</summary>
     private void ScheduleHeartbeat(int ms)
     {
         if (SendsHeartbeats && Clock.Now + ms < _nextHeartbeatAt)
@@ -412,8 +425,9 @@ public sealed partial class AddressNode
     }
 
     /// <summary>
-    /// With a witness, a standby may take over early only if the active node's right ends that early. The promise is
-    /// kept for two tokens after its last mention, because the standby may act on it for one.
+    /// With a witness, a standby may take over early only if the active node has promised that its lease expires that
+    /// early. The promise is kept for two token timeouts after the last heartbeat that carried it, because the standby
+    /// may act on it for one.
     /// </summary>
     private void KeepPromise(long now)
     {
@@ -434,20 +448,22 @@ public sealed partial class AddressNode
             _shortSince = now;
         }
 
-        // It does not end while this daemon stalls.
+        // The promise has no end time yet, so that it cannot expire while this daemon stalls.
         _shortUntil = long.MaxValue;
     }
 
     private bool Promises => _allowsEarly && HasWitness && !HasLegacyMembers && TokenMs > WitnessTakeMs && !IsUnheard;
 
-    /// <summary>The ring works, but heartbeats do not pass any more. The promise would leave this node without a right.
+    /// <summary>
+    /// True if the ring works but heartbeats no longer get through. The promise of a short lease would then leave this
+    /// node without any lease.
     /// </summary>
     private bool IsUnheard =>
         HasShortLease && Nodes.Count > 1 && !Suspicious && Clock.Now - _other!.Evidence > TokenMs;
 
     private void Send()
     {
-        // News first. Where not all statuses fit, the others take turns.
+        // Changed statuses go first. If not all the others fit, they take turns.
         int count = 0;
         foreach (var host in _unsent)
         {
@@ -470,7 +486,7 @@ public sealed partial class AddressNode
             _shortUntil = now + (2L * TokenMs);
         }
 
-        // A lease from before the promise must be over.
+        // Send the promise only once any longer lease from before it has expired.
         bool promises = _shortUntil == long.MaxValue && now - _shortSince >= LeaseMs;
         Link?.Send(_datagram.AsSpan(
             0, Heartbeats.Write(_datagram, Node, ++_number, promises, _statuses.AsSpan(0, count), now)));

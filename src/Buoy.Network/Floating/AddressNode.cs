@@ -4,29 +4,30 @@ using Buoy.Network.NodeHealth;
 
 namespace Buoy.Network.Floating;
 
-/// <summary>What a floating IP asks of a balancer that the cluster has not started on this node.</summary>
+/// <summary>What a floating IP requires of a balancer that the cluster has not started on this node.</summary>
 [Flags]
 public enum BalancerDemand
 {
     None = 0,
 
-    /// <summary>One that runs goes on: it has the address's connections.</summary>
+    /// <summary>A running balancer must keep running, because it has the address's connections.</summary>
     Keep = 1,
 
-    /// <summary>One listens, because this node is next in line or has to check the servers.</summary>
+    /// <summary>A balancer must listen, because this node is next in line or has to check the servers.</summary>
     Standby = 2,
 }
 
-/// <summary>A floating IP that has moved, and still has connections where it was.</summary>
-/// <param name="Node">Id of the node that has them.</param>
-/// <param name="Answers">No successor is ready: the node still answers for the address.</param>
-/// <param name="Clients">Addresses of the clients, a few where there are many.</param>
+/// <summary>A floating IP that has moved, and still has connections on its previous node.</summary>
+/// <param name="Node">The ID of the node that has the connections.</param>
+/// <param name="Answers">True if no successor is ready yet, so that the node still answers ARP for the address.</param>
+/// <param name="Clients">The clients' addresses, or a few of them if there are many.</param>
 public readonly record struct DrainingAddress(
     string Resource, uint Node, int Connections, long LeftMs, bool Answers, IReadOnlyList<IPAddress> Clients);
 
 /// <summary>
-/// The floating IPs of one node, with what they share: the view, the right to serve, and the heartbeats. The daemon
-/// tells it of the cluster, and the agents operate its hosts. All on one loop, and without I/O of its own.
+/// The floating IPs of one node, and what they share: the view, the lease and the heartbeats. The daemon reports the
+/// cluster's state to it, and the resource agents operate its <see cref="AddressHost"/> objects. It runs on one event
+/// loop and does no I/O of its own.
 /// </summary>
 public sealed partial class AddressNode
 {
@@ -40,10 +41,11 @@ public sealed partial class AddressNode
     /// <summary>A status, a plan or a suspicion has changed.</summary>
     public event Action? Changed;
 
-    /// <summary>A floating IP's resource is deleted, and its host with it.</summary>
+    /// <summary>Raised when a floating IP's resource is deleted, together with its <see cref="AddressHost"/>.</summary>
     public event Action<string>? Deleted;
 
-    // Each partner needs the node to be made, and so enters itself here. A test can leave any out.
+    // These collaborators need this object for their own construction, so they register themselves here afterwards. A
+    // test can leave any of them out.
     public IAddressCluster? Cluster { get; set; }
 
     public IAddressQuorum? Quorum { get; set; }
@@ -71,7 +73,7 @@ public sealed partial class AddressNode
 
     // ── What the daemon tells ────────────────────────────────────────────────────────────────────────────────────
 
-    /// <summary>MAC addresses of the other nodes, also of those that are away.</summary>
+    /// <summary>The MAC addresses of the other nodes, including those that are not in the view.</summary>
     public IReadOnlyDictionary<MacAddress, GuardMember> Members { get; private set; } =
         new Dictionary<MacAddress, GuardMember>();
 
@@ -80,30 +82,33 @@ public sealed partial class AddressNode
 
     public IReadOnlyDictionary<string, AddressPlan> Plans { get; private set; } = new Dictionary<string, AddressPlan>();
 
-    /// <summary>The number of the ring, which grows with each.</summary>
+    /// <summary>The ring's sequence number, which increases with each new ring.</summary>
     public ulong Term { get; private set; }
 
     public int TokenMs { get; set; } = 1000;
 
-    /// <summary>Why leases may not be renewed; null: they may.</summary>
+    /// <summary>The reason why leases may not be renewed, or null if they may.</summary>
     public string? Denied { get; private set; }
 
     public PartitionStepDown Yield => field ??= new(this);
 
-    /// <summary>The ring is silent.</summary>
+    /// <summary>True while the ring's token is overdue.</summary>
     public bool Suspicious { get; private set; }
 
     /// <summary>A witness decides between this node and the other.</summary>
     public bool HasWitness { get; set; }
 
-    /// <summary>The daemon ends in order: addresses that it leaves behind are meant to serve on.</summary>
+    /// <summary>
+    /// True if the daemon is exiting cleanly, so that the addresses that it leaves behind are meant to stay in service.
+    /// </summary>
     public bool EndsInOrder { get; set; }
 
     /// <summary>See <see cref="AddressFacts.HasNewMember"/>.</summary>
     public long HasNewMemberUntil { get; set; } = long.MinValue;
 
     /// <summary>
-    /// How often each notice was given, how many old connections are served here, and how many of others are known.
+    /// The counters: how often each guard notice occurred, how many connections are draining here, and how many of the
+    /// other nodes' clients are known.
     /// </summary>
     public IEnumerable<KeyValuePair<string, long>> Counters =>
     [
@@ -113,29 +118,42 @@ public sealed partial class AddressNode
         new("guard.known-clients", _all.SelectMany(static h => h.Peers).Sum(static p => p.Clients.Count)),
     ];
 
-    /// <summary>An address was stopped here, and is served until its successor has the new clients.</summary>
+    /// <summary>
+    /// True if an address was stopped here, and is still served until its successor gets the new clients.
+    /// </summary>
     public bool IsHandingOver => Array.Exists(_all, static h => h.IsHandingOver);
 
-    /// <summary>Between one address's probes that can wait: all together send a hundred a second.</summary>
+    /// <summary>
+    /// The interval between one address's non-urgent probes, chosen so that all addresses together send a hundred a
+    /// second.
+    /// </summary>
     internal int SpacingMs => 10 * _all.Length;
 
-    /// <summary>Between one address's looks at what changes without an event; 0: at every occasion.</summary>
+    /// <summary>
+    /// The interval at which each address polls the state that changes without an event. With 0, it polls at every
+    /// opportunity.
+    /// </summary>
     internal int PollMs => _all.Length / TurnTimer.InOneTurn * (_isAlarmed ? 1 : AddressTimes.HeartbeatMs);
 
-    /// <summary>When the next datagram may name new clients.</summary>
+    /// <summary>The earliest time for the next datagram that reports new clients.</summary>
     internal long NewClientsAt { get; set; } = PeerContact.Never;
 
     /// <summary>How often an address has come to this node or left it.</summary>
     internal long Handovers { get; set; }
 
-    /// <summary>No other node could take a floating IP over, and this one needs nobody's consent to serve.</summary>
+    /// <summary>
+    /// Returns true if no other node could take a floating IP over, and this node needs no lease from another to serve
+    /// it.
+    /// </summary>
     public bool ServesAlone(string resource) =>
         (Nodes.Count == 1 || PlanOf(resource).HasNoSuccessor) && Denied is null && LeaseUntil() == long.MaxValue;
 
-    /// <summary>An address is this node's, though perhaps silent for a moment.</summary>
+    /// <summary>True if this node owns any address, even if it is briefly muted.</summary>
     public bool HoldsAny => Array.Exists(_all, static h => h.IsOwn);
 
-    /// <summary>The host of a resource; one that knows no address yet, if there was none.</summary>
+    /// <summary>
+    /// Returns the <see cref="AddressHost"/> of a resource. If there is none, it creates one that has no address yet.
+    /// </summary>
     public AddressHost Host(string resource)
     {
         if (!_hosts.TryGetValue(resource, out var host))
@@ -192,7 +210,9 @@ public sealed partial class AddressNode
         return started is [var only] ? only : server;
     }
 
-    /// <summary>Packets for that node's connections come here now, and are not passed on.</summary>
+    /// <summary>
+    /// Returns true if packets for that node's connections arrive at this node and are not forwarded to it.
+    /// </summary>
     public bool HasReplaced(uint node, string resource) =>
         Find(resource) is { } host && host.Clients.HasReplaced(host.PeerOf(node));
 
@@ -204,15 +224,17 @@ public sealed partial class AddressNode
         | (Behind(balancer).Any(static m => m.Drains || m.HasJustArrived
             || m is { Role: not AddressRole.Passive, IsStarted: false }) ? BalancerDemand.Keep : BalancerDemand.None);
 
-    /// <summary>A floating IP has connections with a balancer on this node, or gets new ones.</summary>
+    /// <summary>
+    /// Returns true if a floating IP has connections to this balancer on this node, or is getting new ones.
+    /// </summary>
     public bool HasClients(string balancer) =>
         Behind(balancer).Any(static m => m.Drains || m.Role == AddressRole.Active);
 
-    /// <summary>Clients reach a balancer on this node, or may in a moment.</summary>
+    /// <summary>Returns true if clients reach this balancer on this node, or may do so in a moment.</summary>
     public bool IsReached(string balancer) =>
         Behind(balancer).Any(static m => m.Role != AddressRole.Passive || m.IsStarted || m.Watch.Suspects);
 
-    /// <summary>Addresses whose old connections are served on a member.</summary>
+    /// <summary>Returns the addresses whose connections are draining on any member.</summary>
     public IEnumerable<DrainingAddress> Draining()
     {
         foreach (var host in _all)
@@ -230,20 +252,26 @@ public sealed partial class AddressNode
             }
         }
 
-        // No client has one of the IPv6 addresses that are as small as an IPv4 address (RFC 4291 section 2.5.5.1).
+        // A client address that fits into 32 bits is IPv4, because no client has such an IPv6 address (RFC 4291 section
+        // 2.5.5.1).
         DrainingAddress Report(AddressHost host, uint node, AddressStatus s, AddressDetails d) => new(
             host.Resource, node, d.Connections, d.LeftMs, !s.Drains && (s.AnswersArp || Denied is null),
             [.. d.Clients.Select(static f => f.Address(v4: f.Client <= uint.MaxValue))]);
     }
 
-    /// <summary>For each address, the member that would take over first, and how soon by its own account.</summary>
+    /// <summary>
+    /// Returns, for each address, the member that would take over first, and its own estimate of how soon.
+    /// </summary>
     public IEnumerable<(string Resource, uint Node, TakeoverEstimate Outlook)> Outlooks() => _all
         .SelectMany(h => h.Peers.Where(static p => p.IsInView).Select(p => (h.Resource, p.Node, p.Details.Outlook))
             .Append((h.Resource, Node, h.Details.Outlook))
             .Where(o => o.Outlook.Ms > 0 && ServerOf(h.Resource) is { } server && server != o.Node)
             .OrderBy(static o => (o.Outlook.Ms, o.Node)).Take(1));
 
-    /// <summary>Hands a command to the addresses that drain here (null: all). False: none does.</summary>
+    /// <summary>
+    /// Passes a command to a resource that is draining on this node, or with null to all of them. Returns false if none
+    /// is draining.
+    /// </summary>
     public bool NotifyDraining(string? resource, AddressEvent command)
     {
         var leaving = Array.FindAll(_all, h => h.IsLeaving && (resource is null || h.Resource == resource));
@@ -251,7 +279,7 @@ public sealed partial class AddressNode
         return leaving.Length > 0;
     }
 
-    /// <summary>Another view, or other MAC addresses.</summary>
+    /// <summary>Called when the view or the members' MAC addresses have changed.</summary>
     public void SetView(IReadOnlyDictionary<MacAddress, GuardMember> members, ulong term)
     {
         (Members, Term, _isNodeMissing) = (members, term, members.Values.Any(static m => !m.InView));
@@ -259,8 +287,8 @@ public sealed partial class AddressNode
         Operations?.OnMembersChanged();
     }
 
-    /// <summary>These nodes are in the view.</summary>
-    /// <param name="leftInOrder">Nodes that are not, and said so before.</param>
+    /// <summary>Sets the nodes that are in the view.</summary>
+    /// <param name="leftInOrder">The nodes that have left the view cleanly.</param>
     public void SetNodes(IReadOnlyCollection<uint> nodes, IReadOnlyCollection<uint> leftInOrder)
     {
         Nodes = nodes;
@@ -313,10 +341,12 @@ public sealed partial class AddressNode
         Turn();
     }
 
-    /// <summary><see cref="LeaseUntil"/> has changed: a lease that is about to end is renewed at once.</summary>
+    /// <summary>
+    /// Called when <see cref="LeaseUntil"/> has changed, so that a lease that is about to expire is renewed at once.
+    /// </summary>
     public void NotifyContext() => Array.ForEach(_all, static h => h.NotifyContext());
 
-    /// <summary>Something has changed that a host may wait for.</summary>
+    /// <summary>Runs a turn of every host, after a change that one of them may be waiting for.</summary>
     public void Turn() => Array.ForEach(_all, static h => h.Turn());
 
     private void Poll() => Array.ForEach(_all, static h => h.Poll());
@@ -336,7 +366,10 @@ public sealed partial class AddressNode
 
     internal void Count(GuardNotice notice) => _counts[notice] = _counts.GetValueOrDefault(notice) + 1;
 
-    /// <summary>An address without a balancer of its own may be any balancer's.</summary>
+    /// <summary>
+    /// Returns the state machines of a balancer's addresses. An address without a balancer of its own counts for every
+    /// balancer.
+    /// </summary>
     private IEnumerable<AddressMachine> Behind(string balancer) => _all
         .Where(h => (PlanOf(h.Resource).Balancer ?? balancer) == balancer).Select(static h => h.Machine)
         .OfType<AddressMachine>();
