@@ -25,7 +25,7 @@ internal static class HostNames
     public static IReadOnlyList<string> Former(string name, string? ring0)
     {
         string host = name.Split('.')[0];
-        return [.. (string[])[ring0 ?? "", host.Length < name.Length ? host : ""] is var all
-            ? all.Where(n => n.Length > 0) : []];
+        string[] candidates = [ring0 ?? "", host.Length < name.Length ? host : ""];
+        return [.. candidates.Where(n => n.Length > 0)];
     }
 }

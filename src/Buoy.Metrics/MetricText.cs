@@ -26,12 +26,16 @@ public sealed class MetricText
         AddWritten(metric, value.ToString(CultureInfo.InvariantCulture), labels);
 
     /// <inheritdoc cref="Add(Metric, long, ReadOnlySpan{string})"/>
-    public void Add(Metric metric, double value, params ReadOnlySpan<string> labels) =>
-        AddWritten(
-            metric,
-            double.IsPositiveInfinity(value) ? "+Inf" : double.IsNegativeInfinity(value) ? "-Inf"
-                : value.ToString("R", CultureInfo.InvariantCulture),
-            labels);
+    public void Add(Metric metric, double value, params ReadOnlySpan<string> labels)
+    {
+        string text = value switch
+        {
+            double.PositiveInfinity => "+Inf",
+            double.NegativeInfinity => "-Inf",
+            _ => value.ToString("R", CultureInfo.InvariantCulture),
+        };
+        AddWritten(metric, text, labels);
+    }
 
     /// <summary>Adds a sample whose value is already formatted as a Prometheus number.</summary>
     /// <inheritdoc cref="Add(Metric, long, ReadOnlySpan{string})"/>

@@ -28,8 +28,8 @@ public enum ProbeVerdict
 /// Pending --probe n of 3 sent--> Pending --80 ms of silence after the last--> Free
 ///    \------- ARP with sender = address from another MAC --------------------> Taken
 /// </code>
-/// Probes of others (sender 0.0.0.0) for the same address are no answer and are handed out through
-/// <see cref="RivalMac"/>: who wins is for the one who knows the members.
+/// Another host's probe (sender 0.0.0.0) for the same address is not a response. It is reported in
+/// <see cref="RivalMac"/>, and the caller, which knows the cluster's members, decides who wins.
 /// </remarks>
 public sealed class AddressProbe(
     IPAddress address, byte[] ownMac, long now, int probes = 3, int intervalMs = 40, int waitMs = 80)
@@ -78,8 +78,14 @@ public sealed class AddressProbe(
         return true;
     }
 
-    /// <summary>The probe could not be sent (link down): the verdict is <see cref="ProbeVerdict.Failed"/>.</summary>
-    public void OnSendFailed() => Verdict = Verdict == ProbeVerdict.Pending ? ProbeVerdict.Failed : Verdict;
+    /// <summary>Call this if a probe could not be sent, for example because the link is down.</summary>
+    public void OnSendFailed()
+    {
+        if (Verdict == ProbeVerdict.Pending)
+        {
+            Verdict = ProbeVerdict.Failed;
+        }
+    }
 
     /// <summary>Handles an ARP packet received on the segment.</summary>
     public void OnPacket(ArpPacket packet)

@@ -135,7 +135,8 @@ public sealed class Announcer : IDisposable
         {
             foreach (byte[] packet in _packets)
             {
-                if (_sender.Send(packet, _destination, _interface) is not 0 and var errno)
+                int errno = _sender.Send(packet, _destination, _interface);
+                if (errno != 0)
                 {
                     _log(new LinuxException("announcement", errno).Message);
                 }

@@ -48,9 +48,15 @@ public sealed record ArpPacket(
     /// <summary>Parses a packet. Returns null if it is truncated, or is not ARP for IPv4 over Ethernet.</summary>
     public static ArpPacket? Read(ReadOnlySpan<byte> b)
     {
-        if (b.Length < Bytes || BinaryPrimitives.ReadUInt16BigEndian(b) != 1
-            || BinaryPrimitives.ReadUInt16BigEndian(b[2..]) != 0x0800 || b[4] != 6 || b[5] != 4
-            || BinaryPrimitives.ReadUInt16BigEndian(b[6..]) is not (1 or 2))
+        if (b.Length < Bytes)
+        {
+            return null;
+        }
+
+        bool isEthernet = BinaryPrimitives.ReadUInt16BigEndian(b) == 1 && b[4] == 6;
+        bool isIPv4 = BinaryPrimitives.ReadUInt16BigEndian(b[2..]) == 0x0800 && b[5] == 4;
+        bool isRequestOrReply = BinaryPrimitives.ReadUInt16BigEndian(b[6..]) is 1 or 2;
+        if (!isEthernet || !isIPv4 || !isRequestOrReply)
         {
             return null;
         }

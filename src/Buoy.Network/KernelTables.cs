@@ -126,9 +126,15 @@ internal sealed class KernelTables : IDisposable
                     before = -1;
                 }
 
-                _ = entry(m) is { } found && all.TryAdd(key(found), found);
+                if (entry(m) is { } found)
+                {
+                    all.TryAdd(key(found), found);
+                }
             });
-            _ = errno == 0 ? 0 : throw new LinuxException("a dump of rtnetlink", errno);
+            if (errno != 0)
+            {
+                throw new LinuxException("a dump of rtnetlink", errno);
+            }
         }
 
         return all.Values;

@@ -13,9 +13,12 @@ public sealed class KernelWatch : IDisposable
     private readonly NetlinkSocket _socket = NetlinkSocket.OpenLocalRouteNotices();
     private readonly byte[] _buffer = new byte[4096];
 
-    /// <param name="removed">Gets the destinations of the routes; null: anything may be gone.</param>
-    public KernelWatch(EventLoop loop, Action<IReadOnlySet<IPAddress>?> removed) =>
-        (_loop = loop).Add(_socket.Fd, PollEvents.Readable, _ => removed(Read()));
+    /// <param name="removed">Gets the removed routes' destinations, or null if any route may have been removed.</param>
+    public KernelWatch(EventLoop loop, Action<IReadOnlySet<IPAddress>?> removed)
+    {
+        _loop = loop;
+        loop.Add(_socket.Fd, PollEvents.Readable, _ => removed(Read()));
+    }
 
     public void Dispose()
     {

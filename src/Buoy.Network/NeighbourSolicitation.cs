@@ -45,8 +45,14 @@ public static class NeighbourSolicitation
     /// </summary>
     public static byte[]? ReadResponse(ReadOnlySpan<byte> p, IPAddress own, IPAddress target)
     {
-        if (p.Length >= HeaderBytes + FixedBytes + OptionBytes && p[0] >> 4 == 6 && p[6] == 58 && p[40] == Advertisement
-            && (p[44] & Solicited) != 0 && p[64] == TargetLink && p.Slice(24, 16).SequenceEqual(own.GetAddressBytes())
+        if (p.Length < HeaderBytes + FixedBytes + OptionBytes)
+        {
+            return null;
+        }
+
+        bool isAdvertisement = p[0] >> 4 == 6 && p[6] == 58 && p[40] == Advertisement;
+        bool isSolicitedWithMac = (p[44] & Solicited) != 0 && p[64] == TargetLink;
+        if (isAdvertisement && isSolicitedWithMac && p.Slice(24, 16).SequenceEqual(own.GetAddressBytes())
             && p.Slice(48, 16).SequenceEqual(target.GetAddressBytes()))
         {
             return p.Slice(66, 6).ToArray();

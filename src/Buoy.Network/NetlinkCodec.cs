@@ -64,7 +64,8 @@ public static class NetlinkCodec
     {
         const ushort sourceAttribute = 2, markAttribute = 16;
         var w = new NetlinkWriter(GetRouteType, 0, sequence, RouteBodyBytes);
-        (w.Body[0], w.Body[9]) = (Family(destination.AddressFamily), asEntry ? (byte)0x30 : default);
+        w.Body[0] = Family(destination.AddressFamily);
+        w.Body[9] = asEntry ? (byte)0x30 : default;
         byte[] bytes = destination.GetAddressBytes();
         w.Body[1] = (byte)(bytes.Length * 8);
         w.Attribute(1, bytes);
@@ -109,7 +110,8 @@ public static class NetlinkCodec
         var w = mac is null ? new NetlinkWriter(delete, Ack, sequence, NeighbourBodyBytes)
             : new NetlinkWriter(add, Ack | createOrReplace, sequence, NeighbourBodyBytes);
         byte[] bytes = address.GetAddressBytes();
-        (w.Body[0], w.Body[8]) = (bytes.Length == 4 ? FamilyIPv4 : FamilyIPv6, permanent);
+        w.Body[0] = bytes.Length == 4 ? FamilyIPv4 : FamilyIPv6;
+        w.Body[8] = permanent;
         BinaryPrimitives.WriteInt32LittleEndian(w.Body[4..], index);
         w.Attribute(destination, bytes);
         return (mac is { } known ? w.Attribute(linkAddress, known.ToBytes()) : w).Finish();
@@ -186,7 +188,9 @@ public static class NetlinkCodec
         uint sequence, IPAddress address, int link, uint metric, bool add, IPAddress? source = null, byte protocol = 4)
     {
         const byte localTable = 255, hostScope = 254, local = 2;
-        ushort how = (ushort)(Ack | (add ? Create : 0) | (add && metric > 0 ? Replace : 0));
+        int createFlag = add ? Create : 0;
+        int replaceFlag = add && metric > 0 ? Replace : 0;
+        ushort how = (ushort)(Ack | createFlag | replaceFlag);
         var w = new NetlinkWriter(add ? NewRouteType : DelRouteType, how, sequence, RouteBodyBytes);
         byte[] bytes = address.GetAddressBytes();
         w.Body[0] = Family(address.AddressFamily);
@@ -214,10 +218,14 @@ public static class NetlinkCodec
     {
         const byte linkScope = 253, anyScope = 255, unicast = 1;
         byte[] bytes = address.GetAddressBytes();
-        var w = new NetlinkWriter(link == 0 ? DelRouteType : NewRouteType, Ack | (link == 0 ? 0 : Create | Exclusive),
-            sequence, [Family(address.AddressFamily), (byte)(bytes.Length * 8), 0, 0, table, protocol,
-                link == 0 ? anyScope : linkScope, unicast, 0, 0, 0, 0]).Attribute(1, bytes);
-        return (link == 0 ? w : w.Number(4, (uint)link).Number(6, metric)).Finish();
+        bool removes = link == 0;
+        ushort type = removes ? DelRouteType : NewRouteType;
+        ushort flags = (ushort)(removes ? Ack : Ack | Create | Exclusive);
+        byte scope = removes ? anyScope : linkScope;
+        byte family = Family(address.AddressFamily);
+        var w = new NetlinkWriter(type, flags, sequence,
+            [family, (byte)(bytes.Length * 8), 0, 0, table, protocol, scope, unicast, 0, 0, 0, 0]).Attribute(1, bytes);
+        return (removes ? w : w.Number(4, (uint)link).Number(6, metric)).Finish();
     }
 
     /// <summary>Reads every whole message of a datagram, in order.</summary>
@@ -417,7 +425,13 @@ public static class NetlinkCodec
 
     private static RouteInfo? ReadRoute(ReadOnlySpan<byte> body)
     {
-        if (body.Length < RouteBodyBytes || AddressSize(body[0]) is not (> 0 and var size) || body[1] > size * 8)
+        if (body.Length < RouteBodyBytes)
+        {
+            return null;
+        }
+
+        int size = AddressSize(body[0]);
+        if (size == 0 || body[1] > size * 8)
         {
             return null;
         }

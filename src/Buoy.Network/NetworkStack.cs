@@ -56,10 +56,16 @@ public sealed class NetworkStack : IDisposable
             .Select(static a =>
                 new RouteInfo(a.Address, a.PrefixLength, a.Interface, null, MainTable, LinkScope, Unicast, 0));
         return ((RouteInfo?[])[EntryFor(address), EntryFor(new(next))]).Concat(subnets)
-            .Where(r => r is { Table: MainTable, Kind: Unicast, PrefixLength: > 0, Interface: > 0, Gateway: null }
-                && (r.Scope == LinkScope || !address.IsIPv4()) && r.Covers(address)
-                && (onInterface ?? r.Interface) == r.Interface)
+            .Where(static r =>
+                r is { Table: MainTable, Kind: Unicast, PrefixLength: > 0, Interface: > 0, Gateway: null })
+            .Where(r => IsMatch(r!))
             .MaxBy(static r => r!.PrefixLength);
+
+        bool IsMatch(RouteInfo r)
+        {
+            bool isOnLink = r.Scope == LinkScope || !address.IsIPv4();
+            return isOnLink && r.Covers(address) && (onInterface is null || onInterface == r.Interface);
+        }
     }
 
     /// <summary>
@@ -68,7 +74,8 @@ public sealed class NetworkStack : IDisposable
     public IReadOnlyList<NeighbourInfo> Neighbours(int link = 0)
     {
         List<NeighbourInfo?> all = [];
-        if (_kernel.Run(s => NetlinkCodec.DumpNeighbours(s, link), m => all.Add(m.Neighbour)) is not 0 and var errno)
+        int errno = _kernel.Run(s => NetlinkCodec.DumpNeighbours(s, link), m => all.Add(m.Neighbour));
+        if (errno != 0)
         {
             throw new LinuxException("RTM_GETNEIGH", errno);
         }

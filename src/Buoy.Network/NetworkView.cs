@@ -54,9 +54,10 @@ public sealed class NetworkView
     {
         var (link, a) = e;
         var mask = a.PrefixLength == 0 ? 0 : UInt128.MaxValue << (128 - a.PrefixLength);
-        return new UdpInterface(a.Label ?? link.Name, (uint)link.Index,
-            UdpAddress.Of(a.Address.IsIPv6LinkLocal ? new(a.Address.GetAddressBytes(), link.Index) : a.Address),
-            a.IsIPv4 ? UdpAddress.V4((uint)(mask >> 96)) : new UdpAddress(mask, true, 0), link.Mtu);
+        var address =
+            UdpAddress.Of(a.Address.IsIPv6LinkLocal ? new(a.Address.GetAddressBytes(), link.Index) : a.Address);
+        var netmask = a.IsIPv4 ? UdpAddress.V4((uint)(mask >> 96)) : new UdpAddress(mask, true, 0);
+        return new UdpInterface(a.Label ?? link.Name, (uint)link.Index, address, netmask, link.Mtu);
     });
 
     /// <summary>
@@ -82,13 +83,25 @@ public sealed class NetworkView
 
     internal static NetworkView Share()
     {
-        var view = _ofThread = _ofThread is { _users: > 0 } ? _ofThread : new();
+        if (_ofThread is not { _users: > 0 })
+        {
+            _ofThread = new();
+        }
+
+        var view = _ofThread;
         Interlocked.Increment(ref view._users);
         return view;
     }
 
-    internal void Release() => Array.ForEach<IDisposable>(
-        Interlocked.Decrement(ref _users) == 0 ? [_tables, _notices, _changes] : [], static d => d.Dispose());
+    internal void Release()
+    {
+        if (Interlocked.Decrement(ref _users) == 0)
+        {
+            _tables.Dispose();
+            _notices.Dispose();
+            _changes.Dispose();
+        }
+    }
 
     private void ReadRoutes()
     {
@@ -150,13 +163,15 @@ public sealed class NetworkView
         else if (m.Link is { } gone)
         {
             _byLink.GetValueOrDefault(gone.Index)?.ToList().ForEach(a => Apply(a, isGone: true));
-            _ = _links.Remove(gone.Index) | _byLink.Remove(gone.Index);
+            _links.Remove(gone.Index);
+            _byLink.Remove(gone.Index);
         }
     }
 
     private void Apply(AddressInfo a, bool isGone)
     {
-        var same = _byAddress[a.Address] = _byAddress.GetValueOrDefault(a.Address) ?? [];
+        var same = _byAddress.GetValueOrDefault(a.Address) ?? [];
+        _byAddress[a.Address] = same;
         var known = same.Find(n => n.Value.Interface == a.Interface && n.Value.PrefixLength == a.PrefixLength);
 
         // An address that becomes primary goes behind the other primary ones.
@@ -170,9 +185,14 @@ public sealed class NetworkView
         known?.Value = a;
         if (known is null && !isGone)
         {
-            same.Add((_byLink[a.Interface] = _byLink.GetValueOrDefault(a.Interface) ?? []).AddLast(a));
+            var onLink = _byLink.GetValueOrDefault(a.Interface) ?? [];
+            _byLink[a.Interface] = onLink;
+            same.Add(onLink.AddLast(a));
         }
 
-        _ = same.Count == 0 && _byAddress.Remove(a.Address);
+        if (same.Count == 0)
+        {
+            _byAddress.Remove(a.Address);
+        }
     }
 }

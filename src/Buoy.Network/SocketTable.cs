@@ -164,7 +164,8 @@ public sealed class SocketTable : IDisposable
     {
         const ushort destroy = 21, acknowledge = 4;
         var request = new NetlinkWriter(destroy, acknowledge, ++_sequence, RequestBytes);
-        (request.Body[0], request.Body[1]) = (socket.Identity[0], Tcp);
+        request.Body[0] = socket.Identity[0];
+        request.Body[1] = Tcp;
         BinaryPrimitives.WriteUInt32LittleEndian(request.Body[4..], uint.MaxValue);
         socket.Identity.AsSpan(1).CopyTo(request.Body[8..]);
         return request.Ask(_socket) == 0;
@@ -180,7 +181,8 @@ public sealed class SocketTable : IDisposable
         bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
         var request = new NetlinkWriter(ByFamily, 0, ++_sequence, RequestBytes);
         var body = request.Body;
-        (body[0], body[1]) = (v4 ? FamilyIPv4 : FamilyIPv6, Tcp);
+        body[0] = v4 ? FamilyIPv4 : FamilyIPv6;
+        body[1] = Tcp;
         BinaryPrimitives.WriteUInt16BigEndian(body[8..], flow.Port);
         BinaryPrimitives.WriteUInt16BigEndian(body[10..], flow.ClientPort);
         _ = address.TryWriteBytes(body[12..], out _);
@@ -391,10 +393,18 @@ public sealed class SocketTable : IDisposable
                 _byPort[flow.Port] = _byPort.GetValueOrDefault(flow.Port) + (state == Established ? 1 : 0);
             }
 
-            // One that this node has closed is over once the other end has all that was sent: what is left then is
-            // the FIN. A client that ignores its SYN-ACK has repeated its SYN to another node, or has gone.
-            bool over = state == SynReceived ? s[3] >= MaxSynAcks
-                : state is not (Established or CloseWait) && BinaryPrimitives.ReadUInt32LittleEndian(s[60..]) <= 1;
+            bool over;
+            if (state == SynReceived)
+            {
+                // A client that ignores its SYN-ACK has repeated its SYN to another node, or is gone.
+                over = s[3] >= MaxSynAcks;
+            }
+            else
+            {
+                // A connection that this node has closed is over once the peer has all data, and only the FIN is left.
+                over = state is not (Established or CloseWait) && BinaryPrimitives.ReadUInt32LittleEndian(s[60..]) <= 1;
+            }
+
             if (!over)
             {
                 _alive++;

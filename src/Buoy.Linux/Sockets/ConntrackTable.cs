@@ -70,8 +70,10 @@ public sealed class ConntrackTable : IDisposable
         var r = new NetlinkWriter(
             command, flags, 0, [(byte)(v4 ? DataSyscalls.AF_INET : DataSyscalls.AF_INET6), 0, 0, 0]);
         int tuple = r.Open((ushort)(direction | Nested)), part = r.Open(Addresses | Nested);
-        r.Attribute((ushort)(v4 ? 1 : 3), from.Address.GetAddressBytes())
-            .Attribute((ushort)(v4 ? 2 : 4), to.Address.GetAddressBytes()).Close(part);
+        ushort sourceAttribute = (ushort)(v4 ? 1 : 3);
+        ushort destinationAttribute = (ushort)(v4 ? 2 : 4);
+        r.Attribute(sourceAttribute, from.Address.GetAddressBytes())
+            .Attribute(destinationAttribute, to.Address.GetAddressBytes()).Close(part);
         part = r.Open(Protocol | Nested);
         r.Attribute(Number, [DataSyscalls.IPPROTO_TCP]).Attribute(FromPort, PortOf(from))
             .Attribute(ToPort, PortOf(to)).Close(part);

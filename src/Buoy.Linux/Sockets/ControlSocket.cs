@@ -45,11 +45,15 @@ public static unsafe partial class ControlSocket
             Set(fd, 6, 12, 0);
         }
 
-        if (source is not null && Bind(fd, source) is var errno and not 0)
+        if (source is not null)
         {
-            refused = true;
-            _ = close(fd);
-            return -errno;
+            int errno = Bind(fd, source);
+            if (errno != 0)
+            {
+                refused = true;
+                _ = close(fd);
+                return -errno;
+            }
         }
 
         return Connect(fd, to);
@@ -106,16 +110,26 @@ public static unsafe partial class ControlSocket
         Set(fd, DataSyscalls.IPPROTO_IP, ReportErrors, reportsIcmp ? 1 : 0);
         Set(fd, DataSyscalls.IPPROTO_IPV6, ReportErrorsV6, reportsIcmp ? 1 : 0);
         var address = DatagramAddress.Of(to);
-        int errno = source is not null && Bind(fd, source) is not 0 and var refusal ? refusal
-            : connect(fd, (byte*)&address, (int)address.Length) == 0 ? 0 : Marshal.GetLastPInvokeError();
-        _ = errno == 0 ? 0 : close(fd);
-        return errno == 0 ? fd : -errno;
+        int errno = source is null ? 0 : Bind(fd, source);
+        if (errno == 0 && connect(fd, (byte*)&address, (int)address.Length) != 0)
+        {
+            errno = Marshal.GetLastPInvokeError();
+        }
+
+        if (errno != 0)
+        {
+            _ = close(fd);
+            return -errno;
+        }
+
+        return fd;
     }
 
     /// <summary>A Unix datagram socket connected to <paramref name="path"/>, or a negated errno.</summary>
     public static int ConnectUnixDatagram(string path)
     {
-        if (Open(AddressFamily.Unix, DataSyscalls.SOCK_DGRAM) is var fd && fd < 0)
+        int fd = Open(AddressFamily.Unix, DataSyscalls.SOCK_DGRAM);
+        if (fd < 0)
         {
             return fd;
         }
@@ -320,7 +334,15 @@ public static unsafe partial class ControlSocket
             return 0;
         }
 
-        Set(fd, source.Port == 0 ? 0 : 1, source.Port == 0 ? NoPort : ReuseAddress, 1);
+        if (source.Port == 0)
+        {
+            Set(fd, DataSyscalls.IPPROTO_IP, NoPort, 1);
+        }
+        else
+        {
+            Set(fd, DataSyscalls.SOL_SOCKET, ReuseAddress, 1);
+        }
+
         int errno = 0;
         for (int port = source.Port; port <= source.LastPort; port++)
         {

@@ -112,7 +112,9 @@ public sealed unsafe partial class DatagramIo : IDisposable
     public static bool ReportDestinations(int fd, bool v6)
     {
         int on = 1;
-        return setsockopt(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? AskInfoV6 : InfoV4, &on, sizeof(int)) == 0;
+        int level = v6 ? IPPROTO_IPV6 : IPPROTO_IP;
+        int option = v6 ? AskInfoV6 : InfoV4;
+        return setsockopt(fd, level, option, &on, sizeof(int)) == 0;
     }
 
     /// <summary>Reads a batch. Returns the number of datagrams, or a negated errno.</summary>
@@ -126,7 +128,8 @@ public sealed unsafe partial class DatagramIo : IDisposable
             slot->Path = new DatagramPath { Local = bound, Remote = slot->Sender };
             ReadDestination(slot->Control, _messages[i].ControlLength, ref slot->Path.Local);
             slot->Sender = default;
-            (_messages[i].NameLength, _messages[i].ControlLength) = (sizeof(DatagramAddress), ControlSize);
+            _messages[i].NameLength = sizeof(DatagramAddress);
+            _messages[i].ControlLength = ControlSize;
         }
 
         return count >= 0 ? count : -Marshal.GetLastPInvokeError();
@@ -179,7 +182,8 @@ public sealed unsafe partial class DatagramIo : IDisposable
         control[0] = ControlHead + (six ? 20u : 12u);
         control[1] = six ? IPPROTO_IPV6 | ((ulong)InfoV6 << 32) : (ulong)InfoV4 << 32;
         control[2] = six ? path.Local.V6First : (ulong)path.Local.V4 << 32;
-        (control[3], control[4]) = (path.Local.V6Last, path.Local.Scope);
+        control[3] = path.Local.V6Last;
+        control[4] = path.Local.Scope;
         int words = six ? 5 : 4;
         if (segment > 0)
         {

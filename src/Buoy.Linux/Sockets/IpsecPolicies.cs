@@ -61,8 +61,14 @@ public sealed class IpsecPolicies : IDisposable
         socket.Send(new NetlinkWriter(GetPolicy, Dump, 0, []).Finish());
         byte[] buffer = new byte[1 << 15];
         HashSet<IPNetwork> found = [];
-        while (found.Count <= MaxNetworks && socket.Receive(buffer) is > 0 and var length)
+        while (found.Count <= MaxNetworks)
         {
+            int length = socket.Receive(buffer);
+            if (length <= 0)
+            {
+                break;
+            }
+
             ReadOnlySpan<byte> rest = buffer.AsSpan(0, length);
             while (NetlinkFrame.Next(ref rest, out var frame))
             {
@@ -71,7 +77,10 @@ public sealed class IpsecPolicies : IDisposable
                     return frame.Type == NetlinkFrame.Done ? [.. found] : null;
                 }
 
-                _ = DestinationOf(frame.Body) is { } network && found.Add(network);
+                if (DestinationOf(frame.Body) is { } network)
+                {
+                    found.Add(network);
+                }
             }
         }
 

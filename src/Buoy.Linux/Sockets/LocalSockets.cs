@@ -18,7 +18,8 @@ public static class LocalSockets
         var request = new NetlinkWriter(ByFamily, 0, 0, RequestBytes);
         var body = request.Body;
         bool v4 = local.AddressFamily == AddressFamily.InterNetwork;
-        (body[0], body[1]) = ((byte)(v4 ? DataSyscalls.AF_INET : DataSyscalls.AF_INET6), DataSyscalls.IPPROTO_TCP);
+        body[0] = (byte)(v4 ? DataSyscalls.AF_INET : DataSyscalls.AF_INET6);
+        body[1] = DataSyscalls.IPPROTO_TCP;
         BinaryPrimitives.WriteUInt16BigEndian(body[8..], (ushort)local.Port);
         BinaryPrimitives.WriteUInt16BigEndian(body[10..], (ushort)remote.Port);
         local.Address.GetAddressBytes().CopyTo(body[12..]);

@@ -40,7 +40,11 @@ public sealed unsafe partial class PacketSocket : IDisposable
     {
         set
         {
-            Check(field == value ? 0 : setsockopt(Fd, 1, 36, &value, sizeof(uint)), "setsockopt SO_MARK");
+            if (field != value)
+            {
+                Check(setsockopt(Fd, 1, 36, &value, sizeof(uint)), "setsockopt SO_MARK");
+            }
+
             field = value;
         }
     }
@@ -104,8 +108,9 @@ public sealed unsafe partial class PacketSocket : IDisposable
         steps.AddRange(withResets ? [(HasAny, Syn | Rst)] : [(And, Syn | Ack), (IsEqual, Syn)]);
         steps.AddRange([(Return, 0xFFFF), (Return, 0)]);
 
-        // Each comparison that fails goes to the last step.
-        return Open(0, v4 ? ProtocolIPv4 : ProtocolIPv6, receive: true, [.. steps.Select((s, i) =>
+        // Each comparison that fails jumps to the last instruction, which drops the packet.
+        ushort protocol = v4 ? ProtocolIPv4 : ProtocolIPv6;
+        return Open(0, protocol, receive: true, [.. steps.Select((s, i) =>
             Filter(s.Code, 0, s.Code is IsEqual or HasAny ? (byte)(steps.Count - 2 - i) : (byte)0, s.Value))]);
     }
 
@@ -149,9 +154,14 @@ public sealed unsafe partial class PacketSocket : IDisposable
         ]);
     }
 
-    /// <summary>SO_RCVBUFFORCE, or as much as rmem_max allows.</summary>
-    public void SetReceiveBuffer(int bytes) =>
-        _ = setsockopt(Fd, 1, 33, &bytes, sizeof(int)) == 0 ? 0 : setsockopt(Fd, 1, 8, &bytes, sizeof(int));
+    /// <summary>Sets the receive buffer with SO_RCVBUFFORCE or, failing that, as far as rmem_max allows.</summary>
+    public void SetReceiveBuffer(int bytes)
+    {
+        if (setsockopt(Fd, 1, 33, &bytes, sizeof(int)) != 0)
+        {
+            _ = setsockopt(Fd, 1, 8, &bytes, sizeof(int));
+        }
+    }
 
     /// <summary>Attaches a classic BPF program, made of <see cref="Filter"/> instructions, to a socket.</summary>
     internal static void Attach(int fd, ReadOnlySpan<ulong> program, int option = AttachFilter)

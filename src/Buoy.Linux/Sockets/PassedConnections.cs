@@ -14,11 +14,17 @@ public static unsafe class PassedConnections
         try
         {
             var (ours, theirs) = DescriptorPassing.SocketPair();
-            _ = ProcessControl.MakeNonBlocking(channel) & ProcessControl.MakeNonBlocking(ours);
+            _ = ProcessControl.MakeNonBlocking(channel);
+            _ = ProcessControl.MakeNonBlocking(ours);
             int sent = DescriptorPassing.Send(channel, [0, 0], [theirs]);
             _ = close(theirs);
-            _ = sent < 0 ? close(ours) : 0;
-            return sent < 0 ? sent : ours;
+            if (sent < 0)
+            {
+                _ = close(ours);
+                return sent;
+            }
+
+            return ours;
         }
         catch (LinuxException e)
         {
@@ -39,7 +45,12 @@ public static unsafe class PassedConnections
         }
 
         found.ForEach(ProcessControl.Close);
-        *ErrnoLocation() = read > 0 ? ECONNABORTED : read == -EAGAIN ? EAGAIN : EPIPE;
+        *ErrnoLocation() = read switch
+        {
+            > 0 => ECONNABORTED,
+            -EAGAIN => EAGAIN,
+            _ => EPIPE,
+        };
         return -1;
     }
 }

@@ -24,8 +24,9 @@ public sealed unsafe partial class RawSocket : IDisposable
     {
         _from = from.GetAddressBytes();
         _inbound = inbound;
-        _fd = socket(_from.Length == 4 ? FamilyIPv4 : FamilyIPv6, SockRaw | SockCloexec | SockNonblock,
-            inbound ? WithIPHeader : isUdp ? Udp : Tcp);
+        int transport = isUdp ? Udp : Tcp;
+        int protocol = inbound ? WithIPHeader : transport;
+        _fd = socket(_from.Length == 4 ? FamilyIPv4 : FamilyIPv6, SockRaw | SockCloexec | SockNonblock, protocol);
         if (_fd < 0)
         {
             throw new LinuxException("socket(SOCK_RAW)", Marshal.GetLastPInvokeError());
@@ -37,8 +38,9 @@ public sealed unsafe partial class RawSocket : IDisposable
 
         // A passive node sends as the floating IP too. IPv4 needs the second option to find a route then.
         bool v4 = _from.Length == 4;
-        _ = setsockopt(_fd, v4 ? SolIP : SolIPv6, v4 ? IPFreeBind : IPv6FreeBind, &one, sizeof(int));
-        _ = setsockopt(_fd, v4 ? SolIP : SolIPv6, v4 ? IPTransparent : IPv6Transparent, &one, sizeof(int));
+        int level = v4 ? SolIP : SolIPv6;
+        _ = setsockopt(_fd, level, v4 ? IPFreeBind : IPv6FreeBind, &one, sizeof(int));
+        _ = setsockopt(_fd, level, v4 ? IPTransparent : IPv6Transparent, &one, sizeof(int));
         byte* address = stackalloc byte[28];
         int length = Address(address, _from);
         if (!inbound && bind(_fd, address, length) < 0)
@@ -73,8 +75,8 @@ public sealed unsafe partial class RawSocket : IDisposable
         BinaryPrimitives.WriteUInt16BigEndian(datagram, port);
         BinaryPrimitives.WriteUInt16BigEndian(datagram.AsSpan(2), (ushort)client.Port);
         BinaryPrimitives.WriteUInt16BigEndian(datagram.AsSpan(4), (ushort)datagram.Length);
-        BinaryPrimitives.WriteUInt16BigEndian(
-            datagram.AsSpan(6), Checksum(Udp, datagram, _from, to) is not 0 and var sum ? sum : ushort.MaxValue);
+        ushort checksum = Checksum(Udp, datagram, _from, to);
+        BinaryPrimitives.WriteUInt16BigEndian(datagram.AsSpan(6), checksum != 0 ? checksum : ushort.MaxValue);
         return SendTo(to, datagram);
     }
 
@@ -87,7 +89,8 @@ public sealed unsafe partial class RawSocket : IDisposable
         int before = 0;
         if (_inbound)
         {
-            (from, to, port, clientPort) = (to, from, clientPort, port);
+            (from, to) = (to, from);
+            (port, clientPort) = (clientPort, port);
             before = WriteIPHeader(packet, from, to);
         }
 

@@ -20,7 +20,8 @@ public static unsafe partial class TcpSequenceState
     /// </summary>
     public static bool Read(int fd, out uint write, out uint read)
     {
-        write = read = 0;
+        write = 0;
+        read = 0;
         if (Set(fd, TCP_REPAIR, On) != 0)
         {
             return false;

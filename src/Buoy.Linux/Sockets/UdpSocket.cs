@@ -161,8 +161,13 @@ public sealed unsafe partial class UdpSocket : IDisposable
     /// <summary>Allows sending to a broadcast address (SO_BROADCAST).</summary>
     public void AllowBroadcast() => SetInt(1, 6, 1);
 
-    /// <summary>The class that routers see in every datagram (DSCP, RFC 2474): 0 to 63, 0 = none.</summary>
-    public void SetPriority(int dscp) => SetInt(_v6 ? 41 : 0, _v6 ? 67 : 1, dscp << 2);
+    /// <summary>Sets the DSCP of every datagram (RFC 2474), from 0 to 63. A value of 0 means no class.</summary>
+    public void SetPriority(int dscp)
+    {
+        int level = _v6 ? 41 : 0;
+        int option = _v6 ? 67 : 1; // IPV6_TCLASS or IP_TOS
+        SetInt(level, option, dscp << 2);
+    }
 
     /// <summary>
     /// Sets whether the following datagrams may be fragmented. Buoy allows that by default, so that a datagram still
@@ -314,8 +319,13 @@ public sealed unsafe partial class UdpSocket : IDisposable
         }
     }
 
-    /// <summary>For <see cref="ReceiveRequest"/>: IP_PKTINFO or IPV6_RECVPKTINFO.</summary>
-    public void LearnDestinations() => SetInt(_v6 ? 41 : 0, _v6 ? 49 : 8, 1);
+    /// <summary>Makes the kernel report each datagram's destination, for <see cref="ReceiveRequest"/>.</summary>
+    public void LearnDestinations()
+    {
+        int level = _v6 ? 41 : 0;
+        int option = _v6 ? 49 : 8; // IPV6_RECVPKTINFO or IP_PKTINFO
+        SetInt(level, option, 1);
+    }
 
     /// <summary>Receives a datagram and returns its length, or -1 if none is waiting.</summary>
     public int ReceiveRequest(Span<byte> into, out Request request)

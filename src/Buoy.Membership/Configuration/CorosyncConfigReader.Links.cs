@@ -31,7 +31,9 @@ internal sealed partial class CorosyncConfigReader
                 continue;
             }
 
-            if (s.Find("knet_ping_timeout") is null != s.Find("knet_ping_interval") is null)
+            bool hasPingTimeout = s.Find("knet_ping_timeout") is not null;
+            bool hasPingInterval = s.Find("knet_ping_interval") is not null;
+            if (hasPingTimeout != hasPingInterval)
             {
                 Warn((s.Find("knet_ping_timeout") ?? s.Find("knet_ping_interval"))!.Line,
                     "knet_ping_timeout and knet_ping_interval are a pair: one follows from token, the other does not");

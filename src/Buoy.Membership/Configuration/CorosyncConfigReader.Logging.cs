@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Buoy.Membership.Configuration;
 
-/// <content>logging {}, and the sections that say how Corosync itself runs.</content>
+/// <content>Reads the logging {} and system {} sections.</content>
 internal sealed partial class CorosyncConfigReader
 {
     private static readonly string[] YesNo = ["yes", "no", "on", "off"];
@@ -101,8 +101,16 @@ internal sealed partial class CorosyncConfigReader
             }
         }
 
-        _ = s.Find("qb_ipc_type") is { } ipc ? OneOf(ipc, "native", "shm", "socket") : null;
-        _ = s.Find("allow_knet_handle_fallback") is { } fallback ? OneOf(fallback, "yes", "no") : null;
+        if (s.Find("qb_ipc_type") is { } ipc)
+        {
+            _ = OneOf(ipc, "native", "shm", "socket");
+        }
+
+        if (s.Find("allow_knet_handle_fallback") is { } fallback)
+        {
+            _ = OneOf(fallback, "yes", "no");
+        }
+
         bool? roundRobin = s.Find("sched_rr") is { } rr ? OneOf(rr, "yes", "no") == "yes" : null;
         var priority = s.Find("priority");
         if (priority is not null && roundRobin != false)
@@ -115,13 +123,22 @@ internal sealed partial class CorosyncConfigReader
         {
             RoundRobin = roundRobin,
             Nice = priority is null || roundRobin != false ? plain.Nice : NiceOf(priority),
-            RootGroup = s.Find("move_to_root_cgroup") is not { } group ? RootGroupUse.Auto
-                : OneOf(group, "yes", "no", "auto") switch
-                {
-                    "yes" => RootGroupUse.Yes,
-                    "no" => RootGroupUse.No,
-                    _ => RootGroupUse.Auto,
-                },
+            RootGroup = ReadRootGroup(s),
+        };
+    }
+
+    private RootGroupUse ReadRootGroup(ConfigSection system)
+    {
+        if (system.Find("move_to_root_cgroup") is not { } group)
+        {
+            return RootGroupUse.Auto;
+        }
+
+        return OneOf(group, "yes", "no", "auto") switch
+        {
+            "yes" => RootGroupUse.Yes,
+            "no" => RootGroupUse.No,
+            _ => RootGroupUse.Auto,
         };
     }
 

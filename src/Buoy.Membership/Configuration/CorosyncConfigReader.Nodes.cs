@@ -239,7 +239,8 @@ internal sealed partial class CorosyncConfigReader
             {
                 "lowest" => (1, 0),
                 "highest" => (2, 0),
-                _ => uint.TryParse(breaker, out uint id) && id > 0 ? ((byte)3, id) : throw Error(
+                _ when uint.TryParse(breaker, out uint id) && id > 0 => ((byte)3, id),
+                _ => throw Error(
                     net.Find("tie_breaker")!.Line, $"tie_breaker: {breaker}", "lowest, highest or a node id"),
             },
             KeepsPartition = net.Find("keep_active_partition_tie_breaker")?.Value is not ("off" or "no" or "0"),

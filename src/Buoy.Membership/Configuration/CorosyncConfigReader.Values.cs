@@ -4,8 +4,8 @@ using Buoy.Linux;
 namespace Buoy.Membership.Configuration;
 
 /// <content>
-/// Values as Corosync reads them: a number that is 0 stands for its default, a word that is none of the known ones is
-/// an error where Corosync has one and else means what it means there. What has no effect is said by name.
+/// Reads values as Corosync does. The number 0 stands for the default. An unknown keyword is an error if Corosync
+/// rejects it, and otherwise means what it means to Corosync. A key that has no effect is named in a warning.
 /// </content>
 internal sealed partial class CorosyncConfigReader
 {
@@ -33,10 +33,13 @@ internal sealed partial class CorosyncConfigReader
     {
         int same = known.Zip(given).TakeWhile(p => p.First == p.Second).Count();
         string a = known[same..], b = given[same..];
-        return Math.Abs(a.Length - b.Length) <= 1
-            && (a.Length > b.Length ? a[1..] == b
-                : a.Length < b.Length ? a == b[1..]
-                : a.Length > 0 && a[1..] == b[1..]);
+        return (a.Length - b.Length) switch
+        {
+            1 => a[1..] == b,
+            -1 => a == b[1..],
+            0 => a.Length > 0 && a[1..] == b[1..],
+            _ => false,
+        };
     }
 
     private int Number(ConfigSection s, string key, int fallback, int min, int max = MaxSize)

@@ -124,25 +124,40 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     /// <summary>Validates keys that have no effect in Buoy, in the same way as Corosync does.</summary>
     private void CheckKeywords(ConfigSection totem)
     {
-        _ = totem.Find("crypto_model") is { } model ? OneOf(model, "nss", "openssl") : null;
-        _ = totem.Find("knet_compression_model") is { } compression
-            ? OneOf(compression, "none", "zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd") : null;
-        _ = Number(totem, "knet_compression_threshold", 0, 0) + Number(totem, "heartbeat_failures_allowed", 0, 0)
-            + Number(totem, "nodeid", 0, 0);
+        if (totem.Find("crypto_model") is { } model)
+        {
+            _ = OneOf(model, "nss", "openssl");
+        }
+
+        if (totem.Find("knet_compression_model") is { } compression)
+        {
+            _ = OneOf(compression, "none", "zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd");
+        }
+
+        _ = Number(totem, "knet_compression_threshold", 0, 0);
+        _ = Number(totem, "heartbeat_failures_allowed", 0, 0);
+        _ = Number(totem, "nodeid", 0, 0);
     }
 
     private TransportKind ReadTransport(
         ConfigSection totem, InterfaceSettings? iface, IReadOnlyList<NodeSettings> nodes)
     {
         var entry = totem.Find("transport");
-        var kind = entry is null
-            ? (iface?.McastAddr is not null ? TransportKind.Multicast : TransportKind.Knet)
-            : OneOf(entry, "udp", "udpu", "knet") switch
+        TransportKind kind;
+        if (entry is null)
+        {
+            kind = iface?.McastAddr is not null ? TransportKind.Multicast : TransportKind.Knet;
+        }
+        else
+        {
+            kind = OneOf(entry, "udp", "udpu", "knet") switch
             {
                 "udp" => TransportKind.Multicast,
                 "udpu" => TransportKind.Unicast,
                 _ => TransportKind.Knet,
             };
+        }
+
         int line = entry?.Line ?? totem.Line;
         if (kind is TransportKind.Multicast)
         {
@@ -281,9 +296,10 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     private CryptoSettings ReadCrypto(ConfigSection totem)
     {
         bool secauth = Turned(totem, "secauth", "on", false);
+        string defaultCipher = secauth ? "aes256" : "none";
         string cipher = totem.Find("crypto_cipher") is { } c
             ? OneOf(c, "none", "aes128", "aes192", "aes256", "aes128-gcm", "aes192-gcm", "aes256-gcm")
-            : secauth ? "aes256" : "none";
+            : defaultCipher;
         if (cipher.EndsWith("-gcm", StringComparison.Ordinal))
         {
             if (totem.Find("crypto_hash") is { } beside)
@@ -296,8 +312,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
             return new CryptoSettings(int.Parse(cipher[3..6], CultureInfo.InvariantCulture), "none", Gcm: true);
         }
 
-        string hash = totem.Find("crypto_hash") is { } h
-            ? OneOf(h, Hashes) : secauth ? "sha256" : "none";
+        string defaultHash = secauth ? "sha256" : "none";
+        string hash = totem.Find("crypto_hash") is { } h ? OneOf(h, Hashes) : defaultHash;
         if (cipher != "none" && hash == "none")
         {
             throw Error(totem.Find("crypto_cipher")?.Line ?? totem.Line, $"crypto_cipher {cipher} without crypto_hash",

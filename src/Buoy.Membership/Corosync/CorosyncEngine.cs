@@ -6,18 +6,18 @@ using Buoy.Membership.Quorum;
 namespace Buoy.Membership.Corosync;
 
 /// <summary>
-/// The real Corosync as a cluster engine: order and membership from a process group (libcpg), the verdict from
-/// libquorum, names from libcmap. What those do not give, and how it is bridged:
+/// A cluster engine on top of a running Corosync. Message order and membership come from a process group (libcpg),
+/// quorum from libquorum, and names from libcmap. This class handles what those libraries do not provide:
 /// <list type="bullet">
-/// <item>views agreed by all, with <see cref="ViewMember.Joined"/>: a record of each member on every change
-/// (<see cref="CorosyncViews"/>)</item>
-/// <item>a message belongs to a view: each carries its view's id; what a change overtook is sent again in the
-/// next</item>
-/// <item>quorum at the view: libquorum speaks on a connection of its own, so a view waits for the verdict of its ring,
-/// and what follows the view waits with it</item>
-/// <item>safe delivery: libcpg has none ("not implemented"), and the interface asks for agreed only</item>
-/// <item>a corosync that ends: nothing is known of the others any more, and they count this node as gone. The loop ends
-/// with an <see cref="IOException"/>, as Pacemaker's daemons do; whoever started the daemon starts it again</item>
+/// <item>For views that all members agree on, with <see cref="ViewMember.Joined"/>, each member sends a record on every
+/// change (<see cref="CorosyncViews"/>).</item>
+/// <item>Each message carries its view's ID. A message that a view change overtook is resent in the next view.</item>
+/// <item>libquorum reports on a separate connection, so a view, and all that follows it, is held back until the quorum
+/// state of its ring has arrived.</item>
+/// <item>libcpg has no safe delivery ("not implemented"), but the interface requires only agreed order.</item>
+/// <item>If Corosync exits, the state of the other nodes is unknown, and they consider this node gone. The event loop
+/// then stops with an <see cref="IOException"/>, so the daemon exits as Pacemaker's daemons do. Whoever started the
+/// daemon must restart it.</item>
 /// </list>
 /// </summary>
 public sealed class CorosyncEngine : IClusterEngine, ICpgSink
@@ -172,7 +172,8 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
             return "corosync's quorum provider is not votequorum";
         }
 
-        if (_votes.SetExpected((uint)votes) is var status && status == CorosyncStatus.Ok)
+        var status = _votes.SetExpected((uint)votes);
+        if (status == CorosyncStatus.Ok)
         {
             return null;
         }
@@ -265,8 +266,10 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
         }
 
         _nodes = ReadNodes() ?? _nodes;
-        _loop.Add(_fdOfGroup = _group.Fd, PollEvents.Readable, _ => DispatchGroup());
-        _loop.Add(_fdOfQuorum = _quorum.Fd, PollEvents.Readable, _ => DispatchQuorum());
+        _fdOfGroup = _group.Fd;
+        _loop.Add(_fdOfGroup, PollEvents.Readable, _ => DispatchGroup());
+        _fdOfQuorum = _quorum.Fd;
+        _loop.Add(_fdOfQuorum, PollEvents.Readable, _ => DispatchQuorum());
         _options.Log(false, $"connected to corosync as node {LocalNodeId} ({LocalNodeName}) of '{ClusterName}'");
     }
 
@@ -274,7 +277,8 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
     {
         _loop.Remove(_fdOfGroup);
         _loop.Remove(_fdOfQuorum);
-        _fdOfGroup = _fdOfQuorum = -1;
+        _fdOfGroup = -1;
+        _fdOfQuorum = -1;
         _group?.Dispose();
         _quorum?.Dispose();
         _votes?.Dispose();
@@ -338,7 +342,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
         }
     }
 
-    // ── What the group tells ─────────────────────────────────────────────────────────────────────────────────────
+    // ── Callbacks of the process group ───────────────────────────────────────────────────────────────────────────
 
     void ICpgSink.OnRing(uint rep, ulong seq, ReadOnlySpan<uint> members)
     {

@@ -68,7 +68,8 @@ internal sealed record CorosyncNodes(
             {
                 string? connected = statistics?.Get($"stats.knet.node{id}.link{link}.connected");
                 bool up = connected is null ? present.Contains(id) : connected == "1";
-                peers.Add((id, id == self ? "localhost" : up ? "connected" : "disconnected"));
+                string state = up ? "connected" : "disconnected";
+                peers.Add((id, id == self ? "localhost" : state));
             }
 
             links.Add((link, link < own.Length ? own[link] : "", peers));

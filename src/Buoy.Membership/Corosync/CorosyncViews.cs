@@ -15,12 +15,12 @@ internal readonly record struct GroupMember(uint NodeId, uint ProcessId);
 /// point in the total order for all members.
 /// </summary>
 /// <remarks>
-/// <para>A record counts only if it was sent for exactly this ring and these processes (<see cref="Key"/>); one sent in
-/// a step between is followed by another of the same sender.</para>
-/// <para>View ids: the seq is corosync's ring seq with <see cref="RoundBits"/> bits below it, which count the views on
-/// that ring; all members take one more than the highest that any of them has had there.</para>
-/// <para>A message belongs to the view that it was sent in. One that a change overtakes is given to nobody and sent
-/// again in the next view by its sender, as our ring does with those that it had not originated yet.</para>
+/// <para>A record counts only if it was sent for exactly this ring and these processes (<see cref="Key"/>). A member
+/// that sent a record for an intermediate step sends another one.</para>
+/// <para>A view's sequence number is Corosync's ring sequence number, followed by <see cref="RoundBits"/> low bits that
+/// count the views on that ring. All members take one more than the highest that any of them has had on it.</para>
+/// <para>A message belongs to the view that it was sent in. If a view change overtakes it, no member delivers it, and
+/// its sender resends it in the next view. Buoy's own ring does the same with messages that were still queued.</para>
 /// </remarks>
 internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
 {

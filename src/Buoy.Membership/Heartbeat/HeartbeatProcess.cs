@@ -152,9 +152,14 @@ public sealed class HeartbeatProcess : IDisposable
 
     private void Send(ReadOnlySpan<byte> datagram)
     {
-        foreach (var (socket, to) in datagram.IsEmpty ? [] : _routes)
+        if (datagram.IsEmpty)
         {
-            // What cannot be sent is missed by the others; the daemon's own sends tell why.
+            return;
+        }
+
+        foreach (var (socket, to) in _routes)
+        {
+            // Ignore errors. The peer misses this heartbeat, and the daemon's own sends report the cause.
             _ = _sockets[socket].Send(datagram, to);
         }
     }

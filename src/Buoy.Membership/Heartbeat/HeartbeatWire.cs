@@ -4,14 +4,14 @@ using Buoy.Linux;
 namespace Buoy.Membership.Heartbeat;
 
 /// <summary>
-/// Packets between daemon and heartbeat process, over a socket that keeps them whole. Both are of one program file, so
-/// numbers are the machine's own.
+/// The packets between the daemon and the heartbeat process, on a socket that preserves message boundaries. Both run
+/// the same executable, so numbers are in the machine's byte order.
 /// <code>
-/// Routes   'R' interval:4 count:4 { socket:1 v6:1 port:2 scope:4 address:16 }   with the ring's sockets themselves
-/// Voucher  'V' slot:8 datagram
-/// Last     'L' datagram        sent when the daemon's end of the socket closes
-/// End      'E'                 the daemon wants no more heartbeats
-/// Granted  'G' realtime:4 memory:4   from the process: errno of each, 0 = granted
+/// Routes    'R' interval:4 count:4 { socket:1 v6:1 port:2 scope:4 address:16 }   with the ring's sockets attached
+/// Heartbeat 'V' slot:8 datagram
+/// Last      'L' datagram        the process sends this datagram when the daemon's end of the socket closes
+/// End       'E'                 the daemon wants no more heartbeats
+/// Granted   'G' realtime:4 memory:4   from the process: the errno of each request, or 0 if it was granted
 /// </code>
 /// </summary>
 internal static class HeartbeatWire

@@ -63,7 +63,8 @@ internal sealed class KeyRotation(RingNode node, DatagramCrypto seal, TotemHost 
             return;
         }
 
-        var old = _old = seal.Current;
+        var old = seal.Current;
+        _old = old;
         seal.SendWith(next);
         _next = null;
         totem.UpdateMtu();

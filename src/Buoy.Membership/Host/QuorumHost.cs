@@ -21,8 +21,9 @@ internal sealed class QuorumHost : IDisposable
         _expectedVotes = new ExpectedVotesFile(stateDirectory, node);
         var config = node.Config;
         bool alone = config.Nodes.Count <= 1 && !config.Quorum.TwoNode;
-        Votes = new VoteQuorum(config.Quorum, node.Id, node.Votes, alone ? 0 : EventLoop.Now + config.Totem.Token,
-            config.Quorum.ExpectedVotesTracking ? _expectedVotes.Load() : 0);
+        long graceEndsAt = alone ? 0 : EventLoop.Now + config.Totem.Token;
+        int storedExpected = config.Quorum.ExpectedVotesTracking ? _expectedVotes.Load() : 0;
+        Votes = new VoteQuorum(config.Quorum, node.Id, node.Votes, graceEndsAt, storedExpected);
     }
 
     public VoteQuorum Votes { get; }
@@ -72,7 +73,13 @@ internal sealed class QuorumHost : IDisposable
     private void ArmTimer()
     {
         _timer?.Cancel();
-        _timer = Votes.Deadline == long.MaxValue ? null : _node.Loop.Schedule(Votes.Deadline - EventLoop.Now, () =>
+        if (Votes.Deadline == long.MaxValue)
+        {
+            _timer = null;
+            return;
+        }
+
+        _timer = _node.Loop.Schedule(Votes.Deadline - EventLoop.Now, () =>
         {
             if (!_node.IsClosed)
             {

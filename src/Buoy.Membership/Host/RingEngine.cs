@@ -436,11 +436,18 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         var ring = _transport.OwnAddresses;
         _spareAwaitsNames = ring is null;
         var known = _spare.AddressOf(_node.Id);
-        var address = !Config.HasSpareLink || _spare.Floating.Count == 0 ? null
-            : _node.Options.SpareAddress
-            ?? (ring is null ? null
-                : AddressSegment.Find(_spare.Floating, _transport.Interfaces(), ring, Uplinks.Names()))
-            ?? known?.Address;
+        UdpAddress? address = null;
+        if (Config.HasSpareLink && _spare.Floating.Count > 0)
+        {
+            address = _node.Options.SpareAddress;
+            if (address is null && ring is not null)
+            {
+                address = AddressSegment.Find(_spare.Floating, _transport.Interfaces(), ring, Uplinks.Names());
+            }
+
+            address ??= known?.Address;
+        }
+
         if (_spare.Floating.Count > 0 || known is not null)
         {
             parts.Totem.Queue(EngineChannel.SpareAddress,

@@ -76,7 +76,8 @@ public sealed class RingInquiry
         for (int round = 0; round < SilentRounds; round++, Pause(loop))
         {
             transport.Resolve();
-            if (transport.Identify(HostNames.Own) is not (not 0 and var id, var self))
+            var (id, self) = transport.Identify(HostNames.Own);
+            if (id == 0)
             {
                 continue;
             }

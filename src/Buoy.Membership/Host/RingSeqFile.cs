@@ -62,14 +62,23 @@ public sealed class RingSeqFile(string directory, uint nodeId)
     /// Reads Corosync's format. Corosync keeps its number in the same file, as eight bytes written over the beginning.
     /// A node that switches between Corosync and Buoy continues from the higher number.
     /// </summary>
-    private static ulong? OfCorosync(ReadOnlySpan<byte> bytes) => bytes switch
+    private static ulong? OfCorosync(ReadOnlySpan<byte> bytes)
     {
-        // It has taken eight characters of our text for its number, and has cut the file. Ours had fewer digits.
-        [_, _, _, _, _, _, _, not 0] => 100_000_000,
-        [_, _, _, _, _, _, _, 0, ..] when BinaryPrimitives.ReadUInt64LittleEndian(bytes) is var seq
-            && (seq > 0 || bytes.Length == sizeof(ulong)) => seq,
-        _ => null,
-    };
+        if (bytes is [_, _, _, _, _, _, _, not 0])
+        {
+            // Corosync read eight characters of Buoy's text as its number, and truncated the file. Buoy's number had
+            // fewer digits than this one.
+            return 100_000_000;
+        }
+
+        if (bytes is not [_, _, _, _, _, _, _, 0, ..])
+        {
+            return null;
+        }
+
+        ulong seq = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
+        return seq > 0 || bytes.Length == sizeof(ulong) ? seq : null;
+    }
 
     private static string Line(ulong seq) =>
         $"{seq} {(unchecked(seq * 0x9E3779B97F4A7C15UL) ^ 0x62756F79UL).ToString("x16", CultureInfo.InvariantCulture)}";

@@ -55,9 +55,9 @@ internal sealed class SpareLink
             return false;
         }
 
-        if (address is { } told)
+        if (address is not null)
         {
-            _addresses[node] = told;
+            _addresses[node] = address;
         }
         else
         {
@@ -104,13 +104,18 @@ internal sealed class SpareLink
         _crypto = config.Crypto.Enabled
             ? null : new SpareLinkCrypto(_addresses[self].Key, _addresses.Values.Select(a => (a.Address, a.Key)));
 
-        // Without a node list, or with one that has no ids, a member is known by what it told.
-        var told = config.Nodes.All(n => n.NodeId != 0) && config.Nodes.Count > 0 ? []
-            : _addresses.Keys.Where(id => config.Nodes.All(n => n.NodeId != id)).Select(id => new NodeSettings
+        // Without a node list, or with one that lacks node IDs, members are known only from their reported addresses.
+        bool hasAllIds = config.Nodes.All(n => n.NodeId != 0) && config.Nodes.Count > 0;
+        IEnumerable<NodeSettings> unlisted = [];
+        if (!hasAllIds)
+        {
+            unlisted = _addresses.Keys.Where(id => config.Nodes.All(n => n.NodeId != id)).Select(id => new NodeSettings
             {
                 NodeId = id, Name = "",
                 Addresses = id == self && own is not null ? own.Addresses : [.. Enumerable.Repeat("", number)],
             });
+        }
+
         return config with
         {
             Links = [.. config.Links, config.Links[0] with
@@ -119,7 +124,7 @@ internal sealed class SpareLink
                 McastAddr = null,
                 Broadcast = false,
             }],
-            Nodes = [.. config.Nodes.Concat(told).Select(n => n with
+            Nodes = [.. config.Nodes.Concat(unlisted).Select(n => n with
             {
                 Addresses = [.. n.Addresses, _addresses.TryGetValue(n.NodeId, out var a) ? a.Address.ToString() : ""],
             })],
@@ -204,9 +209,13 @@ internal sealed record SpareAddress(UdpAddress Address, byte[] Key)
             return false;
         }
 
-        address = from[0] == 0 ? null : new SpareAddress(
-            UdpAddress.Of(new System.Net.IPAddress(from.Slice(1, from[0]))),
-            from.Slice(1 + from[0], SpareLinkCrypto.KeySize).ToArray());
+        if (from[0] != 0)
+        {
+            address = new SpareAddress(
+                UdpAddress.Of(new System.Net.IPAddress(from.Slice(1, from[0]))),
+                from.Slice(1 + from[0], SpareLinkCrypto.KeySize).ToArray());
+        }
+
         return true;
     }
 }

@@ -43,7 +43,10 @@ internal sealed class TotemHost : IDisposable
 
     public TotemHost(RingNode node, RingWire wire, RingSeqFile seqFile, ulong incarnation, ITotemSink sink)
     {
-        (_node, _wire, _seq, _sink) = (node, wire, new RingSeqKeeper(node, seqFile), sink);
+        _node = node;
+        _wire = wire;
+        _seq = new RingSeqKeeper(node, seqFile);
+        _sink = sink;
         _deliver = (sender, kind, message) => sink.OnMessage(sender, (EngineChannel)kind, message);
         _feed = OnDatagram;
         _inquiries = new InquiryHost(node, wire);

@@ -31,8 +31,13 @@ public readonly record struct LinkMessage(bool IsPong, int Link, ulong Number)
     /// <summary>Decodes a message. Returns null if it is malformed.</summary>
     public static LinkMessage? Decode(ReadOnlySpan<byte> from)
     {
-        if (from.Length < Size || !IsOne(from) || from[1] > 7 || (from[0] == PongType && from.Length != Size)
-            || from[Size..].ContainsAnyExcept((byte)0))
+        if (from.Length < Size || !IsOne(from) || from[1] > 7)
+        {
+            return null;
+        }
+
+        bool isPaddedPong = from[0] == PongType && from.Length != Size;
+        if (isPaddedPong || from[Size..].ContainsAnyExcept((byte)0))
         {
             return null;
         }

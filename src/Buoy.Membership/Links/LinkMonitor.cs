@@ -1,20 +1,20 @@
 namespace Buoy.Membership.Links;
 
 /// <summary>
-/// Which links to which peers work, and which of them a datagram takes (design/ring.md, "Links";
-/// knet_* and link_mode of corosync.conf(5)). A pure state machine: events with the time in, effects out.
+/// Tracks which links to which peers work, and chooses the links for each datagram (design/ring.md, "Links";
+/// knet_* and link_mode of corosync.conf(5)). It is a pure state machine: it takes timed events and returns effects.
 /// <code>
 ///          pong_count responses in a row
-///   Down ──────────────────────────────▶ Up
-///     ▲    no response for ping_timeout,   │
-///     └──── or the local address went ───┘
+///   Down ───────────────────────────────────▶ Up
+///     ▲      no response for ping_timeout,     │
+///     └──── or the local address is gone ──────┘
 /// </code>
-/// Every link is pinged each interval, up or down. Only round trips count, so that a one-way fault takes the link down
-/// at both ends. While no link to a peer is up, everything goes over all of them: a cluster that starts, or heals from
-/// a total outage, must not wait for rows of answers. Retransmissions and signs of life take every link at any time, so
-/// that the ring does not depend on how soon a dead link is noticed.
-/// <para>A path's MTU is measured with pings that must not be fragmented: the largest the interface allows first, then
-/// by halving, every pmtud interval and when the link comes up.</para>
+/// Every link is pinged each interval, whether it is up or down. Only round trips count, so that a one-way fault takes
+/// the link down at both ends. While no link to a peer is up, every datagram is sent on all links, because a cluster
+/// that starts or recovers from a total outage must not wait for pong_count responses. Retransmissions and liveness
+/// probes always use every link, so that the ring does not depend on how soon a dead link is detected.
+/// <para>A path's MTU is measured every pmtud interval and when the link comes up, with pings that must not be
+/// fragmented. The largest size that the interface allows is tried first, followed by a binary search.</para>
 /// </summary>
 public sealed class LinkMonitor
 {

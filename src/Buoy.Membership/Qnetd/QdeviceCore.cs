@@ -21,12 +21,12 @@ public sealed record QdeviceDisconnect(string Why) : QdeviceEffect;
 public sealed record QdeviceCast(bool Casts, RingId Ring) : QdeviceEffect;
 
 /// <summary>
-/// A node's side of corosync-qnetd: what corosync-qdevice does for Corosync. Pure: events and the time go in, effects
-/// come out. Without a connection the device votes for nobody.
+/// The client of corosync-qnetd, which does for Buoy what corosync-qdevice does for Corosync. It is a pure state
+/// machine: it takes timed events and returns effects. Without a connection the device casts no vote.
 /// <code>
 ///   Away --OnConnected--> Preinit --(TLS)--> Init --> Ready
 ///    ^                                                  |
-///    +------------------- OnClosed, silence ------------+
+///    +------------------- OnClosed, timeout ------------+
 /// </code>
 /// </summary>
 /// <param name="random">Returns a random number below its argument, to spread out connection attempts.</param>
@@ -165,7 +165,13 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     private void OnPreinit(QnetdMessage m, long now)
     {
         uint server = m.Number(QnetdOption.Tls) ?? 0;
-        if (server == 0 ? settings.Tls == QdeviceTls.Required : server == 2 && settings.Tls == QdeviceTls.Off)
+        bool isTlsMismatch = server switch
+        {
+            0 => settings.Tls == QdeviceTls.Required,
+            2 => settings.Tls == QdeviceTls.Off,
+            _ => false,
+        };
+        if (isTlsMismatch)
         {
             Refuse(QnetdError.TlsRequired, now);
         }
@@ -195,13 +201,15 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
 
     private void OnInit(QnetdMessage m, long now)
     {
-        if (m.Number(QnetdOption.Error) is > 0 and var error)
+        uint error = m.Number(QnetdOption.Error) ?? 0;
+        if (error > 0)
         {
             Refuse((QnetdError)error, now);
             return;
         }
 
-        (_state, _echoAt) = (QdeviceState.Ready, now + settings.HeartbeatMs);
+        _state = QdeviceState.Ready;
+        _echoAt = now + settings.HeartbeatMs;
         if (m.Value(QnetdOption.Options) is { } known && known.Chunk(2)
             .Any(static o => o is [0, (byte)QnetdOption.KeepPartition]))
         {
@@ -230,8 +238,9 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     /// </summary>
     private void Refuse(QnetdError error, long now)
     {
-        Refusal = error is QnetdError.TieBreakerDiffers or QnetdError.AlgorithmDiffers or QnetdError.NodeIsThere
-            ? QnetdError.None : error;
+        bool isTemporary = error is QnetdError.TieBreakerDiffers or QnetdError.AlgorithmDiffers
+            or QnetdError.NodeIsThere;
+        Refusal = isTemporary ? QnetdError.None : error;
         Do(new QdeviceDisconnect($"refused: {error}"));
         Leave(now);
     }
@@ -257,9 +266,17 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
                 break;
         }
 
-        foreach (uint id in kind == QnetdList.Membership ? _members : _configured)
+        const byte noState = 0, member = 1, notMember = 2;
+        var nodes = kind == QnetdList.Membership ? _members : _configured;
+        foreach (uint id in nodes)
         {
-            m.AddNode(id, kind == QnetdList.Quorum ? _members.Contains(id) ? (byte)1 : (byte)2 : (byte)0);
+            byte state = noState;
+            if (kind == QnetdList.Quorum)
+            {
+                state = _members.Contains(id) ? member : notMember;
+            }
+
+            m.AddNode(id, state);
         }
     }
 

@@ -64,7 +64,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         {
             case QnetdType.Preinit when m.Text(QnetdOption.ClusterName) is { Length: > 0 } name:
                 c.Cluster = name;
-                Reply(c, QnetdType.PreinitReply, m).Add(QnetdOption.Tls, requiresTls ? 2u : hasTls ? 1u : 0, 1)
+                Reply(c, QnetdType.PreinitReply, m).Add(QnetdOption.Tls, TlsSupport(), 1)
                     .Add(QnetdOption.ClientCertificate, 1, 1);
                 break;
             case QnetdType.StartTls when hasTls && c.Cluster.Length > 0:
@@ -114,6 +114,17 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
 
     private static long SilentAt(QnetdClient c) => c.ReceivedAt + (3L * c.HeartbeatMs / 2);
 
+    /// <summary>Returns the value of the TLS option: 0 is unsupported, 1 is supported and 2 is required.</summary>
+    private uint TlsSupport()
+    {
+        if (requiresTls)
+        {
+            return 2;
+        }
+
+        return hasTls ? 1u : 0;
+    }
+
     private IReadOnlyList<QnetdEffect> Step(int client, Action<QnetdClient> action)
     {
         _effects.Clear();
@@ -133,17 +144,12 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         c.TieBreaker = m.Value(QnetdOption.TieBreaker) is { Length: 5 } t
             ? (t[0], System.Buffers.Binary.BinaryPrimitives.ReadUInt32BigEndian(t.AsSpan(1))) : ((byte)1, 0u);
         uint heartbeat = m.Number(QnetdOption.Heartbeat) ?? 0;
-        var error = requiresTls && !c.IsSecured ? QnetdError.TlsRequired
-            : c.NodeId == 0 || m.Ring is null ? QnetdError.OptionMissing
-            : !Algorithms.Contains(c.Algorithm) ? QnetdError.UnknownAlgorithm
-            : heartbeat is < MinHeartbeat or > MaxHeartbeat ? QnetdError.HeartbeatRange
-            : others.Exists(o => o.Algorithm != c.Algorithm) ? QnetdError.AlgorithmDiffers
-            : others.Exists(o => o.TieBreaker != c.TieBreaker) ? QnetdError.TieBreakerDiffers
-            : others.Exists(o => o.NodeId == c.NodeId) ? QnetdError.NodeIsThere
-            : QnetdError.None;
+        var error = CheckInit(c, m, heartbeat, others);
         if (error == QnetdError.None)
         {
-            (c.HeartbeatMs, c.Ring, c.IsReady) = ((int)heartbeat, m.Ring!.Value, true);
+            c.HeartbeatMs = (int)heartbeat;
+            c.Ring = m.Ring!.Value;
+            c.IsReady = true;
         }
 
         var reply = new QnetdMessage(QnetdType.InitReply).Add(QnetdOption.Error, (ulong)error, 2)
@@ -152,6 +158,47 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
             .Add(QnetdOption.Counter, m.Counter, 4).Add(QnetdOption.LongestRequest, QnetdMessage.MaxBytes, 4)
             .Add(QnetdOption.LongestReply, QnetdMessage.MaxBytes, 4).Add(QnetdOption.Algorithms, Algorithms);
         _effects.Add(new QnetdSend(c.Number, reply));
+    }
+
+    /// <summary>Returns the reason to refuse a client's Init message, or None.</summary>
+    private QnetdError CheckInit(QnetdClient c, QnetdMessage m, uint heartbeat, List<QnetdClient> others)
+    {
+        if (requiresTls && !c.IsSecured)
+        {
+            return QnetdError.TlsRequired;
+        }
+
+        if (c.NodeId == 0 || m.Ring is null)
+        {
+            return QnetdError.OptionMissing;
+        }
+
+        if (!Algorithms.Contains(c.Algorithm))
+        {
+            return QnetdError.UnknownAlgorithm;
+        }
+
+        if (heartbeat is < MinHeartbeat or > MaxHeartbeat)
+        {
+            return QnetdError.HeartbeatRange;
+        }
+
+        if (others.Exists(o => o.Algorithm != c.Algorithm))
+        {
+            return QnetdError.AlgorithmDiffers;
+        }
+
+        if (others.Exists(o => o.TieBreaker != c.TieBreaker))
+        {
+            return QnetdError.TieBreakerDiffers;
+        }
+
+        if (others.Exists(o => o.NodeId == c.NodeId))
+        {
+            return QnetdError.NodeIsThere;
+        }
+
+        return QnetdError.None;
     }
 
     private void OnList(QnetdClient c, QnetdMessage m)
@@ -165,7 +212,8 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
                 vote = Vote(c);
                 break;
             case QnetdList.Membership when m.Ring is { } ring:
-                (c.Ring, c.Members) = (ring, m.Nodes);
+                c.Ring = ring;
+                c.Members = m.Nodes;
                 c.Heuristics = (byte)(m.Number(QnetdOption.Heuristics) ?? c.Heuristics);
                 vote = Vote(c);
                 break;

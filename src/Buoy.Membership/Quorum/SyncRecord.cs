@@ -109,7 +109,10 @@ internal sealed record SyncRecord(
         BinaryPrimitives.WriteInt32LittleEndian(to[4..], q.Votes);
         BinaryPrimitives.WriteInt32LittleEndian(to[8..], q.ExpectedVotes);
         BinaryPrimitives.WriteInt32LittleEndian(to[12..], q.DeviceVotes);
-        to[16] = (byte)((q.Quorate ? 1 : 0) | (q.WaitForAllArmed ? 2 : 0) | (q.MasterWins ? 4 : 0));
+        int quorate = q.Quorate ? 1 : 0;
+        int waitForAllArmed = q.WaitForAllArmed ? 2 : 0;
+        int masterWins = q.MasterWins ? 4 : 0;
+        to[16] = (byte)(quorate | waitForAllArmed | masterWins);
     }
 
     private static QuorumRecord? ReadQuorum(ReadOnlySpan<byte> from)

@@ -93,7 +93,8 @@ internal sealed class ViewSync(uint myId, VoteQuorum quorum)
             _ring, [.. _records.Values.Select(r => new ViewMember(r.Quorum.NodeId, r.Name, joined[r.Quorum.NodeId]))],
             [.. _viewed.Except(_continuing)], [.. Members.Except(_continuing)], quorum.Quorate, _firstSign);
         _viewedRing = _ring;
-        _viewed = _continuing = Members;
+        _continuing = Members;
+        _viewed = _continuing;
         return view;
     }
 }

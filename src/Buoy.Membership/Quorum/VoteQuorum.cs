@@ -27,21 +27,23 @@ public readonly record struct QuorumDevice(
 }
 
 /// <summary>
-/// votequorum(5): votes are counted on each new ring, when the records of all members have come.
+/// Implements votequorum(5). Votes are counted on each new ring, once the records of all members have arrived.
 /// <list type="number">
-/// <item>expected votes rise to the votes present; while not quorate, a quorate member's value is taken</item>
-/// <item>quorum = half of the highest expected votes (or of the votes present), plus one; it never falls by
-/// itself</item>
-/// <item>two_node with at most two members: quorum is 1</item>
-/// <item>wait_for_all: armed at start and whenever quorum is lost; armed, nothing less than all votes is quorate</item>
+/// <item>Expected votes rise to the votes present. A node without quorum adopts a quorate member's value.</item>
+/// <item>Quorum is half of the highest expected votes (or of the votes present), plus one. It never falls by
+/// itself.</item>
+/// <item>With two_node and at most two members, quorum is 1.</item>
+/// <item>wait_for_all is armed at start and whenever quorum is lost. While it is armed, quorum needs all votes.</item>
 /// </list>
 /// <list type="bullet">
-/// <item>auto_tie_breaker: exactly half is quorate, where the rest cannot have a majority and the tie-break favours
-/// it</item>
-/// <item>last_man_standing: a window after a loss, a quorate rest takes its own number as expected votes</item>
-/// <item>allow_downscale: after a clean leave expected votes fall to the votes present, not below the configured</item>
-/// <item>expected_votes_tracking: the highest expected votes ever seen are a floor after a restart</item>
-/// <item>a device: its votes count while it is registered, alive and casts for this node on this ring</item>
+/// <item>auto_tie_breaker: exactly half of the votes is quorate, if the rest cannot have a majority and the tie-breaker
+/// favours this half.</item>
+/// <item>last_man_standing: one window after a loss, the remaining nodes, if quorate, set the expected votes to their
+/// own number.</item>
+/// <item>allow_downscale: after a clean leave, the expected votes fall to the votes present, but not below the
+/// configured value.</item>
+/// <item>expected_votes_tracking: the highest expected votes ever seen are the minimum after a restart.</item>
+/// <item>A quorum device's votes count while it is registered, alive and voting for this node on this ring.</item>
 /// </list>
 /// </summary>
 public sealed class VoteQuorum
@@ -74,7 +76,9 @@ public sealed class VoteQuorum
         _settings = settings;
         _myId = myId;
         Votes = votes;
-        ExpectedVotes = HighestExpected = HighestEver = Math.Max(settings.ExpectedVotes, tracked);
+        ExpectedVotes = Math.Max(settings.ExpectedVotes, tracked);
+        HighestExpected = ExpectedVotes;
+        HighestEver = ExpectedVotes;
         WaitForAllArmed = settings.WaitForAll;
         Quorum = (ExpectedVotes / 2) + 1;
     }
@@ -168,9 +172,13 @@ public sealed class VoteQuorum
     {
         int votes = members.Sum(static m => m.Votes) + (DeviceCounts ? _settings.DeviceVotes : 0);
         uint[] Ids(IEnumerable<QuorumRecord> of) => [.. of.Select(static m => m.NodeId)];
-        return votes >= Quorum || members.Exists(static m => m.DeviceVotes > 0 && m.MasterWins)
-            || (_settings.AutoTieBreaker is { } tie && votes == ExpectedVotes / 2
-                && tie.Favours(Ids(members), Ids(_present), _lastQuorate));
+        if (votes >= Quorum || members.Exists(static m => m.DeviceVotes > 0 && m.MasterWins))
+        {
+            return true;
+        }
+
+        return _settings.AutoTieBreaker is { } tie && votes == ExpectedVotes / 2
+            && tie.Favours(Ids(members), Ids(_present), _lastQuorate);
     }
 
     /// <summary>
@@ -318,11 +326,19 @@ public sealed class VoteQuorum
     /// <param name="listed">Votes by node id as the node list now has them.</param>
     public void Reload(QuorumSettings settings, int votes, IReadOnlyDictionary<uint, int> listed)
     {
-        _settings = !_settings.Enabled ? settings : _settings with
+        if (_settings.Enabled)
         {
-            ExpectedVotes = settings.ExpectedVotes, TwoNode = settings.TwoNode,
-            WaitForAll = settings.TwoNode != _settings.TwoNode ? settings.WaitForAll : _settings.WaitForAll,
-        };
+            _settings = _settings with
+            {
+                ExpectedVotes = settings.ExpectedVotes, TwoNode = settings.TwoNode,
+                WaitForAll = settings.TwoNode != _settings.TwoNode ? settings.WaitForAll : _settings.WaitForAll,
+            };
+        }
+        else
+        {
+            _settings = settings;
+        }
+
         Votes = votes;
         _present = [.. _present.Where(m => m.NodeId == _myId || listed.Count == 0 || listed.ContainsKey(m.NodeId))
             .Select(m => m with
@@ -388,7 +404,8 @@ public sealed class VoteQuorum
             quorum = Math.Max(quorum, Quorum);
         }
 
-        Quorum = _settings.TwoNode && _present.Count + (cast ? 1 : 0) <= 2 ? 1 : quorum;
+        int voters = _present.Count + (cast ? 1 : 0);
+        Quorum = _settings.TwoNode && voters <= 2 ? 1 : quorum;
         bool was = Quorate;
         bool masterWins = _present.Any(m => m.DeviceVotes > 0 && m.MasterWins);
         bool enough = (TotalVotes >= Quorum || TieIsMine() || masterWins)

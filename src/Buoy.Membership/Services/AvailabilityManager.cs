@@ -100,13 +100,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
     /// </summary>
     public (int Instance, string? Problem) Register(long now, ManagedProcess process)
     {
-        string? problem = process.Name.Length is 0 or > 64 ? "a name has 1 to 64 characters"
-            : process.IntervalMs < 0 ? "an interval is 0 or more"
-            : process.WarnSignal is < 1 or > 64 ? $"{process.WarnSignal} is not a signal number"
-            : process.Policy == RecoveryPolicy.Restart && (process.Command.Count == 0 || process.Command[0][..1] != "/")
-                ? "to be restarted it needs a command with an absolute path"
-            : _entries.TryGetValue(process.Name, out var there) && there.State != AvailabilityState.Failed
-                ? $"'{process.Name}' is registered by process {there.Process.ProcessId}" : null;
+        string? problem = RegistrationProblem(process);
         if (problem is not null)
         {
             return (0, problem);
@@ -121,11 +115,42 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
         }
         else
         {
-            again = _entries[process.Name] = new Entry(process);
+            again = new Entry(process);
+            _entries[process.Name] = again;
         }
 
         again.Alive = now;
         return (again.Instance, null);
+    }
+
+    private string? RegistrationProblem(ManagedProcess process)
+    {
+        if (process.Name.Length is 0 or > 64)
+        {
+            return "a name has 1 to 64 characters";
+        }
+
+        if (process.IntervalMs < 0)
+        {
+            return "an interval is 0 or more";
+        }
+
+        if (process.WarnSignal is < 1 or > 64)
+        {
+            return $"{process.WarnSignal} is not a signal number";
+        }
+
+        if (process.Policy == RecoveryPolicy.Restart && (process.Command.Count == 0 || process.Command[0][..1] != "/"))
+        {
+            return "to be restarted it needs a command with an absolute path";
+        }
+
+        if (_entries.TryGetValue(process.Name, out var existing) && existing.State != AvailabilityState.Failed)
+        {
+            return $"'{process.Name}' is registered by process {existing.Process.ProcessId}";
+        }
+
+        return null;
     }
 
     /// <summary>

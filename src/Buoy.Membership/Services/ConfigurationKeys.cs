@@ -220,8 +220,9 @@ public static class ConfigurationKeys
                 }
             }
 
-            yield return Pair(key, s_statisticTypes.GetValueOrDefault(last, "u64"), s_states.Contains(last)
-                || last is "timestamp" or "delay" ? value : value - cleared.GetValueOrDefault(name));
+            bool isCount = !s_states.Contains(last) && last is not ("timestamp" or "delay");
+            long shown = isCount ? value - cleared.GetValueOrDefault(name) : value;
+            yield return Pair(key, s_statisticTypes.GetValueOrDefault(last, "u64"), shown);
         }
 
         foreach (var link in status.Links)

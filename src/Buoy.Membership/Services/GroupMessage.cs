@@ -86,7 +86,8 @@ internal static class GroupMessage
     {
         kind = 0;
         process = 0;
-        group = payload = default;
+        group = default;
+        payload = default;
         if (from.Length < HeadSize || from[0] != KindByte || from.Length < HeadSize + from[6] || from[6] > MaxName)
         {
             return false;

@@ -26,18 +26,18 @@ public interface IProcessGroupSink
 }
 
 /// <summary>
-/// Pure core of closed process groups (cpg_overview(3)) above an engine's views and total order. Every member keeps the
-/// same table, because it is only changed at places in that order:
+/// The pure core of closed process groups (cpg_overview(3)), on top of an engine's views and total order. Every member
+/// has the same table of groups, because the table changes only at fixed points in that order:
 /// <list type="number">
-/// <item>a view: processes of nodes that are gone are out (NodeDown) at once</item>
-/// <item>then every member says which of its processes are in which groups (a join list for exactly this view)</item>
-/// <item>at the last member's list the table is whole: who came with a node is in (NodeUp)</item>
-/// <item>what else was delivered since the view is handled after that, in order</item>
+/// <item>At a view, the processes of nodes that are gone are removed at once (NodeDown).</item>
+/// <item>Every member then sends a join list for exactly this view, with its processes and their groups.</item>
+/// <item>With the last member's list the table is complete, and the processes of new nodes are added (NodeUp).</item>
+/// <item>All other messages delivered since the view are handled after that, in order.</item>
 /// </list>
-/// <para>To drive it: <see cref="OnView"/> and <see cref="OnMessage"/> with what an engine delivers, what clients ask
-/// with <see cref="Join"/>, <see cref="Leave"/>, <see cref="Gone"/> and <see cref="Multicast"/>; it has no clock and no
-/// randomness. All members of a view that are fed the same must have equal <see cref="Groups"/>, and clients of one
-/// group the same story between any two changes they share.</para>
+/// <para>Pass what the engine delivers to <see cref="OnView"/> and <see cref="OnMessage"/>, and the clients' requests
+/// to <see cref="Join"/>, <see cref="Leave"/>, <see cref="Gone"/> and <see cref="Multicast"/>. It uses no clock and no
+/// randomness. All members of a view that get the same input must have equal <see cref="Groups"/>, and the clients of
+/// one group must see the same events between any two membership changes that they share.</para>
 /// </summary>
 public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
 {

@@ -92,7 +92,8 @@ public sealed class MessageAssembler
 
             if (!_halves.TryGetValue(sender, out var half))
             {
-                _halves[sender] = half = new PartialMessage();
+                half = new PartialMessage();
+                _halves[sender] = half;
             }
 
             if ((flags & 1) != 0)

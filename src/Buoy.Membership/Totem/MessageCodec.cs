@@ -73,7 +73,9 @@ public static class MessageCodec
                     w.Ring(e.OldRingId);
                     w.U64(e.OldAru);
                     w.U64(e.HighDelivered);
-                    w.U8((byte)((e.ReceivedFlag ? 1 : 0) | (e.Filled ? 2 : 0)));
+                    int received = e.ReceivedFlag ? 1 : 0;
+                    int filled = e.Filled ? 2 : 0;
+                    w.U8((byte)(received | filled));
                 }
 
                 break;

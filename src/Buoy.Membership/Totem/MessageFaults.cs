@@ -10,17 +10,16 @@ public static class MessageFaults
     {
         JoinMessage m => OfJoin(m, from),
         CommitTokenMessage m => OfCommitToken(m, myId),
-        TokenMessage m => m.Rtr.Count > TotemLimits.RetransmitRequests ? "drop.token-limits"
-            : m.Aru > m.Seq || m.Seq > TotemLimits.MaxSeq ? "drop.token-marks" : null,
-        RegularMessage m =>
-            m.Seq is 0 or > TotemLimits.MaxSeq || m.SenderId == 0 || m.Contents.Length > TotemLimits.Contents
-            ? "drop.regular-fields" : null,
+        TokenMessage m when m.Rtr.Count > TotemLimits.RetransmitRequests => "drop.token-limits",
+        TokenMessage m => m.Aru > m.Seq || m.Seq > TotemLimits.MaxSeq ? "drop.token-marks" : null,
+        RegularMessage m when m.Seq is 0 or > TotemLimits.MaxSeq => "drop.regular-fields",
+        RegularMessage m => m.SenderId == 0 || m.Contents.Length > TotemLimits.Contents ? "drop.regular-fields" : null,
         MergeDetectMessage m => m.SenderId != from ? "drop.sender-mismatch" : null,
         HoldCancelMessage m => m.SenderId != from ? "drop.sender-mismatch" : null,
-        ProbeMessage m => m.SenderId != from ? "drop.sender-mismatch" : m.Echoes.Count > TotemLimits.Members
-            ? "drop.probe-limits" : null,
-        HeartbeatMessage m => m.SenderId != from ? "drop.sender-mismatch"
-            : m.GraceMs is < 0 or > HeartbeatMessage.MaxGraceMs ? "drop.voucher-fields" : null,
+        ProbeMessage m when m.SenderId != from => "drop.sender-mismatch",
+        ProbeMessage m => m.Echoes.Count > TotemLimits.Members ? "drop.probe-limits" : null,
+        HeartbeatMessage m when m.SenderId != from => "drop.sender-mismatch",
+        HeartbeatMessage m => m.GraceMs is < 0 or > HeartbeatMessage.MaxGraceMs ? "drop.voucher-fields" : null,
         _ => "drop.unknown-type",
     };
 
@@ -55,9 +54,10 @@ public static class MessageFaults
 
         for (int i = 0; i < n; i++)
         {
-            if (m.Members[i].Id == 0 || m.Members[i].OldAru > TotemLimits.MaxSeq
-                || (i > 0 && m.Members[i].Id <= m.Members[i - 1].Id) || (i < m.Hop
-                && !m.Members[i].Filled))
+            var member = m.Members[i];
+            bool isOutOfOrder = i > 0 && member.Id <= m.Members[i - 1].Id;
+            bool isVisitedButEmpty = i < m.Hop && !member.Filled;
+            if (member.Id == 0 || member.OldAru > TotemLimits.MaxSeq || isOutOfOrder || isVisitedButEmpty)
             {
                 return "drop.commit-token-members";
             }

@@ -37,8 +37,19 @@ public sealed class MessagePacker(int maxContents) : OutgoingQueue
     private bool _open;
 
     /// <inheritdoc/>
-    public override int Count => _urgent.Count + (_open && _ordinary.Count > 0
-        ? 1 + (int)((_waitingBytes - _offset) / Math.Min(_maxContents, TotemLimits.FlowUnit)) : 0);
+    public override int Count
+    {
+        get
+        {
+            if (!_open || _ordinary.Count == 0)
+            {
+                return _urgent.Count;
+            }
+
+            int ordinaryUnits = 1 + (int)((_waitingBytes - _offset) / Math.Min(_maxContents, TotemLimits.FlowUnit));
+            return _urgent.Count + ordinaryUnits;
+        }
+    }
 
     /// <summary>The maximum contents of one regular message, in bytes. It is set when the links' MTU changes.</summary>
     public int MaxContents
@@ -126,7 +137,9 @@ public sealed class MessagePacker(int maxContents) : OutgoingQueue
             }
 
             int take = Math.Min(left, room);
-            byte flags = (byte)((_offset == 0 ? 1 : 0) | (take == left ? 2 : 0));
+            int firstFlag = _offset == 0 ? 1 : 0;
+            int lastFlag = take == left ? 2 : 0;
+            byte flags = (byte)(firstFlag | lastFlag);
             used += WritePiece(buffer[used..], kind, flags, bytes.AsSpan(_offset, take));
             if (take < left)
             {

@@ -1,10 +1,10 @@
 namespace Buoy.Membership.Totem;
 
 /// <content>
-/// Vouchers. Below a token of a second a daemon that collects garbage, or waits for a processor, would look like a dead
-/// one. Its heartbeat process says that it lives, for as long as <see cref="TotemParameters.StallLimit"/> after the
-/// daemon's last turn; members that all are vouched for wait for the token instead of forming another ring. They would
-/// be right not to wait: nothing but the moment of an expiry is changed.
+/// Heartbeats. With a token timeout below one second, a daemon that pauses for garbage collection or waits for a CPU
+/// would look dead. Its heartbeat process therefore reports it alive for up to <see cref="TotemParameters.StallLimit"/>
+/// after the daemon last ran. While heartbeats arrive for all members, they wait for the token instead of forming a new
+/// ring. Safety does not depend on this waiting, because it only changes when a timer expires.
 /// </content>
 public sealed partial class TotemCore
 {

@@ -1,9 +1,10 @@
 namespace Buoy.Membership.Totem;
 
 /// <content>
-/// Probes, own lateness, and silence as an accusation (design/ring.md, "Silence"). Safety does not rest on fail
-/// sets being right: the original may accuse anybody whose timer happened to expire. What the rule changes is when: a
-/// node that nobody heard for token is accused on entering Gather, instead of consensus ms later.
+/// Probes, detection of this node's own lateness, and marking silent nodes as failed (design/ring.md, "Silence").
+/// Safety does not depend on the fail sets being correct: the original Totem protocol may mark any node as failed when
+/// a timer happens to expire. The silence rule changes only the timing: a node from which no member has received
+/// anything for the token timeout is marked as failed on entering Gather, instead of consensus ms later.
 /// </content>
 public sealed partial class TotemCore
 {
@@ -128,7 +129,8 @@ public sealed partial class TotemCore
     {
         if (!_peers.TryGetValue(id, out var peer))
         {
-            _peers[id] = peer = new Peer { WatchSince = now };
+            peer = new Peer { WatchSince = now };
+            _peers[id] = peer;
         }
 
         return peer;
@@ -150,7 +152,8 @@ public sealed partial class TotemCore
         if (join.IsLeave && _peers.TryGetValue(join.SenderId, out var peer)
             && (_myFailSet.Contains(join.SenderId) || !_myProcSet.Contains(join.SenderId)))
         {
-            peer.Departed = peer.SentLeave = true;
+            peer.SentLeave = true;
+            peer.Departed = true;
         }
     }
 
@@ -210,12 +213,16 @@ public sealed partial class TotemCore
 
         bool restarted = peer.Incarnation != 0;
         peer.Incarnation = incarnation;
-        peer.Departed = peer.SentLeave = false;
+        peer.Departed = false;
+        peer.SentLeave = false;
         peer.VouchedAt = long.MinValue / 2;
         peer.GraceMs = 0;
         peer.WatchSince = now;
-        peer.LastNumber = peer.EchoedNumber = 0;
-        peer.ConfirmedAt = peer.EvidenceAt = peer.PartedAt = long.MinValue / 2;
+        peer.LastNumber = 0;
+        peer.EchoedNumber = 0;
+        peer.ConfirmedAt = long.MinValue / 2;
+        peer.EvidenceAt = long.MinValue / 2;
+        peer.PartedAt = long.MinValue / 2;
         _mergeHistory.Remove(from);
         _respondedAt.Remove(from);
         _myLast.Remove(from);
@@ -361,9 +368,13 @@ public sealed partial class TotemCore
             }
 
             long at = SilentAt(now, q);
-            (at <= now ? silent : others).Add(q);
-            if (at > now)
+            if (at <= now)
             {
+                silent.Add(q);
+            }
+            else
+            {
+                others.Add(q);
                 next = Math.Min(next, at);
             }
         }

@@ -245,11 +245,22 @@ public sealed partial class TotemCore
             return false;
         }
 
-        // 4. Take it in: only nodes that may be considered, and no accusation of my ring by an outsider.
+        // 4. Merge the sets. Only allowed nodes count, and an outsider cannot mark members of this ring as failed.
         NodeSet proc = _myProcSet.Union(Considered(join.ProcSet));
-        NodeSet fail = join.FailSet.Contains(_myId) ? _myFailSet.With(q)
-            : _myMemb.Contains(q) ? _myFailSet.Union(Considered(join.FailSet))
-            : _myFailSet.Union(Considered(join.FailSet.Except(_myMemb)));
+        NodeSet fail;
+        if (join.FailSet.Contains(_myId))
+        {
+            fail = _myFailSet.With(q);
+        }
+        else if (_myMemb.Contains(q))
+        {
+            fail = _myFailSet.Union(Considered(join.FailSet));
+        }
+        else
+        {
+            fail = _myFailSet.Union(Considered(join.FailSet.Except(_myMemb)));
+        }
+
         if (proc.Count > TotemLimits.Members)
         {
             Count("drop.join-too-many");
@@ -300,14 +311,17 @@ public sealed partial class TotemCore
             return;
         }
 
-        // It has gone on without this node and does not hear it, so the wait for its Join would be in vain.
-        if (member && _parameters.SilenceRule && State is TotemState.Gather && now - _gatherSince >= _parameters.Join
-            && !_myFailSet.Contains(from) && PeerOf(now, from) is var peer
-            && now - Math.Max(peer.ConfirmedAt, peer.WatchSince) >= GraceMsOf(peer))
+        // The member has formed a ring without this node and receives nothing from it, so its Join will never come.
+        bool hasGatheredForJoinTime = State is TotemState.Gather && now - _gatherSince >= _parameters.Join;
+        if (member && _parameters.SilenceRule && hasGatheredForJoinTime && !_myFailSet.Contains(from))
         {
-            _myFailSet = _myFailSet.With(from);
-            EnterGather(now, "member does not hear");
-            return;
+            var peer = PeerOf(now, from);
+            if (now - Math.Max(peer.ConfirmedAt, peer.WatchSince) >= GraceMsOf(peer))
+            {
+                _myFailSet = _myFailSet.With(from);
+                EnterGather(now, "member does not hear");
+                return;
+            }
         }
 
         if (State is TotemState.Gather && _myProcSet.Contains(from))
@@ -369,8 +383,11 @@ public sealed partial class TotemCore
         {
             bool stayed = before.Contains(q) && now - _joinedAt.GetValueOrDefault(q) >= TotemLimits.MergeBackoff;
             int fruitless = stayed ? 0 : _mergeHistory.GetValueOrDefault(q).Fruitless + 1;
-            long pause = fruitless < TotemLimits.FruitlessMerges ? 0
-                : Math.Min(TotemLimits.MergeBackoff, (long)_parameters.Merge << Math.Min(fruitless, 16));
+            long pause = 0;
+            if (fruitless >= TotemLimits.FruitlessMerges)
+            {
+                pause = Math.Min(TotemLimits.MergeBackoff, (long)_parameters.Merge << Math.Min(fruitless, 16));
+            }
 
             // If one link among three nodes is broken, each merge attempt ends in a timeout. The ring needs time to
             // work between the attempts.
@@ -422,8 +439,17 @@ public sealed partial class TotemCore
     /// </summary>
     private void ExcludeByForce(long now, NodeSet proposal)
     {
-        uint victim = proposal.MinBy(id => id == _myId ? _myRotationCount
-            : _myLast.TryGetValue(id, out var join) ? join.RotationCount : 0);
+        uint RotationsOf(uint id)
+        {
+            if (id == _myId)
+            {
+                return _myRotationCount;
+            }
+
+            return _myLast.TryGetValue(id, out var join) ? join.RotationCount : 0;
+        }
+
+        uint victim = proposal.MinBy(RotationsOf);
         Count("forced-exclusion");
         Emit(new Note(true, $"two attempts to form {proposal} lost the token: leaving out node {victim}"));
         _myFailSet = victim == _myId ? _myFailSet.Union(proposal.Except(NodeSet.Of(_myId))) : _myFailSet.With(victim);
@@ -443,19 +469,24 @@ public sealed partial class TotemCore
         NodeSet members = NodeSet.Of(token.Members.Select(m => m.Id));
         uint n = (uint)members.Count;
         uint me = (uint)members.IndexOf(_myId);
+        bool isFirstRotation = State is TotemState.Gather && token.RingId.Seq > _myRingId.Seq && token.Hop == me
+            && members.Equals(Proposal);
+        bool isSecondRotation = State is TotemState.Commit && token.RingId == _myRingId && token.Hop == n + me
+            && members.Equals(_myNewMemb);
+        bool isBackAtRepresentative = token.RingId == _myRingId && me == 0 && token.Hop == 2 * n;
         switch (State)
         {
-            case TotemState.Gather when token.RingId.Seq > _myRingId.Seq && token.Hop == me && members.Equals(Proposal)
-                && token.RingId.Seq - TotemLimits.TransitionalStep <= _old.Id.Seq:
-                // Made of a Join of my life before, and I started more than once since: the transitional configuration
-                // would have the id of a ring of mine. The others shall not wait for this token: my next Join, which
-                // knows of their ring, tells them.
+            case TotemState.Gather
+                when isFirstRotation && token.RingId.Seq - TotemLimits.TransitionalStep <= _old.Id.Seq:
+                // The token is based on a Join of an earlier incarnation of this node, which has restarted more than
+                // once since. The transitional configuration would reuse the ID of one of this node's rings. A new
+                // Join with their ring's sequence number keeps the others from waiting for this token.
                 Count("drop.commit-token-former-life");
                 _highestRingSeq = token.RingId.Seq;
                 SendJoin(now);
                 break;
 
-            case TotemState.Gather when token.RingId.Seq > _myRingId.Seq && token.Hop == me && members.Equals(Proposal):
+            case TotemState.Gather when isFirstRotation:
                 _myRingId = token.RingId;
                 _highestRingSeq = Math.Max(_highestRingSeq, token.RingId.Seq);
                 Persist(token.RingId.Seq);
@@ -464,13 +495,11 @@ public sealed partial class TotemCore
                 EnterCommit(now, token with { Hop = token.Hop + 1, Members = entries }, members);
                 break;
 
-            case TotemState.Commit when token.RingId == _myRingId && token.Hop == n + me && members.Equals(_myNewMemb)
-                && token.Members[(int)me].OldRingId == _old.Id:
+            case TotemState.Commit when isSecondRotation && token.Members[(int)me].OldRingId == _old.Id:
                 EnterRecovery(now, token);
                 break;
 
-            case TotemState.Recovery when token.RingId == _myRingId && me == 0 && token.Hop == 2 * n
-                && !_regularTokenCreated:
+            case TotemState.Recovery when isBackAtRepresentative && !_regularTokenCreated:
                 _regularTokenCreated = true;
                 _toMyself.Enqueue(new TokenMessage { RingId = _myRingId });
                 break;
@@ -503,9 +532,15 @@ public sealed partial class TotemCore
         Count(TokenLost + NameOf(State));
         if (State is not TotemState.Operational)
         {
-            _lastAttempt = _lastAttempt is { } last && last.Proc.Equals(_myProcSet) && last.Fail.Equals(_myFailSet)
-                ? (last.Proc, last.Fail, last.Deaths + 1)
-                : (_myProcSet, _myFailSet, 1);
+            if (_lastAttempt is { } last && last.Proc.Equals(_myProcSet) && last.Fail.Equals(_myFailSet))
+            {
+                _lastAttempt = (last.Proc, last.Fail, last.Deaths + 1);
+            }
+            else
+            {
+                _lastAttempt = (_myProcSet, _myFailSet, 1);
+            }
+
             _myLast.Clear();
         }
 

@@ -23,11 +23,14 @@ public sealed partial class TotemCore
     private void ResetOrdering()
     {
         _myTokenSeq = null;
-        _lastTokenSent = _heldToken = null;
+        _heldToken = null;
+        _lastTokenSent = null;
         _rest = new TokenHoldPolicy();
-        _myLastAru = _myPrevAru = 0;
+        _myPrevAru = 0;
+        _myLastAru = 0;
         _myAruCount = 0;
-        _myTrc = _myPbl = 0;
+        _myPbl = 0;
+        _myTrc = 0;
         _missCount.Clear();
     }
 
@@ -362,12 +365,25 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// Only the representative holds. Alone there is nobody to wait for: it holds as soon as all is safe.
+    /// Returns true if this node should hold the token, which only the representative does. A node that is alone has
+    /// no other member to wait for, so it holds the token as soon as all messages are safe.
     /// </summary>
-    private bool MayHold(TokenMessage token, bool retransmitting) => _ring.Id.Rep == _myId
-        && _rest.Rests(SafeUpTo == token.Seq && _old.HighDelivered == token.Seq && token.Backlog == 0,
-            _myMemb.Count == 1 ? 2 : _parameters.SeqnoUnchangedConst)
-        && _outgoing.Count == 0 && !(retransmitting && _parameters.CancelTokenHoldOnRetransmit);
+    private bool MayHold(TokenMessage token, bool retransmitting)
+    {
+        if (_ring.Id.Rep != _myId)
+        {
+            return false;
+        }
+
+        bool isSettled = SafeUpTo == token.Seq && _old.HighDelivered == token.Seq && token.Backlog == 0;
+        int idleRounds = _myMemb.Count == 1 ? 2 : _parameters.SeqnoUnchangedConst;
+        if (!_rest.Rests(isSettled, idleRounds))
+        {
+            return false;
+        }
+
+        return _outgoing.Count == 0 && !(retransmitting && _parameters.CancelTokenHoldOnRetransmit);
+    }
 
     private void ReleaseHeldToken(long now)
     {

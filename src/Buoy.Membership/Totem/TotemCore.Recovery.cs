@@ -83,11 +83,13 @@ public sealed partial class TotemCore
         // 1. A node with old messages to send sets the flag. Only the node that set it clears it.
         if (_retransQueue.Count > 0 && !flag)
         {
-            flag = _mySetRetransFlag = true;
+            _mySetRetransFlag = true;
+            flag = true;
         }
         else if (_retransQueue.Count == 0 && flag && _mySetRetransFlag)
         {
-            flag = _mySetRetransFlag = false;
+            _mySetRetransFlag = false;
+            flag = false;
         }
 
         // 2-3. After two rotations without the flag, all old messages have been sent.
@@ -158,7 +160,8 @@ public sealed partial class TotemCore
 
         // 5. The new ring becomes the current one.
         NodeSet before = _myMemb;
-        _myMemb = _myProcSet = _myNewMemb;
+        _myProcSet = _myNewMemb;
+        _myMemb = _myNewMemb;
         _myFailSet = NodeSet.Empty;
         _old = _ring;
         _myReceivedFlag = false;

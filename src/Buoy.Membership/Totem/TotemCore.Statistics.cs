@@ -67,7 +67,11 @@ public sealed partial class TotemCore
 
     private void NoteToken(long now, uint waiting)
     {
-        _tokenInterval += _tokenAt == 0 ? 0 : (now - _tokenAt - _tokenInterval) / 16;
+        if (_tokenAt != 0)
+        {
+            _tokenInterval += (now - _tokenAt - _tokenInterval) / 16;
+        }
+
         _backlog += (waiting - _backlog) / 16;
         _tokenAt = now;
     }

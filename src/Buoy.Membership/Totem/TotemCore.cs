@@ -2,8 +2,9 @@ namespace Buoy.Membership.Totem;
 
 /// <summary>
 /// One processor of the Totem single-ring protocol (Amir, Moser, Melliar-Smith, Agarwal, Ciarfella, ACM TOCS 13(4),
-/// 1995; Agarwal's dissertation, 1994; names as there), as a pure state machine: events with the time go in, effects
-/// come out.
+/// 1995; Agarwal's dissertation, 1994), with the names used there. It is a pure state machine: it takes timed events
+/// and returns effects. Below, a "fellow" is a member of the ring being formed, and to "accuse" a node is to add it to
+/// the fail set.
 /// <code>
 ///             join / foreign / token loss / fail to receive
 ///  Operational ──────────────────────────────────────────▶ Gather ◀─────────┐
@@ -22,12 +23,19 @@ namespace Buoy.Membership.Totem;
 ///  Consensus      -                    accuse, Gather         -                   -
 ///  Silence        -                    accuse, Gather         -                   -
 /// </code>
-/// Deviations, with their reasons: token hold and miss_count_const (Corosync's: idle rings cost little; switches
-/// reorder); the ring seq is durable before the first commit token that carries it (no ring id is ever used twice,
-/// crashes included); silence is an accusation (a crash costs token, not 2.2 token; see TotemCore.Liveness.cs); who is
-/// vouched for is waited for (a daemon that stands still for a moment costs nothing; see TotemCore.Vouchers.cs); probes
-/// of one datagram confirm all round trips, and foreign traffic of peers that are not reachable both ways is dropped
-/// (no endless merging).
+/// It deviates from the paper in these ways:
+/// <list type="bullet">
+/// <item>It has Corosync's token hold, so that an idle ring costs little, and miss_count_const, because switches
+/// reorder packets.</item>
+/// <item>The ring sequence number is stored durably before the first commit token that carries it, so that no ring ID
+/// is used twice, even after a crash.</item>
+/// <item>A silent node is accused at once, so that a crash costs one token timeout instead of 2.2 (see
+/// TotemCore.Liveness.cs).</item>
+/// <item>The ring waits for a node whose heartbeats still arrive, so that a daemon's brief stall costs nothing (see
+/// TotemCore.Heartbeats.cs).</item>
+/// <item>One probe datagram confirms the round trips to all peers. Foreign traffic of peers that are not reachable in
+/// both directions is dropped, which prevents endless merging.</item>
+/// </list>
 /// </summary>
 public sealed partial class TotemCore
 {
@@ -78,7 +86,8 @@ public sealed partial class TotemCore
         _random = random;
         _allowed = allowed;
         _myRingId = new RingId(storedRingSeq + 1, myId);
-        _ring = _old = new RingLog(_myRingId);
+        _old = new RingLog(_myRingId);
+        _ring = _old;
         Array.Fill(_deadlines, Never);
     }
 
@@ -124,7 +133,9 @@ public sealed partial class TotemCore
         _lastTurn = now;
         Persist(_myRingId.Seq);
         _highestRingSeq = Math.Max(_highestRingSeq, _myRingId.Seq);
-        _myMemb = _myProcSet = _myNewMemb = NodeSet.Of(_myId);
+        _myNewMemb = NodeSet.Of(_myId);
+        _myProcSet = _myNewMemb;
+        _myMemb = _myNewMemb;
         _firstSign = now;
         Emit(new ConfigurationChange(false, _myRingId, _myRingId, 0, _myMemb, _myMemb, NodeSet.Empty, now));
         _outgoing.OnInstalled();
@@ -309,9 +320,14 @@ public sealed partial class TotemCore
     }
 
     /// <summary>
-    /// Sets <see cref="TokenHoldPolicy.IsEarly"/> for a ring. True: call <see cref="OnMessageQueued"/>.
+    /// Sets <see cref="TokenHoldPolicy.IsEarly"/> if this is the current ring. If it returns true, the caller must call
+    /// <see cref="OnMessageQueued"/>.
     /// </summary>
-    public bool RestEarly(RingId ring) => (_rest.IsEarly |= ring == _ring.Id) && _outgoing.Count > 0;
+    public bool RestEarly(RingId ring)
+    {
+        _rest.IsEarly |= ring == _ring.Id;
+        return _rest.IsEarly && _outgoing.Count > 0;
+    }
 
     private void Step(Action step, long now)
     {

@@ -6,13 +6,13 @@ using Buoy.Membership.Configuration;
 namespace Buoy.Membership.Transport;
 
 /// <summary>
-/// The envelope of every datagram; nothing within it is looked at before all of this holds:
+/// The envelope of every datagram. Its contents are not read until the envelope has passed all checks.
 /// <code>
 /// magic:4 version:1 protection:1 zero:2 cluster:8 sender:4 incarnation:8 counter:8 | iv:16 | ciphertext | tag
 /// </code>
-/// Protection by a <see cref="DatagramKey"/>; while keys are exchanged there is more than one, and any of them opens.
-/// Then the sender's incarnation (a process start; newer ones replace older ones, older ones are dead) and its counter
-/// (each once) decide about freshness.
+/// A <see cref="DatagramKey"/> protects it. During a key rotation there are several keys, and any of them is accepted.
+/// Replays are then detected by the sender's incarnation, which identifies one run of its process and supersedes older
+/// ones, and by its counter, each value of which is accepted once.
 /// </summary>
 public sealed class DatagramCrypto : IDisposable
 {
@@ -165,7 +165,8 @@ public sealed class DatagramCrypto : IDisposable
         BinaryPrimitives.WriteUInt32LittleEndian(to, Magic);
         to[4] = version;
         to[5] = _keys[0].Protection;
-        to[6] = to[7] = 0;
+        to[6] = 0;
+        to[7] = 0;
         BinaryPrimitives.WriteUInt64LittleEndian(to[8..], _cluster);
         BinaryPrimitives.WriteUInt32LittleEndian(to[16..], _myId);
         BinaryPrimitives.WriteUInt64LittleEndian(to[20..], _myIncarnation);
@@ -300,7 +301,8 @@ public sealed class DatagramCrypto : IDisposable
                 known.Replaced = null;
             }
 
-            _senders[id] = known = new Sender(incarnation, now, known);
+            known = new Sender(incarnation, now, known);
+            _senders[id] = known;
         }
 
         if (!known.Accept(counter))

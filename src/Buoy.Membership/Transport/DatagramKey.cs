@@ -6,13 +6,13 @@ using Buoy.Membership.Configuration;
 namespace Buoy.Membership.Transport;
 
 /// <summary>
-/// A key with its algorithms: encrypt-then-MAC, AES-CBC with a random IV, HMAC over everything before the tag, compared
-/// in constant time; both keys derived from the secret and the cluster's name (HKDF). Or AES-GCM (<see
-/// cref="GcmDatagramCipher"/>), where the configuration asks for it.
-/// <para>A cipher is set up once, not for each datagram: that would cost more than encrypting it does. Its chain runs
-/// on from datagram to datagram, and 16 random bytes in front of a message make the first block sent, which is the IV
-/// of the message proper: unpredictable, as CBC demands (NIST SP 800-38A, appendix C). What the receiver's chain makes
-/// of that block means nothing and is passed over.</para>
+/// A key with its algorithms. It uses encrypt-then-MAC: AES-CBC with a random IV, and an HMAC over everything before
+/// the tag, compared in constant time. Both keys are derived from the secret and the cluster's name (HKDF). If the
+/// configuration asks for it, AES-GCM is used instead (<see cref="GcmDatagramCipher"/>).
+/// <para>The cipher is set up only once, because setting it up for each datagram would cost more than the encryption.
+/// So the CBC chain continues from one datagram to the next. Each message is preceded by 16 random bytes, whose
+/// ciphertext is the first block sent and acts as the message's IV. That makes the IV unpredictable, as CBC requires
+/// (NIST SP 800-38A, appendix C). The receiver decrypts that block to garbage and discards it.</para>
 /// </summary>
 public sealed class DatagramKey : IDisposable
 {

@@ -201,12 +201,16 @@ internal sealed class RingTransport : IDisposable
     public NodeSettings? Find(CorosyncConfig config, string hostName)
     {
         var here = Interfaces();
-        return config.Nodes.FirstOrDefault(
-                n => (UdpAddress.Parse(n.Addresses[0]) ?? _book.Find(n.Addresses[0])) is { } a
-                    && UdpLink.IsHere(here, a) && (!a.IsLoopback || Same(n.Name, hostName)))
-            ?? config.Nodes.FirstOrDefault(n => Same(n.Name, hostName) || Same(n.Addresses[0], hostName))
-            ?? config.Nodes.FirstOrDefault(
-                n => UdpAddress.Parse(n.Addresses[0]) is { } a && here.Any(i => i.Address == a));
+        bool HasLocalAddress(NodeSettings node) =>
+            (UdpAddress.Parse(node.Addresses[0]) ?? _book.Find(node.Addresses[0])) is { } address
+            && UdpLink.IsHere(here, address) && (!address.IsLoopback || Same(node.Name, hostName));
+        bool HasHostName(NodeSettings node) => Same(node.Name, hostName) || Same(node.Addresses[0], hostName);
+        bool HasInterfaceAddress(NodeSettings node) =>
+            UdpAddress.Parse(node.Addresses[0]) is { } address && here.Any(i => i.Address == address);
+
+        return config.Nodes.FirstOrDefault(HasLocalAddress)
+            ?? config.Nodes.FirstOrDefault(HasHostName)
+            ?? config.Nodes.FirstOrDefault(HasInterfaceAddress);
     }
 
     /// <summary>Looks up the names that are not known yet.</summary>

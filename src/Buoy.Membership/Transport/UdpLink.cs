@@ -95,11 +95,12 @@ internal sealed class UdpLink(
     {
         var settings = config.Links[Number];
         bool multicast = config.Transport is TransportKind.Multicast && !settings.IsSpare;
-        if (IsOpen && (settings.McastPort != _settings.McastPort || settings.McastAddr != _settings.McastAddr
-            || settings.Ttl != _settings.Ttl || settings.BindNetAddr != _settings.BindNetAddr
-            || settings.Broadcast != _settings.Broadcast || settings.IsAbsent || settings.IsSpare != _settings.IsSpare
-            || config.IpDscp != _dscp
-            || multicast != _usesMulticast))
+        bool endpointChanged = settings.McastPort != _settings.McastPort || settings.McastAddr != _settings.McastAddr
+            || settings.BindNetAddr != _settings.BindNetAddr;
+        bool optionsChanged = settings.Ttl != _settings.Ttl || config.IpDscp != _dscp;
+        bool modeChanged = settings.Broadcast != _settings.Broadcast || settings.IsSpare != _settings.IsSpare
+            || multicast != _usesMulticast;
+        if (IsOpen && (endpointChanged || optionsChanged || modeChanged || settings.IsAbsent))
         {
             Close();
         }
@@ -163,7 +164,13 @@ internal sealed class UdpLink(
         // A multicast membership belongs to an interface, and the address may have moved to a bridge or a new bond.
         _suspect |= _multicast is not null && !Local.IsLoopback
             && !here.Any(i => i.Index == _interface && i.Address.Bits == Local.Bits);
-        if (IsAbsent || (IsOpen && !_suspect && IsHere(here, Local) && !(IsSpare && listed?.IsSame(Local) == false)))
+        if (IsAbsent)
+        {
+            return false;
+        }
+
+        bool spareAddressChanged = IsSpare && listed?.IsSame(Local) == false;
+        if (IsOpen && !_suspect && IsHere(here, Local) && !spareAddressChanged)
         {
             return false;
         }
@@ -191,8 +198,8 @@ internal sealed class UdpLink(
             Open(local, here);
             _lastFault = null;
             _lost = default;
-            string how = _multicast is null
-                ? "unicast" : $"{(_settings.Broadcast ? "broadcast" : "multicast")} to {_group}";
+            string groupMode = _settings.Broadcast ? "broadcast" : "multicast";
+            string how = _multicast is null ? "unicast" : $"{groupMode} to {_group}";
             log(false, $"link {Number}: {how} on {new UdpEndpoint(local, Port)}");
         }
         catch (LinuxException e)
@@ -204,7 +211,8 @@ internal sealed class UdpLink(
             }
             else
             {
-                Fault(Refusal = Explain(new UdpEndpoint(local, Port), e));
+                Refusal = Explain(new UdpEndpoint(local, Port), e);
+                Fault(Refusal);
             }
         }
 
@@ -272,11 +280,21 @@ internal sealed class UdpLink(
         return true;
     }
 
-    /// <summary>What a datagram to all others has to be sent through, and where to.</summary>
-    public IEnumerable<(int Socket, UdpEndpoint To)> Everybody(uint self) =>
-        _unicast is not { } socket || _settings.SpareCrypto is not null ? []
-        : _multicast is not null ? [(socket.Fd, _group)]
-        : _configured.Where(p => p.Key != self).Select(p => (socket.Fd, p.Value));
+    /// <summary>Returns the sockets and destinations with which a datagram reaches all other nodes.</summary>
+    public IEnumerable<(int Socket, UdpEndpoint To)> Everybody(uint self)
+    {
+        if (_unicast is not { } socket || _settings.SpareCrypto is not null)
+        {
+            return [];
+        }
+
+        if (_multicast is not null)
+        {
+            return [(socket.Fd, _group)];
+        }
+
+        return _configured.Where(p => p.Key != self).Select(p => (socket.Fd, p.Value));
+    }
 
     /// <summary>
     /// Passes every waiting datagram to the handler. Multicasts are read first, and again before each unicast, so that
@@ -462,7 +480,8 @@ internal sealed class UdpLink(
         }
 
         Generation++;
-        _unicast = _multicast = null;
+        _multicast = null;
+        _unicast = null;
         Local = default;
     }
 

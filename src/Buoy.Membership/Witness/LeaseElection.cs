@@ -26,15 +26,15 @@ public sealed record LeaseResponse(WitnessResponse Response) : LeaseStep;
 public abstract record LeaseStep;
 
 /// <summary>
-/// Answers a node's questions as a witness would, from an object that both nodes read and write by compare-and-set.
-/// The store decides nothing and its clock is not used.
+/// Responds to a node's requests as a witness would, using a Lease object that both nodes read and write with
+/// compare-and-set. The store decides nothing, and its clock is not used.
 /// <list type="number">
-/// <item>A write that names this node grants the question that came before it, from the moment that the write left
+/// <item>A write that names this node grants the request that preceded it, counted from when the write was sent
 /// (<c>L1</c>).</item>
-/// <item>A node takes the Lease from anybody else only when it has known that version for a token (<c>L2</c>). The
-/// holder's last write is older than the version, so its right is over.</item>
-/// <item>A right that the other node has not wanted for a minute becomes long (<c>L3</c>). Only its holder ends it,
-/// after its node has taken an answer that says so.</item>
+/// <item>A node takes the Lease from another only after it has seen the same version for a token timeout (<c>L2</c>).
+/// The holder's last write is older than that, so its lease has expired.</item>
+/// <item>A lease that the other node has not wanted for a minute becomes long: it does not expire (<c>L3</c>). Only its
+/// holder ends it, and only after its node has received a response that says so.</item>
 /// </list>
 /// </summary>
 /// <param name="run">A random number that identifies this instance of the election.</param>
@@ -89,7 +89,8 @@ public sealed class LeaseElection(ulong run)
         else if ((Claim(now) ?? Want(state, now)) is { } write)
         {
             _wroteAt = now;
-            return [_underWay = write];
+            _underWay = write;
+            return [write];
         }
 
         // After a read, this node holds the Lease only if it is long. Otherwise it would have written to renew it.
@@ -100,8 +101,13 @@ public sealed class LeaseElection(ulong run)
             _lastLongStamp = _stamps;
         }
 
-        var word = !_request.Wants ? WitnessVerdict.Noted : isOwn ? WitnessVerdict.Granted : WitnessVerdict.Refused;
-        var reply = new WitnessResponse(_request.Number, new WitnessStamp(run, _stamps), word, isLong, waited);
+        var verdict = WitnessVerdict.Noted;
+        if (_request.Wants)
+        {
+            verdict = isOwn ? WitnessVerdict.Granted : WitnessVerdict.Refused;
+        }
+
+        var reply = new WitnessResponse(_request.Number, new WitnessStamp(run, _stamps), verdict, isLong, waited);
         return [new LeaseResponse(reply), .. Next(now)];
     }
 
@@ -109,7 +115,8 @@ public sealed class LeaseElection(ulong run)
     public IReadOnlyList<LeaseStep> OnConflict(long now)
     {
         TakeRequest(now);
-        return [_underWay = new ReadLease()];
+        _underWay = new ReadLease();
+        return [_underWay];
     }
 
     /// <summary>Called when no server has responded. A write may still take effect later.</summary>
@@ -175,14 +182,18 @@ public sealed class LeaseElection(ulong run)
             return new WriteLease(version, own with { IsWanted = terms.IsWanted });
         }
 
-        // Each minute the other node's mark is wiped: one that is still there sets it again.
         if (!_request.Wants)
         {
             return null;
         }
 
-        return new WriteLease(version, now - _minuteSince < LongAfterMs
-            ? own with { IsWanted = terms.IsWanted } : own with { IsLong = !terms.IsWanted });
+        if (now - _minuteSince < LongAfterMs)
+        {
+            return new WriteLease(version, own with { IsWanted = terms.IsWanted });
+        }
+
+        // Once a minute the other node's IsWanted mark is cleared. If that node is still alive, it sets it again.
+        return new WriteLease(version, own with { IsLong = !terms.IsWanted });
     }
 
     /// <summary>

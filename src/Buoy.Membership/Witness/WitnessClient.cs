@@ -1,22 +1,23 @@
 namespace Buoy.Membership.Witness;
 
 /// <summary>
-/// A node's side of a witness, for clusters of two nodes: (event, now) in, effects out. While both nodes are in one
-/// ring the ring itself is the right, and the witness only hears that they are there: it may be slow, restart or be
-/// away. A node that is without the other asks it.
+/// A node's client of the witness, for clusters of two nodes. It takes timed events and returns effects. While both
+/// nodes are in one ring, the ring itself grants the lease, and they only report to the witness that they are alive.
+/// The witness may then be slow, restart or be down. A node that has lost the other requests the lease from it.
 /// <list type="number">
-/// <item>What this node may speak for ends at <see cref="LeaseUntil"/>, whoever stands still (<c>N1</c>): a lease after
-/// it sent what the other node or the witness has answered.</item>
-/// <item>Who has what clients use asks at the first overdue token, anybody else after two thirds of it (<c>N2</c>):
-/// the connections stay where they are, and the answer is there before the ring is.</item>
-/// <item>Nothing is taken from a lost node before <see cref="TakeFrom"/> (<c>N3</c>): a token after its last
-/// sign, the longer of the two nodes'.</item>
-/// <item>When no member has reached the witness for ten seconds, they agree in the total order that there is none
-/// (<c>R1</c>), and all is as without it until one of them reaches it again.</item>
+/// <item>This node's permission to serve addresses ends at <see cref="LeaseUntil"/>, whichever process stalls
+/// (<c>N1</c>). That is one lease after it sent the last message that the other node or the witness answered.</item>
+/// <item>The node that serves clients sends its request at the first overdue token, and the other node after two thirds
+/// of the token timeout (<c>N2</c>). So connections stay where they are, and the response precedes the new ring.</item>
+/// <item>Nothing is taken over from a lost node before <see cref="TakeFrom"/> (<c>N3</c>). That is one token timeout,
+/// the longer of the two nodes', after its last packet.</item>
+/// <item>When no member has reached the witness for ten seconds, they agree in total order that it is absent
+/// (<c>R1</c>). The cluster then behaves as without a witness until one of them reaches it again.</item>
 /// </list>
-/// Why there are never two: the holder is silent a lease after its evidence. The other begins a token after the
-/// holder's last sign, or after the witness received the holder's last question: both are later than the evidence.
-/// What a token is longer than a lease covers the clocks' drift and the kernel's timers.
+/// This prevents a split brain as follows. The active node stops serving one lease after it sent its last answered
+/// message. The other node starts one token timeout after the active node's last packet, or after the witness received
+/// its last request, and both of those are later than that message. The token timeout is longer than the lease by
+/// enough to cover clock drift and the kernel's timers.
 /// </summary>
 /// <param name="me">This node's id.</param>
 /// <param name="firstNumber">
@@ -55,6 +56,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
     /// <summary>Since when this node has needed the witness's decision, or null while it does not.</summary>
     private long? _needsSince;
+
+    /// <summary>When this node sent the last request that was answered.</summary>
     private long _reachedAt = Never;
 
     /// <summary>
@@ -253,19 +256,28 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
     private void OnView(WitnessView view, long now)
     {
-        _graceUntil = view is { LeftInOrder: true, Members.Count: 1 } && _view.Members.Count == 2 && IsQuorate
+        bool otherLeftCleanly = view is { LeftInOrder: true, Members.Count: 1 } && _view.Members.Count == 2;
+        _graceUntil = otherLeftCleanly && IsQuorate
             ? Math.Min(now + GraceMs, _signs.Peer.RespondedAt + LeaseMs) : Never;
         _view = view;
         if (IsAlone)
         {
-            TakeFrom = view is { LeftInOrder: true, StillOwnedAddress: false } ? Never
-                : Math.Max(_signs.Peer.ReceivedAt, startedAt) + Math.Max(TokenMs, _otherTokenMs);
+            if (view is { LeftInOrder: true, StillOwnedAddress: false })
+            {
+                TakeFrom = Never;
+            }
+            else
+            {
+                TakeFrom = Math.Max(_signs.Peer.ReceivedAt, startedAt) + Math.Max(TokenMs, _otherTokenMs);
+            }
+
             return;
         }
 
         // Each member reports again whether it reaches the witness, because a node that has just joined must know too.
         TakeFrom = Never;
-        IsAbsent = IsLong = false;
+        IsLong = false;
+        IsAbsent = false;
         _reach.Clear();
         _reported = null;
     }
@@ -352,7 +364,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         if (begins || now >= _requestedAt + IntervalMs || (wants && !_wanted))
         {
             _number++;
-            (_requestedAt, _sentAt[_number % Remembered]) = (now, now);
+            _requestedAt = now;
+            _sentAt[_number % Remembered] = now;
             _effects.Add(new QueryWitness(new WitnessRequest(me, _number, _seen, TokenMs, wants)));
         }
 
@@ -370,8 +383,13 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
     private void Judge(long now)
     {
-        bool quorate = !Applies || !IsAlone || IsAbsent ? _view.Quorate
-            : IsLong || now < Math.Max(_grantedAt + LeaseMs, _graceUntil);
+        bool witnessDecides = Applies && IsAlone && !IsAbsent;
+        bool quorate = _view.Quorate;
+        if (witnessDecides)
+        {
+            quorate = IsLong || now < Math.Max(_grantedAt + LeaseMs, _graceUntil);
+        }
+
         if (quorate != IsQuorate)
         {
             IsQuorate = quorate;

@@ -11,21 +11,21 @@ public readonly record struct WitnessRecord(uint Owner, bool IsLong)
 }
 
 /// <summary>
-/// What a witness knows of one cluster: which node may go on while the nodes do not see each other. Pure: questions and
-/// the time go in, answers and records for the disk come out.
+/// The witness's state for one cluster. It decides which node may continue while the nodes cannot reach each other. It
+/// is a pure state machine: it takes requests and the time, and returns responses and records to store.
 /// <list type="number">
-/// <item>One node has the right, for a token from the question's receipt (<c>W1</c>).</item>
-/// <item>After its start the witness gives it for a token only to whom the disk names (<c>W2</c>): what it gave before
-/// and has not written down is over then.</item>
-/// <item>A question that does not repeat an answer of this process, or is older than one that came, changes nothing
-/// (<c>W3</c>).</item>
-/// <item>When the other has said nothing for a minute the right becomes long (<c>W4</c>): from then on the witness may
-/// fail too.</item>
-/// <item>When the other is back the long right is taken back. It is over when its owner has said that it knows
+/// <item>At most one node has the lease, for one token timeout from the receipt of its request (<c>W1</c>).</item>
+/// <item>For one token timeout after its start, the witness grants the lease only to the node that is stored on disk
+/// (<c>W2</c>). By then any lease that it granted earlier without storing it has expired.</item>
+/// <item>A request changes nothing if it does not echo a response of this process, or is older than one that was
+/// already received (<c>W3</c>).</item>
+/// <item>When the other node has sent nothing for a minute, the lease becomes long: it does not expire (<c>W4</c>).
+/// From then on the witness may fail too.</item>
+/// <item>When the other node is back, the long lease is revoked. It ends when its owner has acknowledged that
 /// (<c>W5</c>).</item>
 /// </list>
-/// Who has the right for a second is written down, so that a witness that is started again in the middle of a split
-/// gives it to nobody else. No other node gets it while the disk may name the one before.
+/// A node that has had the lease for a second is stored, so that a witness that restarts during a split does not grant
+/// it to another node. No other node gets the lease while the disk may still name the previous owner.
 /// </summary>
 /// <param name="run">A random number that identifies this process.</param>
 /// <param name="startedAt">When this process started, in ms of the clock of <c>now</c>.</param>
@@ -82,7 +82,8 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
                 return null;
             }
 
-            _nodes[q.Node] = node = new Node();
+            node = new Node();
+            _nodes[q.Node] = node;
         }
 
         if (q.Seen.Number < node.Seen || (q.Seen.Number == node.Seen && q.Number <= node.Number))
@@ -90,7 +91,9 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
             return null;
         }
 
-        (node.Seen, node.Number, node.ReceivedAt) = (q.Seen.Number, q.Number, now);
+        node.Seen = q.Seen.Number;
+        node.Number = q.Number;
+        node.ReceivedAt = now;
         TakeBack(q);
         return Respond(q, q.Wants ? Decide(q, now) : Release(q.Node));
     }

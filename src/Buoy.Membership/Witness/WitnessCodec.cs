@@ -4,12 +4,13 @@ using System.Security.Cryptography;
 namespace Buoy.Membership.Witness;
 
 /// <summary>
-/// Questions and answers as datagrams of one size, so that an answer is never longer than its question:
+/// Encodes requests and responses as datagrams of the same size, so that a response is never larger than its request:
 /// <code>
-/// "BUOYW" version:1 kind:1 zero:1 | cluster:16 | number:8 run:8 stamp:8 node:4 token:4 word:1 flag:1 zero:6 | tag:16
+/// "BUOYW" version:1 kind:1 zero:1 | cluster:16 | number:8 run:8 stamp:8 node:4 token:4 verdict:1 flag:1 zero:6
+///     | tag:16
 /// </code>
-/// Numbers are little-endian. The tag is HMAC-SHA256 of all before it with the cluster's key; nothing in them is
-/// secret.
+/// Numbers are little-endian. The tag is an HMAC-SHA256, with the cluster's key, of everything before it. Nothing in
+/// the datagrams is secret.
 /// </summary>
 public static class WitnessCodec
 {
@@ -116,7 +117,8 @@ public static class WitnessCodec
     {
         to[..Size].Clear();
         Magic.CopyTo(to);
-        (to[5], to[6]) = (Version, kind);
+        to[5] = Version;
+        to[6] = kind;
         BinaryPrimitives.WriteUInt128LittleEndian(to[8..], IdOf(key));
         BinaryPrimitives.WriteUInt64LittleEndian(to[24..], number);
         BinaryPrimitives.WriteUInt64LittleEndian(to[32..], stamp.Run);

@@ -51,7 +51,8 @@ public sealed class ProbeAnnouncer(EventLoop loop, AddressFamily family, ushort 
 
     private void Accept()
     {
-        if (loop.Accept(_listener) is >= 0 and var probe)
+        int probe = loop.Accept(_listener);
+        if (probe >= 0)
         {
             ControlSocket.Close(probe);
             if (!IsAnnounced && ++_probes == EnoughProbes)

@@ -59,7 +59,8 @@ public sealed class ProviderCalls
     {
         if (Running is null && now >= NextAt)
         {
-            return Running = _next;
+            Running = _next;
+            return Running;
         }
 
         return null;

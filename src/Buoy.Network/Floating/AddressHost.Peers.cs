@@ -98,9 +98,7 @@ public sealed partial class AddressHost
     {
         var m = p.Machine;
         long now = Now;
-        if (m.IsUnproven ? _neighbours.Search(now) : m.Watch.Owner is not null && _neighbours.Poll(
-            m.Watch.IsInTouch, m.Watch.Suspects || _node.Suspicious || (m.IsStarted && !m.Watch.IsInTouch)
-                || (m.Drains && !m.Watch.IsInTouch), now))
+        if (ShouldProbeNeighbours(m, now))
         {
             Try("neighbours", p.Kernel.AskNeighbours);
         }
@@ -123,6 +121,23 @@ public sealed partial class AddressHost
         }
 
         Clients.Poll(m, p.Kernel, p.Agent.Spliced);
+    }
+
+    private bool ShouldProbeNeighbours(AddressMachine m, long now)
+    {
+        if (m.IsUnproven)
+        {
+            return _neighbours.Search(now);
+        }
+
+        if (m.Watch.Owner is null)
+        {
+            return false;
+        }
+
+        bool isInTouch = m.Watch.IsInTouch;
+        bool needsLostOwner = (m.IsStarted || m.Drains) && !isInTouch;
+        return _neighbours.Poll(isInTouch, m.Watch.Suspects || _node.Suspicious || needsLostOwner, now);
     }
 
     /// <summary>
@@ -199,7 +214,9 @@ public sealed partial class AddressHost
 
         if (IsLeaving != _wasLeaving)
         {
-            (_wasLeaving, _hasNews, _countAt) = (IsLeaving, true, Now);
+            _wasLeaving = IsLeaving;
+            _hasNews = true;
+            _countAt = Now;
             _details = AddressDetails.None with { Neighbours = _details.Neighbours };
             if (IsLeaving)
             {
@@ -207,11 +224,14 @@ public sealed partial class AddressHost
             }
         }
 
-        if (m.Watch.IsInTouch && m.Watch.Outlook(_node.Obstacle(Plan), Facts(p), Now) is var outlook
-            && outlook != _details.Outlook)
+        if (m.Watch.IsInTouch)
         {
-            _details = _details with { Outlook = outlook };
-            _hasNews = true;
+            var outlook = m.Watch.Outlook(_node.Obstacle(Plan), Facts(p), Now);
+            if (outlook != _details.Outlook)
+            {
+                _details = _details with { Outlook = outlook };
+                _hasNews = true;
+            }
         }
 
         bool changed = status != Status;

@@ -32,9 +32,14 @@ public sealed partial class AddressHost
 
     internal AddressHost(AddressNode node, string resource)
     {
-        (_node, Resource, Name) = (node, resource, AddressStatus.NameOf(resource));
+        _node = node;
+        Resource = resource;
+        Name = AddressStatus.NameOf(resource);
         _legacy = new LegacyHandover(node.Node, AllFlows, SendHandover);
-        (Clients, _forwarder, _local, _timer) = (new(this, node), new(this, node), new(this), new(node, Turn));
+        Clients = new(this, node);
+        _forwarder = new(this, node);
+        _local = new(this);
+        _timer = new(node, Turn);
         _decide = () => Decide(_parts!);
     }
 
@@ -49,7 +54,14 @@ public sealed partial class AddressHost
     public AddressSettings? Settings
     {
         get => _parts?.Settings;
-        set => _parts?.Guard.Use((_parts.Settings = value ?? _parts.Settings).Guard);
+        set
+        {
+            if (_parts is { } parts)
+            {
+                parts.Settings = value ?? parts.Settings;
+                parts.Guard.Use(parts.Settings.Guard);
+            }
+        }
     }
 
     public string Resource { get; }
@@ -198,7 +210,8 @@ public sealed partial class AddressHost
         if (_parts is { } p)
         {
             Close(p);
-            _published = Status = new() { Mac = Status.Mac, Epoch = Status.Epoch, IsStopped = true };
+            Status = new() { Mac = Status.Mac, Epoch = Status.Epoch, IsStopped = true };
+            _published = Status;
             _node.Publish(this);
             Abandon();
         }
@@ -372,9 +385,10 @@ public sealed partial class AddressHost
             Carry(p, effect);
         }
 
-        // A take ends the guard's watch, so it is told again.
-        if (_isOpen && (watches != _isWatching || (watches && p.Guard.State != GuardState.Probing
-            && p.Machine.Role is AddressRole.Passive or AddressRole.Requesting && effects.Count > 0)))
+        // An attempt to acquire the address ends the guard's watch, so the watch must be requested again.
+        bool mustRenewWatch = watches && effects.Count > 0 && p.Guard.State != GuardState.Probing
+            && p.Machine.Role is AddressRole.Passive or AddressRole.Requesting;
+        if (_isOpen && (watches != _isWatching || mustRenewWatch))
         {
             _isWatching = watches;
             _guardEvents.Enqueue(new SuspicionChanged(watches));
@@ -520,7 +534,8 @@ public sealed partial class AddressHost
             Announce(p);
         }
 
-        if (Clients.ResetLost(p.Machine, p.Kernel) is > 0 and var lost)
+        int lost = Clients.ResetLost(p.Machine, p.Kernel);
+        if (lost > 0)
         {
             Log(AddressNotice.ClientsReset, $"{lost} clients of the previous node are reset");
         }
@@ -540,10 +555,20 @@ public sealed partial class AddressHost
     private void Rearm(Parts p)
     {
         var m = p.Machine;
-        bool isBusy = (_forwarder.Plan is { } plan && (!plan.IsShared || _local.IsSet || !_node.SendsHeartbeats))
-            || _neighbours.IsUrgent(Now) || SeeksOwner(m) || (m.IsStarted && m.Role != AddressRole.Active);
-        long at = isBusy ? _timer.Next(Math.Max(AddressTimes.HeartbeatMs, _node.PollMs))
-            : _isOpen || m.Watch.Owner is not null ? _timer.Next(ClientLedger.PollMs) : long.MaxValue;
+        bool forwardingNeedsPolls =
+            _forwarder.Plan is { } plan && (!plan.IsShared || _local.IsSet || !_node.SendsHeartbeats);
+        bool isBusy = forwardingNeedsPolls || _neighbours.IsUrgent(Now) || SeeksOwner(m)
+            || (m.IsStarted && m.Role != AddressRole.Active);
+        long at = long.MaxValue;
+        if (isBusy)
+        {
+            at = _timer.Next(Math.Max(AddressTimes.HeartbeatMs, _node.PollMs));
+        }
+        else if (_isOpen || m.Watch.Owner is not null)
+        {
+            at = _timer.Next(ClientLedger.PollMs);
+        }
+
         _timer.WakeAt(Math.Min(Math.Min(at, _timer.AwaitsSlice ? at : Clients.NextAt), p.Guard.NextAt ?? at));
     }
 

@@ -203,8 +203,9 @@ public sealed partial class AddressNode
     {
         if (NewClients.Is(datagram))
         {
-            if (NewClients.Read(datagram, Heartbeats) is var (node, resource, flows))
+            if (NewClients.Read(datagram, Heartbeats) is { } report)
             {
+                var (node, resource, flows) = report;
                 _named.GetValueOrDefault(resource)?.PeerOf(node).NewClients.Add(flows, Clock.Now);
             }
 
@@ -273,14 +274,23 @@ public sealed partial class AddressNode
     /// <summary>Called when an <see cref="AddressHost"/> has finished a turn.</summary>
     internal void OnTurn(AddressHost host, bool hasNewStatus)
     {
-        _ = host.Machine!.Watch.Suspects ? _suspecting.Add(host) : _suspecting.Remove(host);
+        if (host.Machine!.Watch.Suspects)
+        {
+            _suspecting.Add(host);
+        }
+        else
+        {
+            _suspecting.Remove(host);
+        }
+
         if (hasNewStatus && SendsHeartbeats)
         {
             Rouse();
             SendUpdate(host);
         }
 
-        if ((hasNewStatus || _suspecting.Count > 0 != _suspects) && !_tellsChange)
+        bool isSuspecting = _suspecting.Count > 0;
+        if ((hasNewStatus || isSuspecting != _suspects) && !_tellsChange)
         {
             _tellsChange = true;
             Clock.After(0, () =>
@@ -311,7 +321,8 @@ public sealed partial class AddressNode
     private void Rouse()
     {
         _calmAt = Clock.Now + CalmAfterMs;
-        IsCalm = Heartbeats.Rests = false;
+        Heartbeats.Rests = false;
+        IsCalm = false;
         Link?.Listen(true);
         ScheduleHeartbeat(HeartbeatMs);
     }
@@ -323,7 +334,11 @@ public sealed partial class AddressNode
     /// </summary>
     private void ForgetBlockedContacts(long now)
     {
-        _steady = Suspicious || _current.Count != _steady.Peers ? (now, _current.Count) : _steady;
+        if (Suspicious || _current.Count != _steady.Peers)
+        {
+            _steady = (now, _current.Count);
+        }
+
         foreach (uint id in _current)
         {
             var peer = Heartbeats.Of(id);
@@ -346,8 +361,9 @@ public sealed partial class AddressNode
         }
 
         _isAlarmed = _suspects || (silentMs >= SuspectMs && silentMs <= TokenMs);
-        if (Math.Max(silentMs, now - _heartbeatAt) >= LateMs || Suspicious || _suspects || HasLegacyMembers
-            || _current.Count == 0 || _isNodeMissing)
+        bool isHeartbeatLate = Math.Max(silentMs, now - _heartbeatAt) >= LateMs;
+        bool lacksPeers = HasLegacyMembers || _current.Count == 0 || _isNodeMissing;
+        if (isHeartbeatLate || Suspicious || _suspects || lacksPeers)
         {
             _calmAt = now + CalmAfterMs;
         }
@@ -377,7 +393,8 @@ public sealed partial class AddressNode
         if (SendsHeartbeats && Clock.Now + ms < _nextHeartbeatAt)
         {
             _heartbeatTimer?.Cancel();
-            (_nextHeartbeatAt, _heartbeatTimer) = (Clock.Now + ms, Clock.Schedule(ms, OnHeartbeatDue));
+            _nextHeartbeatAt = Clock.Now + ms;
+            _heartbeatTimer = Clock.Schedule(ms, OnHeartbeatDue);
         }
     }
 
@@ -415,13 +432,27 @@ public sealed partial class AddressNode
         }
 
         Send();
-        bool wants = HasShortLease && (HoldsAny ? now - _other!.Evidence >= AskWitnessMs
-            : _suspects && now - _other!.ConsentedAt >= WitnessTakeMs * 2 / 3);
+        bool wants = NeedsWitness(now);
         if (wants != _wantsWitness)
         {
             _wantsWitness = wants;
             WitnessWanted?.Invoke();
         }
+    }
+
+    private bool NeedsWitness(long now)
+    {
+        if (!HasShortLease)
+        {
+            return false;
+        }
+
+        if (HoldsAny)
+        {
+            return now - _other!.Evidence >= AskWitnessMs;
+        }
+
+        return _suspects && now - _other!.ConsentedAt >= WitnessTakeMs * 2 / 3;
     }
 
     /// <summary>

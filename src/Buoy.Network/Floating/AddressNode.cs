@@ -64,14 +64,18 @@ public sealed partial class AddressNode
     public IAddressClock Clock
     {
         get => _clock ?? throw new InvalidOperationException("the floating IPs have no clock yet");
-        set => (_clock, Work) = (value, new WorkSlices(value));
+        set
+        {
+            _clock = value;
+            Work = new WorkSlices(value);
+        }
     }
 
     public WorkSlices Work { get; private set; } = null!;
 
     public IReadOnlyList<AddressHost> Hosts => _all;
 
-    // ── What the daemon tells ────────────────────────────────────────────────────────────────────────────────────
+    // ── State that the daemon reports ────────────────────────────────────────────────────────────────────────────
 
     /// <summary>The MAC addresses of the other nodes, including those that are not in the view.</summary>
     public IReadOnlyDictionary<MacAddress, GuardMember> Members { get; private set; } =
@@ -158,7 +162,8 @@ public sealed partial class AddressNode
     {
         if (!_hosts.TryGetValue(resource, out var host))
         {
-            _hosts[resource] = host = new AddressHost(this, resource);
+            host = new AddressHost(this, resource);
+            _hosts[resource] = host;
             _all = [.. _all, host];
             _named[host.Name] = host;
         }
@@ -218,11 +223,23 @@ public sealed partial class AddressNode
 
     public string? BalancerOf(string resource) => PlanOf(resource).Balancer;
 
-    public BalancerDemand DemandOf(string balancer) =>
-        (Plans.Values.Any(p => p.Balancer == balancer && p is { HasStandby: true, NotNext: null }
-            or { ChecksServers: true }) ? BalancerDemand.Standby : BalancerDemand.None)
-        | (Behind(balancer).Any(static m => m.Drains || m.HasJustArrived
-            || m is { Role: not AddressRole.Passive, IsStarted: false }) ? BalancerDemand.Keep : BalancerDemand.None);
+    public BalancerDemand DemandOf(string balancer)
+    {
+        var demand = BalancerDemand.None;
+        if (Plans.Values.Any(p =>
+            p.Balancer == balancer && p is { HasStandby: true, NotNext: null } or { ChecksServers: true }))
+        {
+            demand |= BalancerDemand.Standby;
+        }
+
+        if (Behind(balancer).Any(static m =>
+            m.Drains || m.HasJustArrived || m is { Role: not AddressRole.Passive, IsStarted: false }))
+        {
+            demand |= BalancerDemand.Keep;
+        }
+
+        return demand;
+    }
 
     /// <summary>
     /// Returns true if a floating IP has connections to this balancer on this node, or is getting new ones.
@@ -282,7 +299,9 @@ public sealed partial class AddressNode
     /// <summary>Called when the view or the members' MAC addresses have changed.</summary>
     public void SetView(IReadOnlyDictionary<MacAddress, GuardMember> members, ulong term)
     {
-        (Members, Term, _isNodeMissing) = (members, term, members.Values.Any(static m => !m.InView));
+        Members = members;
+        Term = term;
+        _isNodeMissing = members.Values.Any(static m => !m.InView);
         NotifyContext();
         Operations?.OnMembersChanged();
     }
