@@ -7,8 +7,8 @@ using Buoy.Linux;
 namespace Buoy.Network;
 
 /// <summary>
-/// rtnetlink messages to bytes and back (netlink(7), rtnetlink(7)). Pure. Reading never trusts a length: what does not
-/// fit ends the datagram, and what lies outside its message is not looked at.
+/// Encodes and decodes rtnetlink messages (netlink(7), rtnetlink(7)), without I/O. Decoding checks every length: it
+/// stops at a message that does not fit into the datagram, and never reads outside a message.
 /// </summary>
 public static class NetlinkCodec
 {
@@ -64,7 +64,8 @@ public static class NetlinkCodec
     {
         const ushort sourceAttribute = 2, markAttribute = 16;
         var w = new NetlinkWriter(GetRouteType, 0, sequence, RouteBodyBytes);
-        (w.Body[0], w.Body[9]) = (Family(destination.AddressFamily), asEntry ? (byte)0x30 : default);
+        w.Body[0] = Family(destination.AddressFamily);
+        w.Body[9] = asEntry ? (byte)0x30 : default;
         byte[] bytes = destination.GetAddressBytes();
         w.Body[1] = (byte)(bytes.Length * 8);
         w.Attribute(1, bytes);
@@ -88,12 +89,14 @@ public static class NetlinkCodec
     }
 
     /// <summary>
-    /// From now on the removal of an interface's primary IPv4 address makes the next one of its subnet primary instead
-    /// of removing them all (promote_secondaries, kernel ip-sysctl).
+    /// Sets promote_secondaries (kernel ip-sysctl). Removing an interface's primary IPv4 address then promotes the next
+    /// address of its subnet, instead of removing them all.
     /// </summary>
     public static byte[] PromoteSecondaries(uint sequence, int index) => ConfigureIPv4(sequence, index, 20, 1);
 
-    /// <summary>From now on an interface's ARP requests name its primary address (arp_announce=2).</summary>
+    /// <summary>
+    /// Sets arp_announce=2, so that an interface's ARP requests use its primary address as the sender.
+    /// </summary>
     public static byte[] AnnouncePrimary(uint sequence, int index) => ConfigureIPv4(sequence, index, 18, 2);
 
     /// <summary>With 1, an interface accepts packets from this node's own addresses (accept_local).</summary>
@@ -107,7 +110,8 @@ public static class NetlinkCodec
         var w = mac is null ? new NetlinkWriter(delete, Ack, sequence, NeighbourBodyBytes)
             : new NetlinkWriter(add, Ack | createOrReplace, sequence, NeighbourBodyBytes);
         byte[] bytes = address.GetAddressBytes();
-        (w.Body[0], w.Body[8]) = (bytes.Length == 4 ? FamilyIPv4 : FamilyIPv6, permanent);
+        w.Body[0] = bytes.Length == 4 ? FamilyIPv4 : FamilyIPv6;
+        w.Body[8] = permanent;
         BinaryPrimitives.WriteInt32LittleEndian(w.Body[4..], index);
         w.Attribute(destination, bytes);
         return (mac is { } known ? w.Attribute(linkAddress, known.ToBytes()) : w).Finish();
@@ -173,18 +177,20 @@ public static class NetlinkCodec
     }
 
     /// <summary>
-    /// Adds or removes a route of kind "local": packets to <paramref name="address"/> are for this node, though no
-    /// interface has it as its address. It lies beside the kernel's own, under a metric of ours.
+    /// Adds or removes a route of type "local", with which this node accepts packets to <paramref name="address"/>
+    /// although no interface has that address. Its own metric keeps it separate from the kernel's local route.
     /// </summary>
-    /// <param name="link">The interface of the route; 0: of any, to remove it.</param>
+    /// <param name="link">The route's interface. For a removal, 0 matches any interface.</param>
     /// <param name="metric">With 0, an IPv4 route goes before the kernel's own instead of replacing it.</param>
-    /// <param name="source">Of this node's own connections to the address.</param>
-    /// <param name="protocol">Who has made the route; 4 is "static".</param>
+    /// <param name="source">The source address of this node's own connections to the address.</param>
+    /// <param name="protocol">The routing protocol that identifies the route's creator. 4 is "static".</param>
     public static byte[] LocalRoute(
         uint sequence, IPAddress address, int link, uint metric, bool add, IPAddress? source = null, byte protocol = 4)
     {
         const byte localTable = 255, hostScope = 254, local = 2;
-        ushort how = (ushort)(Ack | (add ? Create : 0) | (add && metric > 0 ? Replace : 0));
+        int createFlag = add ? Create : 0;
+        int replaceFlag = add && metric > 0 ? Replace : 0;
+        ushort how = (ushort)(Ack | createFlag | replaceFlag);
         var w = new NetlinkWriter(add ? NewRouteType : DelRouteType, how, sequence, RouteBodyBytes);
         byte[] bytes = address.GetAddressBytes();
         w.Body[0] = Family(address.AddressFamily);
@@ -207,15 +213,19 @@ public static class NetlinkCodec
     }
 
     /// <summary>Adds a route to one address through an interface, or removes one of any metric.</summary>
-    /// <param name="link">0: it is removed.</param>
+    /// <param name="link">The route's interface, or 0 to remove the route.</param>
     public static byte[] HostRoute(uint sequence, IPAddress address, int link, byte table, byte protocol, uint metric)
     {
         const byte linkScope = 253, anyScope = 255, unicast = 1;
         byte[] bytes = address.GetAddressBytes();
-        var w = new NetlinkWriter(link == 0 ? DelRouteType : NewRouteType, Ack | (link == 0 ? 0 : Create | Exclusive),
-            sequence, [Family(address.AddressFamily), (byte)(bytes.Length * 8), 0, 0, table, protocol,
-                link == 0 ? anyScope : linkScope, unicast, 0, 0, 0, 0]).Attribute(1, bytes);
-        return (link == 0 ? w : w.Number(4, (uint)link).Number(6, metric)).Finish();
+        bool removes = link == 0;
+        ushort type = removes ? DelRouteType : NewRouteType;
+        ushort flags = (ushort)(removes ? Ack : Ack | Create | Exclusive);
+        byte scope = removes ? anyScope : linkScope;
+        byte family = Family(address.AddressFamily);
+        var w = new NetlinkWriter(type, flags, sequence,
+            [family, (byte)(bytes.Length * 8), 0, 0, table, protocol, scope, unicast, 0, 0, 0, 0]).Attribute(1, bytes);
+        return (removes ? w : w.Number(4, (uint)link).Number(6, metric)).Finish();
     }
 
     /// <summary>Reads every whole message of a datagram, in order.</summary>
@@ -304,7 +314,8 @@ public static class NetlinkCodec
 
     private static LinkInfo? ReadLink(ReadOnlySpan<byte> body)
     {
-        // A bridge sends such notices about its ports, also RTM_DELLINK for one that only leaves it.
+        // Ignore messages with an address family. A bridge sends those about its ports, including RTM_DELLINK for a
+        // port that only leaves the bridge.
         if (body.Length < LinkBodyBytes || body[0] != 0)
         {
             return null;
@@ -414,7 +425,13 @@ public static class NetlinkCodec
 
     private static RouteInfo? ReadRoute(ReadOnlySpan<byte> body)
     {
-        if (body.Length < RouteBodyBytes || AddressSize(body[0]) is not (> 0 and var size) || body[1] > size * 8)
+        if (body.Length < RouteBodyBytes)
+        {
+            return null;
+        }
+
+        int size = AddressSize(body[0]);
+        if (size == 0 || body[1] > size * 8)
         {
             return null;
         }

@@ -3,12 +3,15 @@ using System.Net;
 namespace Buoy.Linux;
 
 /// <summary>
-/// The kernel's IPsec policies that depend on the source address. A connection from another address than the node's
-/// own could pass them by, and travel in clear text.
+/// The kernel's IPsec policies that depend on the source address. A connection from an address other than the node's
+/// own could bypass them and travel in clear text.
 /// </summary>
 public sealed class IpsecPolicies : IDisposable
 {
-    /// <summary>Each new connection is compared with the list. A longer one counts as covering all servers.</summary>
+    /// <summary>
+    /// The limit of the list, with which each new connection is compared. A longer list is treated as covering all
+    /// servers.
+    /// </summary>
     private const int MaxNetworks = 256;
 
     private const ushort NewPolicy = 0x13, GetPolicy = 0x15, Dump = 0x300, Templates = 5;
@@ -33,7 +36,7 @@ public sealed class IpsecPolicies : IDisposable
         }
     }
 
-    /// <summary>Readable after a change. Null: there can be no policies.</summary>
+    /// <summary>A descriptor that becomes readable when a policy changes, or null if the kernel has no IPsec.</summary>
     public int? Fd => _notices?.Fd;
 
     /// <summary>The networks that such policies cover for outgoing TCP. If they cannot be read, all networks.</summary>
@@ -58,8 +61,14 @@ public sealed class IpsecPolicies : IDisposable
         socket.Send(new NetlinkWriter(GetPolicy, Dump, 0, []).Finish());
         byte[] buffer = new byte[1 << 15];
         HashSet<IPNetwork> found = [];
-        while (found.Count <= MaxNetworks && socket.Receive(buffer) is > 0 and var length)
+        while (found.Count <= MaxNetworks)
         {
+            int length = socket.Receive(buffer);
+            if (length <= 0)
+            {
+                break;
+            }
+
             ReadOnlySpan<byte> rest = buffer.AsSpan(0, length);
             while (NetlinkFrame.Next(ref rest, out var frame))
             {
@@ -68,7 +77,10 @@ public sealed class IpsecPolicies : IDisposable
                     return frame.Type == NetlinkFrame.Done ? [.. found] : null;
                 }
 
-                _ = DestinationOf(frame.Body) is { } network && found.Add(network);
+                if (DestinationOf(frame.Body) is { } network)
+                {
+                    found.Add(network);
+                }
             }
         }
 

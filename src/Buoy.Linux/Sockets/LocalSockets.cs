@@ -10,13 +10,16 @@ public static class LocalSockets
     private const ushort ByFamily = 20;
     private const int RequestBytes = 56, Listening = 10;
 
-    /// <summary>Whether a socket here has this connection. False also if the kernel does not say.</summary>
+    /// <summary>
+    /// Returns true if a local socket has this connection. Returns false if not, or if the lookup fails.
+    /// </summary>
     public static bool HasConnection(IPEndPoint local, IPEndPoint remote)
     {
         var request = new NetlinkWriter(ByFamily, 0, 0, RequestBytes);
         var body = request.Body;
         bool v4 = local.AddressFamily == AddressFamily.InterNetwork;
-        (body[0], body[1]) = ((byte)(v4 ? DataSyscalls.AF_INET : DataSyscalls.AF_INET6), DataSyscalls.IPPROTO_TCP);
+        body[0] = (byte)(v4 ? DataSyscalls.AF_INET : DataSyscalls.AF_INET6);
+        body[1] = DataSyscalls.IPPROTO_TCP;
         BinaryPrimitives.WriteUInt16BigEndian(body[8..], (ushort)local.Port);
         BinaryPrimitives.WriteUInt16BigEndian(body[10..], (ushort)remote.Port);
         local.Address.GetAddressBytes().CopyTo(body[12..]);
@@ -31,7 +34,7 @@ public static class LocalSockets
             byte[] buffer = new byte[1024];
             ReadOnlySpan<byte> response = buffer.AsSpan(0, Math.Max(0, socket.Receive(buffer)));
 
-            // Without such a connection the kernel names the port's listener.
+            // If there is no such connection, the kernel returns the port's listening socket.
             return NetlinkFrame.Next(ref response, out var frame) && frame.Type == ByFamily
                 && frame.Body[1] != Listening;
         }

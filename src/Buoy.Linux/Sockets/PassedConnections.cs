@@ -5,17 +5,26 @@ namespace Buoy.Linux;
 /// <summary>Connections that travel over a Unix socket as descriptors: HAProxy's <c>sockpair@</c>.</summary>
 public static unsafe class PassedConnections
 {
-    /// <summary>Sends one end of a new pair, and gives the other one or a negated errno. It never blocks.</summary>
+    /// <summary>
+    /// Creates a socket pair and sends one end over the channel. Returns the other end or a negated errno. Never
+    /// blocks.
+    /// </summary>
     public static int Connect(int channel)
     {
         try
         {
             var (ours, theirs) = DescriptorPassing.SocketPair();
-            _ = ProcessControl.MakeNonBlocking(channel) & ProcessControl.MakeNonBlocking(ours);
+            _ = ProcessControl.MakeNonBlocking(channel);
+            _ = ProcessControl.MakeNonBlocking(ours);
             int sent = DescriptorPassing.Send(channel, [0, 0], [theirs]);
             _ = close(theirs);
-            _ = sent < 0 ? close(ours) : 0;
-            return sent < 0 ? sent : ours;
+            if (sent < 0)
+            {
+                _ = close(ours);
+                return sent;
+            }
+
+            return ours;
         }
         catch (LinuxException e)
         {
@@ -23,7 +32,9 @@ public static unsafe class PassedConnections
         }
     }
 
-    /// <summary>As accept4(2), with its errno. EPIPE: the channel's other end is closed.</summary>
+    /// <summary>
+    /// Works like accept4(2), and sets errno likewise. EPIPE means that the channel's other end is closed.
+    /// </summary>
     public static int Accept(int channel, void* address, uint* length)
     {
         List<int> found = [];
@@ -34,7 +45,12 @@ public static unsafe class PassedConnections
         }
 
         found.ForEach(ProcessControl.Close);
-        *ErrnoLocation() = read > 0 ? ECONNABORTED : read == -EAGAIN ? EAGAIN : EPIPE;
+        *ErrnoLocation() = read switch
+        {
+            > 0 => ECONNABORTED,
+            -EAGAIN => EAGAIN,
+            _ => EPIPE,
+        };
         return -1;
     }
 }

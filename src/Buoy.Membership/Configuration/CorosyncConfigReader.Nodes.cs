@@ -188,7 +188,7 @@ internal sealed partial class CorosyncConfigReader
 
     private Qnetd.QdeviceSettings? _device;
 
-    /// <summary>quorum.device, as corosync-qdevice(8) means it.</summary>
+    /// <summary>Reads quorum.device, as described in corosync-qdevice(8).</summary>
     private (Qnetd.QdeviceSettings Settings, int Votes) ReadDevice(ConfigSection s, List<NodeSettings> nodes)
     {
         Known(s, ["model", "votes", "timeout", "sync_timeout"], ["net", "heuristics"]);
@@ -239,7 +239,8 @@ internal sealed partial class CorosyncConfigReader
             {
                 "lowest" => (1, 0),
                 "highest" => (2, 0),
-                _ => uint.TryParse(breaker, out uint id) && id > 0 ? ((byte)3, id) : throw Error(
+                _ when uint.TryParse(breaker, out uint id) && id > 0 => ((byte)3, id),
+                _ => throw Error(
                     net.Find("tie_breaker")!.Line, $"tie_breaker: {breaker}", "lowest, highest or a node id"),
             },
             KeepsPartition = net.Find("keep_active_partition_tie_breaker")?.Value is not ("off" or "no" or "0"),

@@ -5,7 +5,9 @@ using Buoy.Membership.Totem;
 
 namespace Buoy.Membership.Configuration;
 
-/// <summary>From sections and keys to the model: every key is used, warned of by name, or refused by name.</summary>
+/// <summary>
+/// Builds the configuration model from sections and keys. Every key is either used, or named in a warning or an error.
+/// </summary>
 internal sealed partial class CorosyncConfigReader(string text, string file)
 {
     private readonly List<string> _warnings = [];
@@ -119,28 +121,43 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
         };
     }
 
-    /// <summary>Values of keys that have no effect here, but are checked as Corosync checks them.</summary>
+    /// <summary>Validates keys that have no effect in Buoy, in the same way as Corosync does.</summary>
     private void CheckKeywords(ConfigSection totem)
     {
-        _ = totem.Find("crypto_model") is { } model ? OneOf(model, "nss", "openssl") : null;
-        _ = totem.Find("knet_compression_model") is { } compression
-            ? OneOf(compression, "none", "zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd") : null;
-        _ = Number(totem, "knet_compression_threshold", 0, 0) + Number(totem, "heartbeat_failures_allowed", 0, 0)
-            + Number(totem, "nodeid", 0, 0);
+        if (totem.Find("crypto_model") is { } model)
+        {
+            _ = OneOf(model, "nss", "openssl");
+        }
+
+        if (totem.Find("knet_compression_model") is { } compression)
+        {
+            _ = OneOf(compression, "none", "zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd");
+        }
+
+        _ = Number(totem, "knet_compression_threshold", 0, 0);
+        _ = Number(totem, "heartbeat_failures_allowed", 0, 0);
+        _ = Number(totem, "nodeid", 0, 0);
     }
 
     private TransportKind ReadTransport(
         ConfigSection totem, InterfaceSettings? iface, IReadOnlyList<NodeSettings> nodes)
     {
         var entry = totem.Find("transport");
-        var kind = entry is null
-            ? (iface?.McastAddr is not null ? TransportKind.Multicast : TransportKind.Knet)
-            : OneOf(entry, "udp", "udpu", "knet") switch
+        TransportKind kind;
+        if (entry is null)
+        {
+            kind = iface?.McastAddr is not null ? TransportKind.Multicast : TransportKind.Knet;
+        }
+        else
+        {
+            kind = OneOf(entry, "udp", "udpu", "knet") switch
             {
                 "udp" => TransportKind.Multicast,
                 "udpu" => TransportKind.Unicast,
                 _ => TransportKind.Knet,
             };
+        }
+
         int line = entry?.Line ?? totem.Line;
         if (kind is TransportKind.Multicast)
         {
@@ -169,8 +186,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     }
 
     /// <summary>
-    /// A key of ours, which Corosync passes over: whoever sets it asks for our defaults. Without it everything is as
-    /// the original has it, so that one file means the same to both.
+    /// Reads totem.heartbeat, a key of Buoy's that Corosync ignores. Setting it selects Buoy's defaults. Without it,
+    /// Corosync's defaults apply, so that one file means the same to both programs.
     /// </summary>
     private HeartbeatUse ReadHeartbeat(ConfigSection totem)
     {
@@ -188,7 +205,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     }
 
     /// <summary>
-    /// token where it is not given, ms: the original's, else the lowest that was measured to be safe.
+    /// The default token timeout, in ms. It is Corosync's if totem.heartbeat is not set, and otherwise the lowest value
+    /// that was measured to be safe.
     /// </summary>
     private static int DefaultToken(HeartbeatUse heartbeat) => heartbeat switch
     {
@@ -203,7 +221,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
         int usual = DefaultToken(ReadHeartbeat(totem));
         int token = Given(totem, "token", usual, 30);
 
-        // Corosync's own proportion, so that a third node does not make a short default long again.
+        // Scale Corosync's default coefficient with the default token, so that a third node does not make a short
+        // timeout long again.
         int coefficient = Number(totem, "token_coefficient", 650 * usual / 3000, 0, MaxSize / TotemLimits.Members);
         if (nodes >= 3)
         {
@@ -271,13 +290,16 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
 
     private static readonly string[] Hashes = ["none", "md5", "sha1", "sha256", "sha384", "sha512"];
 
-    /// <summary>Corosync's ciphers, and AES-GCM, which it does not know.</summary>
+    /// <summary>
+    /// Reads the cipher and hash. Accepts Corosync's ciphers and also AES-GCM, which Corosync does not support.
+    /// </summary>
     private CryptoSettings ReadCrypto(ConfigSection totem)
     {
         bool secauth = Turned(totem, "secauth", "on", false);
+        string defaultCipher = secauth ? "aes256" : "none";
         string cipher = totem.Find("crypto_cipher") is { } c
             ? OneOf(c, "none", "aes128", "aes192", "aes256", "aes128-gcm", "aes192-gcm", "aes256-gcm")
-            : secauth ? "aes256" : "none";
+            : defaultCipher;
         if (cipher.EndsWith("-gcm", StringComparison.Ordinal))
         {
             if (totem.Find("crypto_hash") is { } beside)
@@ -290,8 +312,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
             return new CryptoSettings(int.Parse(cipher[3..6], CultureInfo.InvariantCulture), "none", Gcm: true);
         }
 
-        string hash = totem.Find("crypto_hash") is { } h
-            ? OneOf(h, Hashes) : secauth ? "sha256" : "none";
+        string defaultHash = secauth ? "sha256" : "none";
+        string hash = totem.Find("crypto_hash") is { } h ? OneOf(h, Hashes) : defaultHash;
         if (cipher != "none" && hash == "none")
         {
             throw Error(totem.Find("crypto_cipher")?.Line ?? totem.Line, $"crypto_cipher {cipher} without crypto_hash",

@@ -6,18 +6,18 @@ using Buoy.Membership.Quorum;
 namespace Buoy.Membership.Corosync;
 
 /// <summary>
-/// The real Corosync as a cluster engine: order and membership from a process group (libcpg), the verdict from
-/// libquorum, names from libcmap. What those do not give, and how it is bridged:
+/// A cluster engine on top of a running Corosync. Message order and membership come from a process group (libcpg),
+/// quorum from libquorum, and names from libcmap. This class handles what those libraries do not provide:
 /// <list type="bullet">
-/// <item>views agreed by all, with <see cref="ViewMember.Joined"/>: a record of each member on every change
-/// (<see cref="CorosyncViews"/>)</item>
-/// <item>a message belongs to a view: each carries its view's id; what a change overtook is sent again in the
-/// next</item>
-/// <item>quorum at the view: libquorum speaks on a connection of its own, so a view waits for the verdict of its ring,
-/// and what follows the view waits with it</item>
-/// <item>safe delivery: libcpg has none ("not implemented"), and the interface asks for agreed only</item>
-/// <item>a corosync that ends: nothing is known of the others any more, and they count this node as gone. The loop ends
-/// with an <see cref="IOException"/>, as Pacemaker's daemons do; whoever started the daemon starts it again</item>
+/// <item>For views that all members agree on, with <see cref="ViewMember.Joined"/>, each member sends a record on every
+/// change (<see cref="CorosyncViews"/>).</item>
+/// <item>Each message carries its view's ID. A message that a view change overtook is resent in the next view.</item>
+/// <item>libquorum reports on a separate connection, so a view, and all that follows it, is held back until the quorum
+/// state of its ring has arrived.</item>
+/// <item>libcpg has no safe delivery ("not implemented"), but the interface requires only agreed order.</item>
+/// <item>If Corosync exits, the state of the other nodes is unknown, and they consider this node gone. The event loop
+/// then stops with an <see cref="IOException"/>, so the daemon exits as Pacemaker's daemons do. Whoever started the
+/// daemon must restart it.</item>
 /// </list>
 /// </summary>
 public sealed class CorosyncEngine : IClusterEngine, ICpgSink
@@ -25,16 +25,22 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
     private const byte KindApplication = 0;
     private const byte KindRecord = 1;
 
-    /// <summary>Kind, view seq, view rep.</summary>
+    /// <summary>
+    /// The size of the message header: kind (1 byte), view sequence number (8), view representative (4).
+    /// </summary>
     private const int HeadSize = 13;
 
-    /// <summary>Bytes that wait for corosync's flow control, beyond which the caller is told to try again.</summary>
+    /// <summary>
+    /// The most bytes that may be queued behind Corosync's flow control. Beyond this, TrySend returns false.
+    /// </summary>
     private const long MaxWaitingBytes = 8 << 20;
 
-    /// <summary>While corosync says "try again", ask again after this long, ms.</summary>
+    /// <summary>The delay, in ms, before a send is retried after Corosync has returned "try again".</summary>
     private const int RetryMs = 1;
 
-    /// <summary>While corosync synchronises its ring nobody can join a group: ask again after this long, ms.</summary>
+    /// <summary>
+    /// The delay, in ms, before a join is retried. No process can join a group while Corosync synchronises its ring.
+    /// </summary>
     private const int JoinRetryMs = 50;
 
     private readonly EventLoop _loop;
@@ -128,7 +134,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
     {
         if (_group is { } group && !_disposed)
         {
-            // Where it does not go through, the end of the connection says the same.
+            // If the request fails, closing the connection has the same effect.
             _ = group.Leave(_options.Group);
         }
 
@@ -166,7 +172,8 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
             return "corosync's quorum provider is not votequorum";
         }
 
-        if (_votes.SetExpected((uint)votes) is var status && status == CorosyncStatus.Ok)
+        var status = _votes.SetExpected((uint)votes);
+        if (status == CorosyncStatus.Ok)
         {
             return null;
         }
@@ -259,8 +266,10 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
         }
 
         _nodes = ReadNodes() ?? _nodes;
-        _loop.Add(_fdOfGroup = _group.Fd, PollEvents.Readable, _ => DispatchGroup());
-        _loop.Add(_fdOfQuorum = _quorum.Fd, PollEvents.Readable, _ => DispatchQuorum());
+        _fdOfGroup = _group.Fd;
+        _loop.Add(_fdOfGroup, PollEvents.Readable, _ => DispatchGroup());
+        _fdOfQuorum = _quorum.Fd;
+        _loop.Add(_fdOfQuorum, PollEvents.Readable, _ => DispatchQuorum());
         _options.Log(false, $"connected to corosync as node {LocalNodeId} ({LocalNodeName}) of '{ClusterName}'");
     }
 
@@ -268,7 +277,8 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
     {
         _loop.Remove(_fdOfGroup);
         _loop.Remove(_fdOfQuorum);
-        _fdOfGroup = _fdOfQuorum = -1;
+        _fdOfGroup = -1;
+        _fdOfQuorum = -1;
         _group?.Dispose();
         _quorum?.Dispose();
         _votes?.Dispose();
@@ -277,7 +287,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
         _votes = null;
     }
 
-    /// <summary>corosync ended, or put this process out.</summary>
+    /// <summary>The error for when Corosync has exited or has disconnected this process.</summary>
     private static IOException Lost(CorosyncStatus status) => new(
         $"the connection to corosync is lost ({CorosyncStatusText.Of(status)}): nothing is known of the cluster any "
             + $"more");
@@ -332,7 +342,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
         }
     }
 
-    // ── What the group tells ─────────────────────────────────────────────────────────────────────────────────────
+    // ── Callbacks of the process group ───────────────────────────────────────────────────────────────────────────
 
     void ICpgSink.OnRing(uint rep, ulong seq, ReadOnlySpan<uint> members)
     {
@@ -414,7 +424,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
 
     private void OnView(ClusterView view)
     {
-        // What a change overtook goes before what waits.
+        // Messages that the view change overtook are resent before those that are still queued.
         for (int i = _overtaken.Count - 1; i >= 0; i--)
         {
             _waiting.AddFirst(_overtaken[i]);
@@ -430,7 +440,9 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
         }
     }
 
-    /// <summary>The verdict of the ring that the view stands on has come.</summary>
+    /// <summary>
+    /// True once libquorum has reported the quorum state of the view's ring, or if there is no quorum provider.
+    /// </summary>
     private bool HasVerdict => _quorum is { } q && (!q.HasProvider || q.RingSeq == _views.Ring.Seq);
 
     private bool Verdict => _quorum is { HasProvider: true, Quorate: true };
@@ -464,7 +476,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
 
     private bool CanSend => _group is not null && _views.Synced;
 
-    /// <summary>Sends what waits, until corosync's flow control says no.</summary>
+    /// <summary>Sends queued messages until Corosync's flow control refuses one.</summary>
     private void Flush()
     {
         if (_group is null || _disposed)

@@ -3,7 +3,9 @@ using Buoy.Membership.Quorum;
 
 namespace Buoy.Membership.Host;
 
-/// <summary>Runs the pure <see cref="VoteQuorum"/>: its timer, its stored expected votes, and its notices.</summary>
+/// <summary>
+/// Runs the pure <see cref="VoteQuorum"/>: drives its timer, stores its expected votes, and reports quorum changes.
+/// </summary>
 internal sealed class QuorumHost : IDisposable
 {
     private readonly RingNode _node;
@@ -11,7 +13,7 @@ internal sealed class QuorumHost : IDisposable
     private readonly Action<bool> _onQuorum;
     private EventLoop.LoopTimer? _timer;
 
-    /// <param name="onQuorum">Quorum was gained or lost within one view.</param>
+    /// <param name="onQuorum">Called when quorum is gained or lost without a view change.</param>
     public QuorumHost(RingNode node, string stateDirectory, Action<bool> onQuorum)
     {
         _node = node;
@@ -19,8 +21,9 @@ internal sealed class QuorumHost : IDisposable
         _expectedVotes = new ExpectedVotesFile(stateDirectory, node);
         var config = node.Config;
         bool alone = config.Nodes.Count <= 1 && !config.Quorum.TwoNode;
-        Votes = new VoteQuorum(config.Quorum, node.Id, node.Votes, alone ? 0 : EventLoop.Now + config.Totem.Token,
-            config.Quorum.ExpectedVotesTracking ? _expectedVotes.Load() : 0);
+        long graceEndsAt = alone ? 0 : EventLoop.Now + config.Totem.Token;
+        int storedExpected = config.Quorum.ExpectedVotesTracking ? _expectedVotes.Load() : 0;
+        Votes = new VoteQuorum(config.Quorum, node.Id, node.Votes, graceEndsAt, storedExpected);
     }
 
     public VoteQuorum Votes { get; }
@@ -40,7 +43,7 @@ internal sealed class QuorumHost : IDisposable
         }
     }
 
-    /// <summary>This node cannot receive on the ring's port.</summary>
+    /// <summary>True if this node cannot receive on the ring's port.</summary>
     public bool IsDeaf { get; private set; }
 
     /// <summary>A node that cannot receive on the ring's port has no quorum.</summary>
@@ -54,7 +57,7 @@ internal sealed class QuorumHost : IDisposable
         }
     }
 
-    /// <summary>A new view has changed <see cref="Votes"/>.</summary>
+    /// <summary>Called after a new view has changed <see cref="Votes"/>.</summary>
     public void OnView()
     {
         StoreExpected();
@@ -70,7 +73,13 @@ internal sealed class QuorumHost : IDisposable
     private void ArmTimer()
     {
         _timer?.Cancel();
-        _timer = Votes.Deadline == long.MaxValue ? null : _node.Loop.Schedule(Votes.Deadline - EventLoop.Now, () =>
+        if (Votes.Deadline == long.MaxValue)
+        {
+            _timer = null;
+            return;
+        }
+
+        _timer = _node.Loop.Schedule(Votes.Deadline - EventLoop.Now, () =>
         {
             if (!_node.IsClosed)
             {

@@ -8,28 +8,28 @@ public abstract record QdeviceEffect;
 /// <summary>Connect to the server.</summary>
 public sealed record QdeviceConnect : QdeviceEffect;
 
-/// <summary>Send this.</summary>
+/// <summary>Send this message to the server.</summary>
 public sealed record QdeviceSend(QnetdMessage Message) : QdeviceEffect;
 
 /// <summary>Begin TLS as the client, then call <see cref="QdeviceCore.OnSecured"/>.</summary>
 public sealed record QdeviceSecure : QdeviceEffect;
 
-/// <summary>End the connection.</summary>
+/// <summary>Close the connection.</summary>
 public sealed record QdeviceDisconnect(string Why) : QdeviceEffect;
 
-/// <summary>The device votes for this node or not, on this ring.</summary>
+/// <summary>Report whether the device casts its vote for this node on this ring.</summary>
 public sealed record QdeviceCast(bool Casts, RingId Ring) : QdeviceEffect;
 
 /// <summary>
-/// A node's side of corosync-qnetd: what corosync-qdevice does for Corosync. Pure: events and the time go in, effects
-/// come out. Without a connection the device votes for nobody.
+/// The client of corosync-qnetd, which does for Buoy what corosync-qdevice does for Corosync. It is a pure state
+/// machine: it takes timed events and returns effects. Without a connection the device casts no vote.
 /// <code>
 ///   Away --OnConnected--> Preinit --(TLS)--> Init --> Ready
 ///    ^                                                  |
-///    +------------------- OnClosed, silence ------------+
+///    +------------------- OnClosed, timeout ------------+
 /// </code>
 /// </summary>
-/// <param name="random">A number below its argument, to spread attempts to connect.</param>
+/// <param name="random">Returns a random number below its argument, to spread out connection attempts.</param>
 public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint me, Func<int, int> random)
 {
     private const int MinRetryMs = 100;
@@ -42,7 +42,6 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     private IReadOnlyList<uint> _members = [], _configured = [];
     private bool _quorate;
 
-    /// <summary>Where the conversation stands.</summary>
     public QdeviceState State => _state;
 
     /// <summary>The newest ring, its members, and the nodes that are configured.</summary>
@@ -52,10 +51,12 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     /// <summary>The last vote.</summary>
     public QnetdVote Vote { get; private set; }
 
-    /// <summary>The server gives up on this node for good: trying again changes nothing.</summary>
+    /// <summary>
+    /// The error with which the server has permanently refused this node, or None. No reconnect is attempted after it.
+    /// </summary>
     public QnetdError Refusal { get; private set; }
 
-    /// <summary>When <see cref="OnTime"/> is wanted.</summary>
+    /// <summary>When <see cref="OnTime"/> must be called next.</summary>
     public long NextAt => _state switch
     {
         QdeviceState.Away => Refusal == QnetdError.None ? _connectAt : long.MaxValue,
@@ -63,7 +64,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         _ => _heardAt + settings.ConnectTimeoutMs,
     };
 
-    /// <summary>A ring was formed: its view waits for the vote.</summary>
+    /// <summary>Called when a ring has formed. Its view waits for the device's vote.</summary>
     public IReadOnlyList<QdeviceEffect> OnRing(
         RingId ring, IReadOnlyList<uint> members, IReadOnlyList<uint> configured) => Step(() =>
         {
@@ -86,7 +87,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
             SendList(QnetdList.Membership);
         });
 
-    /// <summary>The cluster's verdict; the server only notes it.</summary>
+    /// <summary>Reports the cluster's quorum state to the server, which only records it.</summary>
     public IReadOnlyList<QdeviceEffect> OnQuorum(bool quorate) => Step(() =>
     {
         _quorate = quorate;
@@ -96,7 +97,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         }
     });
 
-    /// <summary>The connection stands.</summary>
+    /// <summary>Called when the connection is established.</summary>
     public IReadOnlyList<QdeviceEffect> OnConnected(long now) => Step(() =>
     {
         _state = QdeviceState.Preinit;
@@ -105,13 +106,13 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         Send(QnetdType.Preinit).Add(QnetdOption.ClusterName, cluster);
     });
 
-    /// <summary>TLS stands.</summary>
+    /// <summary>Called when the TLS handshake is complete.</summary>
     public IReadOnlyList<QdeviceEffect> OnSecured() => Step(Init);
 
-    /// <summary>The connection ended, or could not be made.</summary>
+    /// <summary>Called when the connection has closed or could not be established.</summary>
     public IReadOnlyList<QdeviceEffect> OnClosed(long now) => Step(() => Leave(now));
 
-    /// <summary>The time that <see cref="NextAt"/> named has come.</summary>
+    /// <summary>Called when the time in <see cref="NextAt"/> has come.</summary>
     public IReadOnlyList<QdeviceEffect> OnTime(long now) => Step(() =>
     {
         if (NextAt > now)
@@ -136,7 +137,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         }
     });
 
-    /// <summary>A message of the server.</summary>
+    /// <summary>Handles a message from the server.</summary>
     public IReadOnlyList<QdeviceEffect> OnMessage(QnetdMessage m, long now) => Step(() =>
     {
         _heardAt = now;
@@ -164,7 +165,13 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     private void OnPreinit(QnetdMessage m, long now)
     {
         uint server = m.Number(QnetdOption.Tls) ?? 0;
-        if (server == 0 ? settings.Tls == QdeviceTls.Required : server == 2 && settings.Tls == QdeviceTls.Off)
+        bool isTlsMismatch = server switch
+        {
+            0 => settings.Tls == QdeviceTls.Required,
+            2 => settings.Tls == QdeviceTls.Off,
+            _ => false,
+        };
+        if (isTlsMismatch)
         {
             Refuse(QnetdError.TlsRequired, now);
         }
@@ -194,13 +201,15 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
 
     private void OnInit(QnetdMessage m, long now)
     {
-        if (m.Number(QnetdOption.Error) is > 0 and var error)
+        uint error = m.Number(QnetdOption.Error) ?? 0;
+        if (error > 0)
         {
             Refuse((QnetdError)error, now);
             return;
         }
 
-        (_state, _echoAt) = (QdeviceState.Ready, now + settings.HeartbeatMs);
+        _state = QdeviceState.Ready;
+        _echoAt = now + settings.HeartbeatMs;
         if (m.Value(QnetdOption.Options) is { } known && known.Chunk(2)
             .Any(static o => o is [0, (byte)QnetdOption.KeepPartition]))
         {
@@ -212,7 +221,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         SendList(QnetdList.Quorum);
     }
 
-    /// <summary>A vote for another ring than the newest says nothing.</summary>
+    /// <summary>Handles a vote. A vote for any ring but the newest is ignored.</summary>
     private void OnVote(QnetdMessage m)
     {
         var vote = (QnetdVote)(m.Number(QnetdOption.Vote) ?? 0);
@@ -223,12 +232,15 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         }
     }
 
-    /// <summary>The server may not have noticed yet that this node's last connection ended, or the others' settings be
-    /// about to change; other reasons stay.</summary>
+    /// <summary>
+    /// Handles a refusal by the server. Most refusals are permanent. It is worth retrying if the server may not yet
+    /// have noticed that this node's previous connection closed, or the other nodes' settings may be about to change.
+    /// </summary>
     private void Refuse(QnetdError error, long now)
     {
-        Refusal = error is QnetdError.TieBreakerDiffers or QnetdError.AlgorithmDiffers or QnetdError.NodeIsThere
-            ? QnetdError.None : error;
+        bool isTemporary = error is QnetdError.TieBreakerDiffers or QnetdError.AlgorithmDiffers
+            or QnetdError.NodeIsThere;
+        Refusal = isTemporary ? QnetdError.None : error;
         Do(new QdeviceDisconnect($"refused: {error}"));
         Leave(now);
     }
@@ -254,9 +266,17 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
                 break;
         }
 
-        foreach (uint id in kind == QnetdList.Membership ? _members : _configured)
+        const byte noState = 0, member = 1, notMember = 2;
+        var nodes = kind == QnetdList.Membership ? _members : _configured;
+        foreach (uint id in nodes)
         {
-            m.AddNode(id, kind == QnetdList.Quorum ? _members.Contains(id) ? (byte)1 : (byte)2 : (byte)0);
+            byte state = noState;
+            if (kind == QnetdList.Quorum)
+            {
+                state = _members.Contains(id) ? member : notMember;
+            }
+
+            m.AddNode(id, state);
         }
     }
 
@@ -277,7 +297,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
     }
 }
 
-/// <summary>Where a node's conversation with qnetd stands.</summary>
+/// <summary>The state of a node's connection to qnetd.</summary>
 public enum QdeviceState
 {
     Away, Preinit, Securing, Init, Ready,

@@ -1,10 +1,13 @@
 namespace Buoy.Membership.Qnetd;
 
 /// <summary>
-/// Serves real corosync-qdevice clients as corosync-qnetd does. Pure: messages and the time go in, effects come out.
-/// All clients with one cluster name are one cluster; who has its vote says <see cref="QnetdVotes"/>.
+/// Serves corosync-qdevice clients as corosync-qnetd does. It is a pure state machine: it takes messages and the time,
+/// and returns effects. Clients with the same cluster name form one cluster, and <see cref="QnetdVotes"/> decides which
+/// of them get the vote.
 /// </summary>
-/// <param name="requiresTls">Without a certificate anybody may speak for any cluster.</param>
+/// <param name="requiresTls">
+/// Refuses clients without TLS. Without a certificate, any client can claim to belong to any cluster.
+/// </param>
 public sealed class QnetdServer(bool hasTls, bool requiresTls)
 {
     private const int MinHeartbeat = 1000, MaxHeartbeat = 120_000;
@@ -15,17 +18,17 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
     /// <summary>The last vote of each client, and the ring that it was for.</summary>
     private readonly Dictionary<int, (QnetdVote Vote, RingId Ring)> _sentVotes = [];
 
-    /// <summary>All that are connected.</summary>
+    /// <summary>All connected clients.</summary>
     public IReadOnlyCollection<QnetdClient> Clients => _clients.Values;
 
-    /// <summary>When <see cref="OnTime"/> is wanted.</summary>
+    /// <summary>When <see cref="OnTime"/> must be called next.</summary>
     public long NextAt => _clients.Values.Select(SilentAt).DefaultIfEmpty(long.MaxValue).Min();
 
-    /// <summary>A connection was made.</summary>
+    /// <summary>Called when a client has connected.</summary>
     public void OnConnected(int client, string address, long now) =>
         _clients[client] = new QnetdClient(client, address) { ReceivedAt = now };
 
-    /// <summary>TLS stands.</summary>
+    /// <summary>Called when the TLS handshake is complete.</summary>
     /// <param name="name">The name (CN) in the client's certificate.</param>
     public IReadOnlyList<QnetdEffect> OnSecured(int client, string name) => Step(client, c =>
     {
@@ -38,10 +41,10 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         c.IsSecured = true;
     });
 
-    /// <summary>The connection ended.</summary>
+    /// <summary>Called when a client's connection has closed.</summary>
     public IReadOnlyList<QnetdEffect> OnClosed(int client) => Step(client, Remove);
 
-    /// <summary>Whoever was silent for one and a half of its heartbeats is thrown out.</summary>
+    /// <summary>Disconnects every client that has sent nothing for one and a half heartbeat intervals.</summary>
     public IReadOnlyList<QnetdEffect> OnTime(long now)
     {
         _effects.Clear();
@@ -53,7 +56,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         return _effects.ToArray();
     }
 
-    /// <summary>A message came.</summary>
+    /// <summary>Handles a message from a client.</summary>
     public IReadOnlyList<QnetdEffect> OnMessage(int client, QnetdMessage m, long now) => Step(client, c =>
     {
         c.ReceivedAt = now;
@@ -61,7 +64,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         {
             case QnetdType.Preinit when m.Text(QnetdOption.ClusterName) is { Length: > 0 } name:
                 c.Cluster = name;
-                Reply(c, QnetdType.PreinitReply, m).Add(QnetdOption.Tls, requiresTls ? 2u : hasTls ? 1u : 0, 1)
+                Reply(c, QnetdType.PreinitReply, m).Add(QnetdOption.Tls, TlsSupport(), 1)
                     .Add(QnetdOption.ClientCertificate, 1, 1);
                 break;
             case QnetdType.StartTls when hasTls && c.Cluster.Length > 0:
@@ -111,6 +114,17 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
 
     private static long SilentAt(QnetdClient c) => c.ReceivedAt + (3L * c.HeartbeatMs / 2);
 
+    /// <summary>Returns the value of the TLS option: 0 is unsupported, 1 is supported and 2 is required.</summary>
+    private uint TlsSupport()
+    {
+        if (requiresTls)
+        {
+            return 2;
+        }
+
+        return hasTls ? 1u : 0;
+    }
+
     private IReadOnlyList<QnetdEffect> Step(int client, Action<QnetdClient> action)
     {
         _effects.Clear();
@@ -130,17 +144,12 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         c.TieBreaker = m.Value(QnetdOption.TieBreaker) is { Length: 5 } t
             ? (t[0], System.Buffers.Binary.BinaryPrimitives.ReadUInt32BigEndian(t.AsSpan(1))) : ((byte)1, 0u);
         uint heartbeat = m.Number(QnetdOption.Heartbeat) ?? 0;
-        var error = requiresTls && !c.IsSecured ? QnetdError.TlsRequired
-            : c.NodeId == 0 || m.Ring is null ? QnetdError.OptionMissing
-            : !Algorithms.Contains(c.Algorithm) ? QnetdError.UnknownAlgorithm
-            : heartbeat is < MinHeartbeat or > MaxHeartbeat ? QnetdError.HeartbeatRange
-            : others.Exists(o => o.Algorithm != c.Algorithm) ? QnetdError.AlgorithmDiffers
-            : others.Exists(o => o.TieBreaker != c.TieBreaker) ? QnetdError.TieBreakerDiffers
-            : others.Exists(o => o.NodeId == c.NodeId) ? QnetdError.NodeIsThere
-            : QnetdError.None;
+        var error = CheckInit(c, m, heartbeat, others);
         if (error == QnetdError.None)
         {
-            (c.HeartbeatMs, c.Ring, c.IsReady) = ((int)heartbeat, m.Ring!.Value, true);
+            c.HeartbeatMs = (int)heartbeat;
+            c.Ring = m.Ring!.Value;
+            c.IsReady = true;
         }
 
         var reply = new QnetdMessage(QnetdType.InitReply).Add(QnetdOption.Error, (ulong)error, 2)
@@ -149,6 +158,47 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
             .Add(QnetdOption.Counter, m.Counter, 4).Add(QnetdOption.LongestRequest, QnetdMessage.MaxBytes, 4)
             .Add(QnetdOption.LongestReply, QnetdMessage.MaxBytes, 4).Add(QnetdOption.Algorithms, Algorithms);
         _effects.Add(new QnetdSend(c.Number, reply));
+    }
+
+    /// <summary>Returns the reason to refuse a client's Init message, or None.</summary>
+    private QnetdError CheckInit(QnetdClient c, QnetdMessage m, uint heartbeat, List<QnetdClient> others)
+    {
+        if (requiresTls && !c.IsSecured)
+        {
+            return QnetdError.TlsRequired;
+        }
+
+        if (c.NodeId == 0 || m.Ring is null)
+        {
+            return QnetdError.OptionMissing;
+        }
+
+        if (!Algorithms.Contains(c.Algorithm))
+        {
+            return QnetdError.UnknownAlgorithm;
+        }
+
+        if (heartbeat is < MinHeartbeat or > MaxHeartbeat)
+        {
+            return QnetdError.HeartbeatRange;
+        }
+
+        if (others.Exists(o => o.Algorithm != c.Algorithm))
+        {
+            return QnetdError.AlgorithmDiffers;
+        }
+
+        if (others.Exists(o => o.TieBreaker != c.TieBreaker))
+        {
+            return QnetdError.TieBreakerDiffers;
+        }
+
+        if (others.Exists(o => o.NodeId == c.NodeId))
+        {
+            return QnetdError.NodeIsThere;
+        }
+
+        return QnetdError.None;
     }
 
     private void OnList(QnetdClient c, QnetdMessage m)
@@ -162,7 +212,8 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
                 vote = Vote(c);
                 break;
             case QnetdList.Membership when m.Ring is { } ring:
-                (c.Ring, c.Members) = (ring, m.Nodes);
+                c.Ring = ring;
+                c.Members = m.Nodes;
                 c.Heuristics = (byte)(m.Number(QnetdOption.Heuristics) ?? c.Heuristics);
                 vote = Vote(c);
                 break;
@@ -172,7 +223,10 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
             .Add(QnetdOption.Vote, (ulong)vote, 1);
     }
 
-    /// <summary>What a client is told at once; who else has to know is told beside it.</summary>
+    /// <summary>
+    /// Returns the vote for the immediate reply to a client. With ffsplit, the actual votes are sent to all affected
+    /// clients in separate messages.
+    /// </summary>
     private QnetdVote Vote(QnetdClient c)
     {
         if (c.Algorithm != QnetdAlgorithm.FiftyFifty)
@@ -185,8 +239,8 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
     }
 
     /// <summary>
-    /// Fifty-fifty split: those that are not chosen lose the vote first; only when each has said that it knows do the
-    /// chosen ones get it. False: it cannot be decided yet.
+    /// Distributes the votes for ffsplit. The clients that are not chosen lose the vote first. The chosen ones get it
+    /// only when all of the others have acknowledged that. Returns false if no decision is possible yet.
     /// </summary>
     private bool GiveVotes(string cluster)
     {

@@ -1,33 +1,35 @@
 namespace Buoy.Membership.Witness;
 
-/// <summary>What the witness's disk says of a cluster.</summary>
-/// <param name="Owner">The node that may have the right; 0: none has had it for long.</param>
-/// <param name="IsLong">It needs no witness to keep it.</param>
+/// <summary>The state of a cluster that the witness stores on disk.</summary>
+/// <param name="Owner">
+/// The node that may hold the lease, or 0 if no node has held it long enough to be recorded.
+/// </param>
+/// <param name="IsLong">True for a long lease, which the owner keeps without renewing it at the witness.</param>
 public readonly record struct WitnessRecord(uint Owner, bool IsLong)
 {
     public static readonly WitnessRecord Nobody = new(0, false);
 }
 
 /// <summary>
-/// What a witness knows of one cluster: which node may go on while the nodes do not see each other. Pure: questions and
-/// the time go in, answers and records for the disk come out.
+/// The witness's state for one cluster. It decides which node may continue while the nodes cannot reach each other. It
+/// is a pure state machine: it takes requests and the time, and returns responses and records to store.
 /// <list type="number">
-/// <item>One node has the right, for a token from the question's receipt (<c>W1</c>).</item>
-/// <item>After its start the witness gives it for a token only to whom the disk names (<c>W2</c>): what it gave before
-/// and has not written down is over then.</item>
-/// <item>A question that does not repeat an answer of this process, or is older than one that came, changes nothing
-/// (<c>W3</c>).</item>
-/// <item>When the other has said nothing for a minute the right becomes long (<c>W4</c>): from then on the witness may
-/// fail too.</item>
-/// <item>When the other is back the long right is taken back. It is over when its owner has said that it knows
+/// <item>At most one node has the lease, for one token timeout from the receipt of its request (<c>W1</c>).</item>
+/// <item>For one token timeout after its start, the witness grants the lease only to the node that is stored on disk
+/// (<c>W2</c>). By then any lease that it granted earlier without storing it has expired.</item>
+/// <item>A request changes nothing if it does not echo a response of this process, or is older than one that was
+/// already received (<c>W3</c>).</item>
+/// <item>When the other node has sent nothing for a minute, the lease becomes long: it does not expire (<c>W4</c>).
+/// From then on the witness may fail too.</item>
+/// <item>When the other node is back, the long lease is revoked. It ends when its owner has acknowledged that
 /// (<c>W5</c>).</item>
 /// </list>
-/// Who has the right for a second is written down, so that a witness that is started again in the middle of a split
-/// gives it to nobody else. No other node gets it while the disk may name the one before.
+/// A node that has had the lease for a second is stored, so that a witness that restarts during a split does not grant
+/// it to another node. No other node gets the lease while the disk may still name the previous owner.
 /// </summary>
-/// <param name="run">A random number of this process.</param>
-/// <param name="startedAt">When it began, ms of the clock of <c>now</c>.</param>
-/// <param name="stored">What the disk said then.</param>
+/// <param name="run">A random number that identifies this process.</param>
+/// <param name="startedAt">When this process started, in ms of the clock of <c>now</c>.</param>
+/// <param name="stored">The record that was on disk at the start.</param>
 public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stored)
 {
     private const int WriteAfterMs = 1000, LongAfterMs = 60_000, MaxNodes = 64;
@@ -41,8 +43,10 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
     private long _until = startedAt;
     private ulong _stamps;
 
-    /// <summary>From this answer on the owner was told that its right is no longer long; null: it was not
-    /// yet.</summary>
+    /// <summary>
+    /// The stamp of the first response that informed the owner that its long lease is revoked, or null if none was sent
+    /// yet.
+    /// </summary>
     private ulong? _takenBackAt;
     private bool _takesBack;
 
@@ -55,18 +59,19 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         public long ReceivedAt { get; set; } = long.MinValue / 2;
     }
 
-    /// <summary>The node that has the right now; 0: none.</summary>
+    /// <summary>Returns the node that has the lease, or 0 for none.</summary>
     public uint OwnerAt(long now) => _isLong || now < _until ? _owner : 0;
 
-    /// <summary>The owner's right is long.</summary>
+    /// <summary>True if the owner's lease is long, and so does not expire.</summary>
     public bool IsLong => _isLong;
 
-    /// <summary>Answers a question; null: it is not heeded.</summary>
+    /// <summary>Returns the response to a request, or null if the request is ignored.</summary>
     public WitnessResponse? OnRequest(in WitnessRequest q, long now)
     {
         if (q.Seen.Run != run)
         {
-            // The first since this process or the node's began, or a recording. The next one proves which.
+            // This is the first request since this process or the node's daemon started, or it is a replay. The next
+            // request shows which.
             return Respond(q, WitnessVerdict.NotYet);
         }
 
@@ -77,7 +82,8 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
                 return null;
             }
 
-            _nodes[q.Node] = node = new Node();
+            node = new Node();
+            _nodes[q.Node] = node;
         }
 
         if (q.Seen.Number < node.Seen || (q.Seen.Number == node.Seen && q.Number <= node.Number))
@@ -85,12 +91,16 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
             return null;
         }
 
-        (node.Seen, node.Number, node.ReceivedAt) = (q.Seen.Number, q.Number, now);
+        node.Seen = q.Seen.Number;
+        node.Number = q.Number;
+        node.ReceivedAt = now;
         TakeBack(q);
         return Respond(q, q.Wants ? Decide(q, now) : Release(q.Node));
     }
 
-    /// <summary>What is to be written now; <see cref="OnStored"/> is to follow. Null: nothing.</summary>
+    /// <summary>
+    /// Returns the record to write to disk, or null if none is due. Call <see cref="OnStored"/> after the write.
+    /// </summary>
     public WitnessRecord? TakeRecord()
     {
         if (_writing is not null || _wanted == _stored)
@@ -102,7 +112,9 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         return _writing;
     }
 
-    /// <summary>The record is on the disk, or the one before still is.</summary>
+    /// <summary>
+    /// Called when the write has finished. If <paramref name="done"/> is false, the disk still has the previous record.
+    /// </summary>
     public void OnStored(bool done)
     {
         if (done)
@@ -117,7 +129,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         }
     }
 
-    /// <summary>W5.</summary>
+    /// <summary>W5: revokes a long lease, and ends it once the owner has acknowledged that.</summary>
     private void TakeBack(in WitnessRequest q)
     {
         if (!_isLong)
@@ -125,7 +137,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
             return;
         }
 
-        // An owner that does not want it has the other in its ring.
+        // An owner that does not request the lease is in one ring with the other node again.
         _takesBack |= q.Node != _owner || !q.Wants;
         if (q.Node == _owner && (q.IsFarewell || q.Seen.Number >= _takenBackAt))
         {
@@ -154,7 +166,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
             _since = now;
         }
 
-        // Reserved meanwhile, where the disk must forget the owner before.
+        // Reserve the lease even if it cannot be granted until the previous owner is removed from the disk.
         _until = now + q.TokenMs;
         if (!Allows(q.Node))
         {
@@ -166,7 +178,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         return WitnessVerdict.Granted;
     }
 
-    /// <summary>The disk names nobody else, whatever becomes of a write that is under way.</summary>
+    /// <summary>Returns true if the disk names no other node, whether or not a write in progress succeeds.</summary>
     private bool Allows(uint node) => (_stored.Owner == 0 || _stored.Owner == node)
         && (_writing is not { Owner: not 0 } w || w.Owner == node);
 
@@ -184,7 +196,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         }
     }
 
-    /// <summary>The ring is whole again: nobody needs a witness's right.</summary>
+    /// <summary>Handles a node that does not request the lease, because both nodes are in one ring again.</summary>
     private WitnessVerdict Release(uint node)
     {
         if (node == _owner && !_isLong)

@@ -4,12 +4,13 @@ using System.Security.Cryptography;
 namespace Buoy.Membership.Witness;
 
 /// <summary>
-/// Questions and answers as datagrams of one size, so that an answer is never longer than its question:
+/// Encodes requests and responses as datagrams of the same size, so that a response is never larger than its request:
 /// <code>
-/// "BUOYW" version:1 kind:1 zero:1 | cluster:16 | number:8 run:8 stamp:8 node:4 token:4 word:1 flag:1 zero:6 | tag:16
+/// "BUOYW" version:1 kind:1 zero:1 | cluster:16 | number:8 run:8 stamp:8 node:4 token:4 verdict:1 flag:1 zero:6
+///     | tag:16
 /// </code>
-/// Numbers are little-endian. The tag is HMAC-SHA256 of all before it with the cluster's key; nothing in them is
-/// secret.
+/// Numbers are little-endian. The tag is an HMAC-SHA256, with the cluster's key, of everything before it. Nothing in
+/// the datagrams is secret.
 /// </summary>
 public static class WitnessCodec
 {
@@ -27,7 +28,7 @@ public static class WitnessCodec
 
     private static ReadOnlySpan<byte> Magic => "BUOYW"u8;
 
-    /// <summary>What tells one cluster's datagrams from another's.</summary>
+    /// <summary>Derives from a cluster's key the ID that identifies its datagrams.</summary>
     public static UInt128 IdOf(ReadOnlySpan<byte> key)
     {
         Span<byte> hash = stackalloc byte[HMACSHA256.HashSizeInBytes];
@@ -35,7 +36,7 @@ public static class WitnessCodec
         return BinaryPrimitives.ReadUInt128LittleEndian(hash);
     }
 
-    /// <summary>The cluster that a question is of; null: it is none.</summary>
+    /// <summary>Returns the cluster ID of a request, or null if the datagram is not a request.</summary>
     public static UInt128? ClusterOf(ReadOnlySpan<byte> datagram)
     {
         if (!IsOne(datagram, RequestKind))
@@ -46,7 +47,7 @@ public static class WitnessCodec
         return BinaryPrimitives.ReadUInt128LittleEndian(datagram[8..]);
     }
 
-    /// <summary>Writes a question.</summary>
+    /// <summary>Writes a request.</summary>
     public static void Write(Span<byte> to, in WitnessRequest q, ReadOnlySpan<byte> key)
     {
         Begin(to, RequestKind, key, q.Number, q.Seen);
@@ -56,7 +57,7 @@ public static class WitnessCodec
         Tag(to, key, to[Tagged..Size]);
     }
 
-    /// <summary>Writes an answer.</summary>
+    /// <summary>Writes a response.</summary>
     public static void Write(Span<byte> to, in WitnessResponse a, ReadOnlySpan<byte> key)
     {
         Begin(to, ResponseKind, key, a.Number, a.Stamp);
@@ -65,7 +66,9 @@ public static class WitnessCodec
         Tag(to, key, to[Tagged..Size]);
     }
 
-    /// <summary>Reads a question; null: it is none, or was not made with this key.</summary>
+    /// <summary>
+    /// Reads a request. Returns null if the datagram is not a valid request, or was not authenticated with this key.
+    /// </summary>
     public static WitnessRequest? ReadRequest(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key)
     {
         if (!IsOne(datagram, RequestKind) || !IsTagged(datagram, key))
@@ -84,7 +87,9 @@ public static class WitnessCodec
             datagram[57] == 1);
     }
 
-    /// <summary>Reads an answer; null: it is none, or was not made with this key.</summary>
+    /// <summary>
+    /// Reads a response. Returns null if the datagram is not a valid response, or was not authenticated with this key.
+    /// </summary>
     public static WitnessResponse? ReadResponse(ReadOnlySpan<byte> datagram, ReadOnlySpan<byte> key)
     {
         if (IsOne(datagram, ResponseKind) && IsTagged(datagram, key) && datagram[56] <= (byte)WitnessVerdict.NotYet)
@@ -96,7 +101,7 @@ public static class WitnessCodec
         return null;
     }
 
-    /// <summary>No ring waits longer for its token.</summary>
+    /// <summary>The longest token timeout that a request may name.</summary>
     private const int MaxTokenMs = 3_600_000;
 
     private static bool IsOne(ReadOnlySpan<byte> datagram, byte kind) =>
@@ -112,7 +117,8 @@ public static class WitnessCodec
     {
         to[..Size].Clear();
         Magic.CopyTo(to);
-        (to[5], to[6]) = (Version, kind);
+        to[5] = Version;
+        to[6] = kind;
         BinaryPrimitives.WriteUInt128LittleEndian(to[8..], IdOf(key));
         BinaryPrimitives.WriteUInt64LittleEndian(to[24..], number);
         BinaryPrimitives.WriteUInt64LittleEndian(to[32..], stamp.Run);
