@@ -3,19 +3,23 @@ using System.Text;
 namespace Buoy.Splice;
 
 /// <summary>Why a running balancer protects no connection through a section of its configuration.</summary>
-/// <param name="Front">The floating IP that it concerns; empty: all.</param>
-/// <param name="Reason"><see cref="UnprotectedReason.None"/>: keywords of the section forbid it.</param>
+/// <param name="Front">The floating IP that the finding applies to. It is empty if it applies to all.</param>
+/// <param name="Reason">
+/// The reason. <see cref="UnprotectedReason.None"/> means that keywords of the section rule out protection.
+/// </param>
 /// <param name="Subject">Those keywords, or else the address of the first server with that reason.</param>
 public sealed record BackendFinding(string Section, string Front, UnprotectedReason Reason, string Subject)
 {
-    /// <summary>They must fit into one message.</summary>
+    /// <summary>The limit ensures that all findings fit into one message.</summary>
     public const int MaxFindings = 100;
 
     /// <summary>
-    /// A zero, and a line for each. Earlier releases read a message of an unknown kind as records, and no record begins
-    /// with zero.
+    /// Encodes the findings as a zero byte followed by one line per finding. Earlier releases read a message of an
+    /// unknown kind as records, and no record begins with zero.
     /// </summary>
-    /// <param name="findings">Null: no balancer has a floating IP with protection, so nothing is known.</param>
+    /// <param name="findings">
+    /// The findings, or null if they are unknown because no balancer has a floating IP with protection.
+    /// </param>
     public static byte[] Write(IEnumerable<BackendFinding>? findings)
     {
         if (findings is null)
@@ -27,7 +31,7 @@ public sealed record BackendFinding(string Section, string Front, UnprotectedRea
             .Select(static f => $"{f.Section}\t{f.Front}\t{(byte)f.Reason}\t{f.Subject}\n")))];
     }
 
-    /// <summary>Null: nothing is known.</summary>
+    /// <summary>Decodes a message from <see cref="Write"/>. Returns null if the findings are unknown.</summary>
     public static List<BackendFinding>? Read(ReadOnlySpan<byte> message)
     {
         if (message is not [0, (byte)'\n', .. var text])

@@ -3,9 +3,9 @@ using Buoy.Linux;
 
 namespace Buoy.Splice;
 
-/// <summary>A balancer as the daemon sees it.</summary>
-/// <param name="path">Of its listening socket.</param>
-/// <param name="fd">The connection to it.</param>
+/// <summary>The daemon's connection to one balancer.</summary>
+/// <param name="path">The path of the balancer's listening socket.</param>
+/// <param name="fd">The descriptor of the connection to the balancer.</param>
 internal sealed class BalancerLink(string path, int fd, SpliceOutbox outbox)
 {
     public string Path => path;
@@ -14,19 +14,21 @@ internal sealed class BalancerLink(string path, int fd, SpliceOutbox outbox)
 
     public SpliceOutbox Outbox => outbox;
 
-    /// <summary>Where it listens.</summary>
+    /// <summary>The addresses on which the balancer listens.</summary>
     public SpliceEntry[] Binds { get; set; } = [];
 
-    /// <summary>Its last answer to <see cref="SpliceMessageKind.Census"/>.</summary>
+    /// <summary>The balancer's last response to <see cref="SpliceMessageKind.Census"/>.</summary>
     public SpliceEntry[] Census { get; set; } = [];
 
-    /// <summary>Its last <see cref="SpliceMessageKind.Findings"/>; null: it knows nothing.</summary>
+    /// <summary>
+    /// The balancer's last <see cref="SpliceMessageKind.Findings"/>, or null if it has no information.
+    /// </summary>
     public List<BackendFinding>? Findings { get; set; }
 
-    /// <summary>It has said that it was stopped.</summary>
+    /// <summary>Whether the balancer has reported that it was stopped.</summary>
     public bool IsLeaving { get; set; }
 
-    /// <summary>Its messages stay unread until the outbox is empty.</summary>
+    /// <summary>Whether the balancer's messages stay unread until the outbox is empty.</summary>
     public bool IsPaused { get; set; }
 
     public bool IsGone { get; set; }
@@ -34,16 +36,22 @@ internal sealed class BalancerLink(string path, int fd, SpliceOutbox outbox)
     public bool Serves(Endpoint front) => Array.Exists(Binds, b => b.Accepts(front));
 }
 
-/// <summary>The sockets in the run folder at which balancers wait for a daemon.</summary>
+/// <summary>The Unix sockets in the run directory on which balancers wait for a daemon to connect.</summary>
 public static class BalancerSockets
 {
     private const string Prefix = "splice-";
 
-    /// <summary>Between its bind and its listen a socket refuses, so another thread would remove it.</summary>
+    /// <summary>
+    /// A socket refuses connections between its bind and its listen. This lock keeps another thread from removing it as
+    /// stale in that time.
+    /// </summary>
     private static readonly Lock Listening = new();
     private static int s_made;
 
-    /// <summary>A listener for a balancer that is about to start; the caller's to close. Null: none.</summary>
+    /// <summary>
+    /// Creates a listening socket for a balancer that is about to start. The caller must close it. Returns null on
+    /// failure.
+    /// </summary>
     public static int? Listen(string directory)
     {
         string name = string.Create(
@@ -55,7 +63,7 @@ public static class BalancerSockets
             fd = ControlSocket.ListenUnix(path, 8, packets: true);
         }
 
-        // Whoever connects can make the balancer hand its clients over.
+        // Only the owner may connect, because whoever connects can make the balancer hand its clients over.
         if (fd >= 0 && ControlSocket.ChangeMode(path, 0b110_000_000) != 0)
         {
             ControlSocket.Close(fd);
@@ -65,7 +73,9 @@ public static class BalancerSockets
         return fd >= 0 ? fd : null;
     }
 
-    /// <summary>Connects to those that are not known yet, and removes those at which nobody listens.</summary>
+    /// <summary>
+    /// Connects to the sockets that are not known yet, and removes the sockets on which nobody listens.
+    /// </summary>
     public static List<(string Path, int Fd)> Connect(string directory, Func<string, bool> known)
     {
         var found = new List<(string, int)>();
@@ -92,7 +102,7 @@ public static class BalancerSockets
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The run folder was removed, and the sockets with it.
+            // The run directory was removed, and the sockets with it.
         }
 
         return found;

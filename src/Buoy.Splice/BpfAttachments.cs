@@ -3,8 +3,8 @@ using Buoy.Linux;
 namespace Buoy.Splice;
 
 /// <summary>
-/// The interfaces that have our programs. With tcx (Linux 6.6) they run before all tc filters, and no qdisc is needed.
-/// Before that they are tc filters themselves, which others can shadow or remove.
+/// Tracks the interfaces to which our BPF programs are attached. With tcx (Linux 6.6) they run before all tc filters,
+/// and no qdisc is needed. On older kernels they are tc filters themselves, which others can shadow or remove.
 /// </summary>
 internal sealed class BpfAttachments(int arriving, int leaving, bool classic) : IDisposable
 {
@@ -13,14 +13,19 @@ internal sealed class BpfAttachments(int arriving, int leaving, bool classic) : 
     private readonly uint _arrivingId = Bpf.Describe(arriving).Id, _leavingId = Bpf.Describe(leaving).Id;
     private readonly HashSet<int> _links = [], _queues = [];
 
-    /// <summary>The program for what arrives, and the one for what leaves.</summary>
+    /// <summary>The descriptors of the ingress program and of the egress program.</summary>
     public (int Arriving, int Leaving) Programs => (arriving, leaving);
 
-    /// <summary>The number of the program that a former process left at an interface; null: none.</summary>
+    /// <summary>
+    /// Returns the id of the program that a previous process left attached to an interface, or null if there is none.
+    /// </summary>
     public static uint? Left(int link) => Named(link, egress: false).Cast<uint?>().FirstOrDefault()
         ?? TcFilter.Find(link, egress: false);
 
-    /// <summary>Attaches them, in the place of a former process's. Null, or why that failed.</summary>
+    /// <summary>
+    /// Attaches the programs to an interface, replacing those of a previous process. Returns null on success, or else
+    /// the error message.
+    /// </summary>
     public string? Attach(int link)
     {
         if (_links.Contains(link))
@@ -50,7 +55,10 @@ internal sealed class BpfAttachments(int arriving, int leaving, bool classic) : 
         }
     }
 
-    /// <summary>The interfaces where they were removed or are no longer first. These count as not attached.</summary>
+    /// <summary>
+    /// Returns the interfaces on which the programs were removed or no longer run first, and marks them as not
+    /// attached.
+    /// </summary>
     public List<int> TakeLost()
     {
         var lost = _links.Where(l => !IsAt(l, egress: false, _arrivingId) || !IsAt(l, egress: true, _leavingId))
@@ -60,7 +68,7 @@ internal sealed class BpfAttachments(int arriving, int leaving, bool classic) : 
         return lost;
     }
 
-    /// <summary>The interfaces are as before.</summary>
+    /// <summary>Detaches the programs from all interfaces.</summary>
     public void Detach()
     {
         foreach (int link in _links)
@@ -80,7 +88,7 @@ internal sealed class BpfAttachments(int arriving, int leaving, bool classic) : 
         _queues.Clear();
     }
 
-    /// <summary>Lets go of the programs. What is attached goes on.</summary>
+    /// <summary>Closes the programs' descriptors. Attached programs keep running.</summary>
     public void Dispose()
     {
         _ = DataSyscalls.close(arriving);
@@ -97,13 +105,16 @@ internal sealed class BpfAttachments(int arriving, int leaving, bool classic) : 
         return TcFilter.Find(link, egress) == id;
     }
 
-    /// <summary>The new program comes first, so that no packet finds none.</summary>
+    /// <summary>
+    /// Attaches the new program before it detaches the old one, so that every packet is seen by one of them.
+    /// </summary>
     private static void Replace(int link, bool egress, int program, uint id)
     {
         uint[] before = [.. Named(link, egress)];
         if (Bpf.Attached(link, egress)?.FirstOrDefault() != id)
         {
-            // A program before ours may end the chain. While one of ours is away, the other keeps RSTs from leaving.
+            // A program that runs before ours may end the chain, so ours is moved to the front. While one of our two
+            // programs is detached, the other keeps RSTs from being sent.
             _ = Bpf.Detach(link, egress, program);
             if (Bpf.AttachFirst(link, egress, program) is > 0 and var errno)
             {

@@ -4,8 +4,8 @@ using System.Text;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Programs for the kernel out of the file that the compiler wrote (ELF, elf(5)): instructions, and where they name a
-/// map. So neither compiler nor library is needed where the product runs.
+/// Reads BPF programs from the compiler's object file (ELF, elf(5)): their instructions, and the places where they
+/// refer to a map. So neither a compiler nor a library is needed at run time.
 /// </summary>
 public sealed class BpfObject
 {
@@ -14,7 +14,9 @@ public sealed class BpfObject
     private readonly byte[] _file;
     private readonly List<Section> _sections = [];
 
-    /// <summary>Reads a file. Throws <see cref="FormatException"/> where it is none of that kind.</summary>
+    /// <summary>
+    /// Parses an object file. Throws <see cref="FormatException"/> if it is not a 64-bit little-endian ELF file.
+    /// </summary>
     public BpfObject(byte[] file)
     {
         _file = file;
@@ -39,11 +41,12 @@ public sealed class BpfObject
         }
     }
 
-    /// <summary>Under which terms the programs say that they stand.</summary>
+    /// <summary>The license that the programs declare.</summary>
     public string License => Text(Find("license").Offset);
 
     /// <summary>
-    /// The program of a section, with the descriptor of each map that it names. Throws <see cref="FormatException"/>.
+    /// Returns the program in a section, with the descriptor of each map that it refers to filled in. Throws
+    /// <see cref="FormatException"/>.
     /// </summary>
     public byte[] Program(string section, Func<string, int> descriptorOf)
     {
@@ -55,7 +58,8 @@ public sealed class BpfObject
             for (int at = r.Offset; at < r.Offset + r.Size; at += RelocationBytes)
             {
                 int instruction = (int)U64(at), symbol = (int)(U64(at + 8) >> 32);
-                // A load of 64 bits in two instructions; source 1 says that its value is the descriptor of a map.
+                // This is a 64-bit load, which takes two instructions. Source register 1 marks its value as the
+                // descriptor of a map.
                 program[instruction + 1] = (byte)((program[instruction + 1] & 0x0F) | 0x10);
                 BinaryPrimitives.WriteInt32LittleEndian(program.AsSpan(instruction + 4),
                     descriptorOf(SymbolName(r.Link, symbol)));

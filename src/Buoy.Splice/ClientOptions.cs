@@ -4,18 +4,19 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Makes the balancer offer a server no more than its client has offered, so that the two can talk to each other.
+/// Limits the TCP options that the balancer offers a server to those that the client has offered, so that the two can
+/// talk to each other directly.
 /// </summary>
 public static unsafe class ClientOptions
 {
-    /// <summary>As in Kernel/sockets.h, which takes the options out of a SYN with such a TTL.</summary>
+    /// <summary>These match Kernel/sockets.h, which strips the options from a SYN that has such a TTL.</summary>
     private const int AskingTtl = 72, WithoutTimestamps = 1, WithoutSack = 2;
     private const int WindowClamp = 10, MaxPlainWindow = 65535;
     private const uint MinIPv6Mss = 1220;
 
-    /// <summary>Before the socket to the server connects.</summary>
+    /// <summary>Applies the client's options to the server socket. Call it before that socket connects.</summary>
     /// <param name="client">The client's connection.</param>
-    /// <param name="ownMss">What that socket would offer by itself.</param>
+    /// <param name="ownMss">The MSS that the server socket would offer by default.</param>
     public static void Mirror(in TcpInfo client, int fd, bool v6, uint ownMss)
     {
         int without = ((client.Options & TcpInfo.Timestamps) == 0 ? WithoutTimestamps : 0)
@@ -25,14 +26,14 @@ public static unsafe class ClientOptions
             Set(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_UNICAST_HOPS : IP_TTL, AskingTtl + without);
         }
 
-        // No router fragments IPv6, so a server that ICMP does not reach must send what every link takes.
+        // Routers do not fragment IPv6, so a server that ICMP does not reach must send segments that fit every link.
         uint mss = Math.Min(client.SendMss + client.OptionBytes, v6 ? MinIPv6Mss : uint.MaxValue);
         if (mss < ownMss)
         {
             Set(fd, IPPROTO_TCP, TCP_MAXSEG, (int)mss);
         }
 
-        // Its whole window may be smaller than the unit of a scaled one.
+        // The client does not scale its window, so its whole window may be smaller than one unit of a scaled window.
         if (client.SendScale == 0)
         {
             Set(fd, IPPROTO_TCP, WindowClamp, MaxPlainWindow);

@@ -14,15 +14,15 @@ internal struct ConnectionState
 }
 
 /// <summary>
-/// The states by place, in pinned arrays without references. A collection stops the loop that renews the leases, so it
-/// must neither mark nor move an object for each connection.
+/// The connection states by slot, in pinned arrays that hold no references. A garbage collection pauses the loop that
+/// renews the leases, so it must not have to mark or move an object for each connection.
 /// </summary>
 internal sealed unsafe class ConnectionStates
 {
     private const int Chunk = 1024;
     private readonly List<ConnectionState[]> _chunks = [];
 
-    /// <summary>The next connection of a place.</summary>
+    /// <summary>Initializes a slot's state for a new connection, with the next generation number.</summary>
     public SplicedConnection Create(int place, in SpliceRecord record, long now)
     {
         while (_chunks.Count <= place / Chunk)

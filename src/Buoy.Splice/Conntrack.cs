@@ -4,13 +4,16 @@ using Buoy.Linux;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Connection tracking sees a spliced connection's handshakes and nothing after them. The firewall's connection limits
-/// count its entries, so they are renewed while the connection lives. Left alone they could stay for five days after
-/// its end, and a full table refuses every new connection of the node.
+/// Maintains the conntrack entries of spliced connections. Conntrack sees such a connection's handshakes and nothing
+/// after them. The firewall's connection limits count its entries, so they are renewed while the connection lives. Left
+/// alone they could stay for five days after it has closed, and a full table refuses every new connection of the node.
 /// </summary>
 internal sealed class Conntrack : IDisposable
 {
-    /// <summary>A round through the largest table takes 256 s. Without a daemon the entries expire.</summary>
+    /// <summary>
+    /// The timeout of a renewed entry. One pass over the largest table takes 256 s. Without a daemon the entries
+    /// expire.
+    /// </summary>
     private const ushort LifeSeconds = 600;
     private const int RoundMs = 60_000, RenewedAtOnce = 1024;
     private readonly HashSet<(Endpoint From, Endpoint To)> _kept = [];
@@ -18,7 +21,10 @@ internal sealed class Conntrack : IDisposable
     private ConntrackTable? _table;
     private long _nextRound;
 
-    /// <summary>Keeps both entries, but not that of a peer on this node: its packets still pass conntrack.</summary>
+    /// <summary>
+    /// Starts renewing the client's and the server's entry. The entry of a peer on this node is skipped, because its
+    /// packets still pass conntrack.
+    /// </summary>
     public void Keep(in SpliceRecord record, Links links)
     {
         if (_table is not null || ConntrackTable.IsLoaded)
@@ -28,7 +34,7 @@ internal sealed class Conntrack : IDisposable
         }
     }
 
-    /// <summary>Deletes those that were kept.</summary>
+    /// <summary>Deletes a connection's entries, if they were being renewed.</summary>
     public void Forget(in SpliceRecord record)
     {
         Forget((record.Client, record.Front));
@@ -66,7 +72,7 @@ internal sealed class Conntrack : IDisposable
         }
         catch (LinuxException)
         {
-            // There is no netlink for netfilter.
+            // Netfilter's netlink interface is not available.
             return false;
         }
     }
@@ -82,7 +88,7 @@ internal sealed class Conntrack : IDisposable
         }
         catch (LinuxException)
         {
-            // It expires.
+            // The entry will expire by itself.
         }
     }
 }

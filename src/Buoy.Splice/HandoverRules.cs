@@ -2,13 +2,15 @@ using Buoy.Linux;
 
 namespace Buoy.Splice;
 
-/// <summary>Whether a connection can go on without its sockets. Pure.</summary>
+/// <summary>Decides whether a connection can continue without its sockets. The methods have no side effects.</summary>
 public static class HandoverRules
 {
-    /// <summary>How long a good moment is waited for; then any moment will do.</summary>
+    /// <summary>How long a handover waits for <see cref="IsGoodMoment"/> before it goes ahead anyway.</summary>
     public const int MaxWaitMs = 200;
 
-    /// <summary>Why no moment will do; <see cref="UnprotectedReason.None"/>: one will.</summary>
+    /// <summary>
+    /// Returns why the connection can never be handed over, or <see cref="UnprotectedReason.None"/> if it can be.
+    /// </summary>
     /// <param name="client">The socket to the client.</param>
     /// <param name="server">The socket to the server.</param>
     public static UnprotectedReason Obstacle(in TcpInfo client, in TcpInfo server, bool v6) =>
@@ -20,7 +22,9 @@ public static class HandoverRules
         : Takes(client, Largest(server), v6) && Takes(server, Math.Min(Largest(client), server.AdvertisedMss), v6)
             ? UnprotectedReason.None : UnprotectedReason.SegmentSize;
 
-    /// <summary>The same before the server is connected, by an earlier connection to it.</summary>
+    /// <summary>
+    /// Predicts <see cref="Obstacle"/> before the server is connected, from an earlier connection to that server.
+    /// </summary>
     public static UnprotectedReason Forecast(in TcpInfo client, in TcpInfo server, bool v6)
     {
         if ((client.Options & ~server.Options & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0)
@@ -36,18 +40,25 @@ public static class HandoverRules
         return UnprotectedReason.SegmentSize;
     }
 
-    /// <summary>A sender that was promised more room than its receiver has would send into a closed window.</summary>
+    /// <summary>
+    /// Returns whether each peer's window is about as large as the window that its sender was promised. A sender that
+    /// was promised more would send into a closed window.
+    /// </summary>
     /// <param name="clientRoom">The client's window, in bytes.</param>
-    /// <param name="serverRoom">The server's.</param>
+    /// <param name="serverRoom">The server's window, in bytes.</param>
     public static bool IsGoodMoment(in TcpInfo client, in TcpInfo server, uint clientRoom, uint serverRoom) =>
         !IsBelow(clientRoom, server.ReceiveThreshold) && !IsBelow(serverRoom, client.ReceiveThreshold);
 
-    /// <summary>An unscaled window below the unit of the sender's scale would look closed for ever.</summary>
+    /// <summary>
+    /// Returns whether the receiver's unscaled window is below one unit of the sender's window scale. It would then
+    /// look closed for ever.
+    /// </summary>
     public static bool IsTooSmall(in TcpInfo receiver, in TcpInfo sender, uint room) =>
         receiver.SendScale == 0 && room > 0 && room >> sender.ReceiveScale == 0;
 
     /// <summary>
-    /// A narrow link on the way is no obstacle: its router names the MTU again, and the real sender is told.
+    /// Returns whether the receiver accepts segments of this size. A link with a smaller MTU on the path is no
+    /// obstacle: its router reports the MTU again, and the real sender is informed.
     /// </summary>
     private static bool Takes(in TcpInfo receiver, uint segment, bool v6) => segment <= receiver.SendMss
         || (receiver.SendMss < receiver.AdvertisedMss

@@ -4,10 +4,9 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Splice;
 
-/// <summary>An address as the kernel's part has it: 16 bytes in network order, IPv4 as ::ffff:a.b.c.d.</summary>
+/// <summary>An IP address as the BPF programs store it: 16 bytes in network order, IPv4 as ::ffff:a.b.c.d.</summary>
 public readonly record struct WireAddress(ulong High, ulong Low)
 {
-    /// <summary>The same address.</summary>
     public static WireAddress Of(IPAddress address)
     {
         Span<byte> b = stackalloc byte[16];
@@ -23,7 +22,7 @@ public readonly record struct WireAddress(ulong High, ulong Low)
     /// <inheritdoc/>
     public override string ToString() => Address.ToString();
 
-    /// <summary>For people and for the rest of the program.</summary>
+    /// <summary>The address as an <see cref="IPAddress"/>. An IPv4-mapped address becomes plain IPv4.</summary>
     public IPAddress Address
     {
         get
@@ -37,18 +36,24 @@ public readonly record struct WireAddress(ulong High, ulong Low)
     }
 }
 
-/// <summary>struct flow of Kernel/layout.h: a connection as an arriving packet shows it.</summary>
+/// <summary>
+/// struct flow of Kernel/layout.h: the addresses and ports of a connection, as they appear in an incoming packet.
+/// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public readonly record struct Flow(WireAddress From, WireAddress To, ushort FromPortWire, ushort ToPortWire)
 {
-    /// <summary>The packets of a server to a source address, at any port.</summary>
+    /// <summary>
+    /// Returns the flow of a server's packets to a source address, with the destination port left at 0.
+    /// </summary>
     public static Flow Between(IPAddress source, IPEndPoint server) =>
         new(WireAddress.Of(server.Address), WireAddress.Of(source), Wire((ushort)server.Port), 0);
 
     internal static ushort Wire(ushort port) => BinaryPrimitives.ReverseEndianness(port);
 }
 
-/// <summary>struct side: what arrives from one peer, and how it goes on to the other.</summary>
+/// <summary>
+/// struct side: the state of the packets from one peer, and how they are rewritten and forwarded to the other.
+/// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public struct Side
 {
@@ -65,20 +70,20 @@ public struct Side
     public ushort Mtu, Promise;
     public ulong Bytes, Last;
 
-    /// <summary>Its bytes without the FIN, which has a number too.</summary>
+    /// <summary>The number of bytes from this peer, without the FIN, which also takes a sequence number.</summary>
     public readonly ulong Payload => Bytes - (Has(SideFlags.SaidEnd) && Bytes > 0 ? 1u : 0);
 
-    /// <summary>How far it has sent, in the other peer's numbers.</summary>
+    /// <summary>How far this peer has sent, in the sequence numbers that the other peer sees.</summary>
     public readonly uint Sent => Sequence + AddSequence;
 
-    /// <summary>Whether it has any of these.</summary>
+    /// <summary>Returns whether any of these flags is set.</summary>
     public readonly bool Has(SideFlags flags) => (Flags & flags) != 0;
 
-    /// <summary>Whether it has acknowledged all that the other peer has sent.</summary>
+    /// <summary>Returns whether this peer has acknowledged everything that the other peer has sent.</summary>
     public readonly bool HasAllOf(in Side other) => (int)(Acked - other.Sent) >= 0;
 }
 
-/// <summary>What the kernel's part has seen of a peer.</summary>
+/// <summary>What the BPF programs have seen of a peer.</summary>
 [Flags]
 public enum SideFlags : uint
 {
@@ -97,22 +102,25 @@ public enum SideFlags : uint
     TooBig = 2048,
 }
 
-/// <summary>Who a spliced connection's packets belong to.</summary>
+/// <summary>The state of a connection's slot, which decides where its packets are delivered.</summary>
 public enum KernelState : uint
 {
-    /// <summary>Nobody: the place is free.</summary>
+    /// <summary>The slot is unused.</summary>
     Free,
 
-    /// <summary>The local sockets; the peers' clocks are noted.</summary>
+    /// <summary>Packets go to the local sockets, and the peers' TCP timestamps are recorded.</summary>
     Learning,
 
-    /// <summary>The peers, but what the local sockets still deliver.</summary>
+    /// <summary>
+    /// Packets are forwarded between the peers, except for those of the data that the local sockets are still
+    /// delivering.
+    /// </summary>
     Overlap,
 
-    /// <summary>The peers.</summary>
+    /// <summary>Packets are forwarded between the peers.</summary>
     Spliced,
 
-    /// <summary>The daemon, which ends the connection: packets are noted and dropped.</summary>
+    /// <summary>The daemon is closing the connection. Packets are recorded and dropped.</summary>
     Closing,
 }
 
@@ -122,14 +130,18 @@ public enum KernelOptions : uint
 {
     None = 0,
 
-    /// <summary>Only one end knows ECN.</summary>
+    /// <summary>Only one peer uses ECN, so it is stripped.</summary>
     StripsEcn = 1,
 
-    /// <summary>Its floating IP is on all nodes and its return address on another: the client's packets go there.
+    /// <summary>
+    /// The connection's floating IP is on all nodes and its return address is on another node, so the client's packets
+    /// are forwarded to that node.
     /// </summary>
     Away = 2,
 
-    /// <summary>Its server responds to that floating IP itself, so those packets go to the other node too.</summary>
+    /// <summary>
+    /// The server responds to that floating IP itself, so its packets are forwarded to the other node too.
+    /// </summary>
     ServerAway = 4,
 }
 
@@ -142,7 +154,7 @@ public struct KernelConnection
     public KernelOptions Manners;
     public Side Client, Server;
 
-    /// <summary>When either peer last made progress, ms of the monotonic clock.</summary>
+    /// <summary>When either peer last made progress, in milliseconds of the monotonic clock.</summary>
     public readonly long MovedAt => (long)(Math.Max(Client.Last, Server.Last) / 1_000_000);
 }
 

@@ -4,13 +4,16 @@ using Buoy.Linux;
 namespace Buoy.Splice;
 
 /// <summary>
-/// The memory of the kernel's table. The kernel reserves a map whole, so the table grows by blocks as connections come.
-/// The first block has few places. The numbers go on in the second, as far from its start, and both share a flow table.
-/// Maps that are taken over from 0.3.0 or older have a whole first block.
+/// The memory of the kernel's connection table. The kernel allocates a map in full, so the table grows by blocks as
+/// connections arrive. The first block has only <see cref="Few"/> slots. Numbering continues in the second block at the
+/// offset where the first one ends, and both share a flow table. Maps that are taken over from 0.3.0 or older have a
+/// full first block.
 /// </summary>
 internal sealed unsafe class KernelSlots : IDisposable
 {
-    /// <summary>Places of one block, as in Kernel/layout.h; and the blocks that there can be.</summary>
+    /// <summary>
+    /// The slots per block (as in Kernel/layout.h), the maximum number of blocks, and the slots in the first block.
+    /// </summary>
     public const int Block = 32768, MaxBlocks = 16, Few = 2048;
 
     private readonly KernelConnection* _connections;
@@ -18,7 +21,7 @@ internal sealed unsafe class KernelSlots : IDisposable
     private readonly int _blockMaps, _flowMaps, _first, _gap;
     private readonly List<nint> _blocks = [];
 
-    /// <summary>Maps the first block, and those that a former process has added.</summary>
+    /// <summary>Maps the first block, and the blocks that a previous process has added.</summary>
     public KernelSlots(int connections, int settings, int blockMaps, int flowMaps, int first)
     {
         _blockMaps = blockMaps;
@@ -36,7 +39,10 @@ internal sealed unsafe class KernelSlots : IDisposable
 
     public int Count => Math.Max(_first, ((_blocks.Count + 1) * Block) - _gap);
 
-    /// <summary>The flows of the places beyond the first block; null: there are none.</summary>
+    /// <summary>
+    /// The descriptor of the second flow table, for the slots that the first does not cover, or null if it does not
+    /// exist yet.
+    /// </summary>
     public int? MoreFlows { get; private set; }
 
     public ref KernelConnection this[int index] =>
@@ -49,7 +55,7 @@ internal sealed unsafe class KernelSlots : IDisposable
     public static int CreateFlows(int places) =>
         Bpf.CreateMap("buoy_flows_1", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * places, Bpf.WithoutReserve);
 
-    /// <summary>The number of the nth place.</summary>
+    /// <summary>Returns the index of the nth slot.</summary>
     public int PlaceAt(int n) => n < _first ? n : n + _gap;
 
     public bool HasMoreFlows(int index) => index >= Block + _gap;
@@ -57,7 +63,9 @@ internal sealed unsafe class KernelSlots : IDisposable
     public ref SpliceSettings SettingsOf(int index) =>
         ref index < Block ? ref _settings[index] : ref Further(index)->Settings;
 
-    /// <summary>Adds a block. False: all are there, or the kernel has no memory.</summary>
+    /// <summary>
+    /// Adds a block. Returns false if the table has its maximum size, or if the kernel has no memory.
+    /// </summary>
     public bool Grow()
     {
         if (Count == MaxBlocks * Block)

@@ -3,21 +3,24 @@ using Buoy.Linux;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Tells when every packet that was on its way through the kernel at a moment is through. That takes milliseconds in
-/// which a thread stands still, so it is one of its own; however many ask meanwhile, they share the next answer.
+/// Reports when every packet that was being processed in the kernel at a given moment has been finished. The wait
+/// blocks a thread for milliseconds, so it has its own thread. All requests that arrive during one wait share the next
+/// one.
 /// </summary>
 internal sealed class PacketBarrier : IDisposable
 {
     private readonly Action _passed;
 
-    /// <summary>Not a SemaphoreSlim, which spins before each wait for longer than a hand-over takes.</summary>
+    /// <summary>
+    /// This is not a SemaphoreSlim, because that spins before each wait for longer than a handover takes.
+    /// </summary>
     private readonly Semaphore _asked = new(0, int.MaxValue);
     private readonly Lock _gate = new();
     private readonly Thread _thread;
     private long _begun, _ended;
     private bool _wanted, _stop;
 
-    /// <param name="passed">Called on another thread after each answer.</param>
+    /// <param name="passed">Called on the barrier's thread after each completed wait.</param>
     public PacketBarrier(Action passed)
     {
         _passed = passed;
@@ -25,7 +28,7 @@ internal sealed class PacketBarrier : IDisposable
         _thread.Start();
     }
 
-    /// <summary>A ticket for <see cref="IsOver"/>.</summary>
+    /// <summary>Requests a wait, and returns a ticket for <see cref="IsOver"/>.</summary>
     public long Ask()
     {
         lock (_gate)
@@ -36,12 +39,12 @@ internal sealed class PacketBarrier : IDisposable
                 _ = _asked.Release();
             }
 
-            // One that has begun may have passed the caller's packets by.
+            // A wait that has already begun may have missed the caller's packets, so the ticket is for the next one.
             return _begun + 1;
         }
     }
 
-    /// <summary>Whether all packets from before the ticket are through.</summary>
+    /// <summary>Returns whether the kernel has finished all packets from before the ticket was issued.</summary>
     public bool IsOver(long ticket) => Volatile.Read(ref _ended) >= ticket;
 
     /// <inheritdoc/>

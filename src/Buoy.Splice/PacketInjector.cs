@@ -4,8 +4,8 @@ using Buoy.Linux;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Sends the daemon's own packets to the peers of spliced connections. They go as frames, past the node's firewall,
-/// which knows no such connection. Our egress program finds the next hop's MAC address.
+/// Sends the daemon's own packets to the peers of spliced connections. They are sent as Ethernet frames, bypassing the
+/// node's firewall, which knows no such connection. Our egress program finds the next hop's MAC address.
 /// </summary>
 internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
 {
@@ -13,10 +13,12 @@ internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
     private const ushort ProtocolIPv4 = 0x0800, Window = 1024;
     private PacketSocket? _v4, _v6;
 
-    /// <summary>The destination by which Kernel/splice.bpf.c knows these frames.</summary>
+    /// <summary>The destination MAC address by which Kernel/splice.bpf.c recognizes these frames.</summary>
     private static ReadOnlySpan<byte> Unresolved => [0x02, 0x62, 0x75, 0x6F, 0x79, 0x00];
 
-    /// <summary>Asks a peer where it stands.</summary>
+    /// <summary>
+    /// Sends a keepalive probe, which makes the peer reply with its current sequence and ACK numbers.
+    /// </summary>
     public void Probe(int place, bool server)
     {
         ref var k = ref kernel[place];
@@ -43,9 +45,13 @@ internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
         Send(way, Tcp, t, sumAt: 16);
     }
 
-    /// <summary>Tells a peer by ICMP that one of its segments did not arrive (RFC 792, RFC 4443).</summary>
-    /// <param name="number">Of that segment.</param>
-    /// <param name="mtu">The largest packet that would have passed; 0: the host was unreachable.</param>
+    /// <summary>
+    /// Sends a peer an ICMP error which reports that one of its segments did not arrive (RFC 792, RFC 4443).
+    /// </summary>
+    /// <param name="number">The sequence number of that segment.</param>
+    /// <param name="mtu">
+    /// The largest packet that would have passed, or 0 to report that the host was unreachable.
+    /// </param>
     public void SendError(int place, bool server, uint number, uint mtu)
     {
         var way = server ? kernel[place].Client : kernel[place].Server;
@@ -75,7 +81,7 @@ internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
         int header = Header(packet, way.NewFrom, way.NewTo, protocol, payload.Length);
         payload.CopyTo(packet[header..]);
 
-        // Only ICMP over IPv4 has no pseudo header. The addresses stand right before the payload.
+        // Only ICMP over IPv4 has no pseudo header. For the others, the addresses come right before the payload.
         ushort sum = protocol == 1 ? Checksum(payload, 0)
             : Checksum(packet[(v4 ? 12 : 8)..], protocol + (uint)payload.Length);
         BinaryPrimitives.WriteUInt16BigEndian(packet[(header + sumAt)..], sum);
@@ -87,7 +93,7 @@ internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
         }
         catch (LinuxException)
         {
-            // As if the packet were lost; the callers repeat what matters.
+            // This is treated as a lost packet. The callers retransmit what matters.
         }
     }
 
@@ -98,7 +104,7 @@ internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
         BinaryPrimitives.WriteUInt32BigEndian(tcp[4..], number);
     }
 
-    /// <summary>Writes an IP header; its length.</summary>
+    /// <summary>Writes an IP header and returns its length.</summary>
     private static int Header(Span<byte> to, WireAddress source, WireAddress destination, byte protocol, int payload)
     {
         bool v4 = destination.IsIPv4;

@@ -1,17 +1,18 @@
 namespace Buoy.Splice;
 
 /// <summary>
-/// Ends a spliced connection towards one peer, as a closed socket would: with a FIN that is repeated until it is
-/// acknowledged, or with a RST where bytes were lost or more come. Nothing passes between the peers any more. Pure.
+/// Closes a spliced connection towards one peer, as a closed socket would: with a FIN that is repeated until it is
+/// acknowledged, or with a RST if bytes were lost or more arrive. Nothing is forwarded between the peers any more. It
+/// does no I/O.
 /// </summary>
-/// <param name="peerThen">The peer at the moment when nothing passed any more.</param>
-/// <param name="otherThen">The other peer at that moment.</param>
+/// <param name="peerThen">The peer's state at the moment when forwarding stopped.</param>
+/// <param name="otherThen">The other peer's state at that moment.</param>
 internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind, long since)
 {
-    /// <summary>How long a peer is waited for in all, ms.</summary>
+    /// <summary>The total time to wait for a peer, in milliseconds.</summary>
     public const int TimeoutMs = 3000;
 
-    /// <summary>Bytes that a peer has not acknowledged after so long are lost.</summary>
+    /// <summary>Bytes that a peer has not acknowledged after this time count as lost.</summary>
     public const int InFlightMs = 1000;
 
     private const int AgainMs = 200, Resets = 3;
@@ -20,10 +21,10 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
     private int _resets;
     private long _next;
 
-    /// <summary>There is nothing more to say to it.</summary>
+    /// <summary>Whether nothing more has to be sent to this peer.</summary>
     public bool IsDone { get; private set; }
 
-    /// <summary>What is to be sent now; null: nothing.</summary>
+    /// <summary>Returns the segment to send now, or null if there is none.</summary>
     public TcpSegment? Step(in Side peer, in Side other, long now)
     {
         IsDone |= peer.Has(SideFlags.SaidReset | SideFlags.OpenedAnew) || _resets == Resets;
@@ -56,7 +57,7 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
         var clock = TcpSegment.ClockFor(peer, other);
         if (!_reset && told)
         {
-            // Its own FIN may follow, and wants an ACK.
+            // The peer's own FIN may follow, and needs an ACK.
             IsDone = _ackedFin || now - since >= TimeoutMs;
             bool acksFin = !_ackedFin && peer.Has(SideFlags.SaidEnd);
             _ackedFin |= acksFin;
@@ -80,7 +81,8 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
 
         if (_reset)
         {
-            // At another number than it expects, the peer answers with that number, for the next try.
+            // If the RST's sequence number is not the expected one, the peer replies with the right number, which the
+            // next try uses.
             _resets++;
             return new TcpSegment(TcpSegment.Reset | TcpSegment.AckFlag, peer.Acked, peer.Sequence);
         }
@@ -106,18 +108,21 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
     }
 }
 
-/// <summary>How a spliced connection is ended.</summary>
+/// <summary>How a spliced connection is closed.</summary>
 internal enum CloseKind
 {
     /// <summary>
-    /// Only towards a peer whose answer to a probe comes here. After a split brain, or while this node was frozen,
-    /// another node may have gone on with the connection.
+    /// Close only towards a peer whose reply to a probe arrives at this node. After a split brain, or while this node
+    /// was frozen, another node may have continued the connection.
     /// </summary>
     IfHere,
 
-    /// <summary>At once: no other node has it, and the address may be gone before a peer can answer.</summary>
+    /// <summary>
+    /// Close without probing first: no other node has the connection, and the address may be gone before a peer can
+    /// reply.
+    /// </summary>
     AtOnce,
 
-    /// <summary>By a RST.</summary>
+    /// <summary>Close with a RST.</summary>
     Reset,
 }

@@ -1,20 +1,22 @@
 namespace Buoy.Splice;
 
 /// <summary>
-/// Each node gives away ports of its own: two nodes that speak to a server from the same address and the same port are
-/// one connection to it, and to the rules that pass old connections on.
+/// Gives each node its own range of source ports. If two nodes connected to a server from the same address and port,
+/// that would be one connection to the server, and to the rules that forward draining connections.
 /// </summary>
 public static class PortPartition
 {
-    /// <summary>The first of all ports that are given away; below are those that services commonly have.</summary>
+    /// <summary>The lowest source port. The ports below it are commonly used by services.</summary>
     public const int First = 10_000;
 
-    /// <summary>The last that Linux gives away as it comes.</summary>
+    /// <summary>The highest source port, which is the end of Linux's default ephemeral range.</summary>
     public const int Last = 60_999;
 
-    /// <summary>The ports of one node.</summary>
-    /// <param name="nodes">All that are known, here or not, in any order and more than once.</param>
-    /// <param name="node">Whose ports.</param>
+    /// <summary>Returns the port range of one node.</summary>
+    /// <param name="nodes">
+    /// The ids of all known nodes, online or not. The order does not matter, and duplicates are allowed.
+    /// </param>
+    /// <param name="node">The id of the node whose range is wanted.</param>
     public static (int First, int Last) Of(IEnumerable<uint> nodes, uint node)
     {
         uint[] all = [.. nodes.Append(node).Distinct().Order()];

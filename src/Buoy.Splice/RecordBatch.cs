@@ -4,16 +4,18 @@ using System.Runtime.InteropServices;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Records in one message: first each as release 0.1.0 reads it, then a zero at which that release stops, then the
-/// rest of each.
+/// Encodes several records in one message: first each record as release 0.1.0 reads it, then a zero byte at which that
+/// release stops, then the remaining fields of each record.
 /// </summary>
 public static class RecordBatch
 {
     /// <summary>The most bytes that a record adds to a message.</summary>
     public static int MaxBytes => SpliceRecord.MaxBytes + Unsafe.SizeOf<RecordTail>();
 
-    /// <summary>The message's bytes.</summary>
-    /// <param name="whole">False where the records only name their connections.</param>
+    /// <summary>Encodes the records as a message.</summary>
+    /// <param name="whole">
+    /// False if the records only have to identify their connections. The remaining fields are then left out.
+    /// </param>
     public static byte[] Write(ReadOnlySpan<SpliceRecord> records, bool whole)
     {
         byte[] bytes = new byte[(records.Length * MaxBytes) + 1];
@@ -35,7 +37,7 @@ public static class RecordBatch
         return bytes[..at];
     }
 
-    /// <summary>The records of a message, of either release.</summary>
+    /// <summary>Decodes the records of a message from release 0.1.0 or a later one.</summary>
     public static List<SpliceRecord> Read(ReadOnlySpan<byte> bytes)
     {
         var records = new List<SpliceRecord>();

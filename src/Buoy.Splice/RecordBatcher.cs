@@ -1,6 +1,6 @@
 namespace Buoy.Splice;
 
-/// <summary>What a message says of its records. Release 0.1.0 ignores <see cref="Kept"/>.</summary>
+/// <summary>What a message reports about its records. Release 0.1.0 ignores <see cref="Kept"/>.</summary>
 public enum RecordKind : byte
 {
     None = 0,
@@ -10,15 +10,20 @@ public enum RecordKind : byte
 }
 
 /// <summary>
-/// Collects records, because each message wakes every node several times. A record that protects a connection leaves at
-/// once, unless another has just left. The others wait for one. Pure.
+/// Collects records into batches, because each message wakes every node several times. An urgent record (one that
+/// protects a connection) is sent at once, unless another has just been sent. Other records wait for an urgent one. It
+/// does no I/O.
 /// </summary>
 public sealed class RecordBatcher
 {
-    /// <summary>The least time between two urgent batches, and the longest that any record waits, ms.</summary>
+    /// <summary>
+    /// The minimum time between two urgent batches, and the maximum time that any record waits, in milliseconds.
+    /// </summary>
     public const int GapMs = 15, MaxMs = 100;
 
-    /// <summary>Only the last word on a connection counts, so a batch's kinds may arrive in any order.</summary>
+    /// <summary>
+    /// Only the latest record of each connection is kept, so the kinds of records in a batch may arrive in any order.
+    /// </summary>
     private readonly Dictionary<(Flow, PerDirection), (RecordKind Kind, SpliceRecord Record)> _pending = [];
     private long _urgentFrom;
     private bool _isUrgent;

@@ -1,9 +1,10 @@
 namespace Buoy.Splice;
 
 /// <summary>
-/// Wakes connections whose packets went nowhere for a while. A sender that retransmits into silence waits longer each
-/// time; after an outage of a second that is most of what clients notice. Both ends are probed. Then a sender that has
-/// sent more than has arrived is told that exactly that segment was lost, and sends it at once (RFC 6069).
+/// Triggers retransmissions on connections whose packets were lost for a while. A sender that gets no reply waits
+/// longer before each retransmission; after an outage of a second, that wait is most of what clients notice. Both peers
+/// are probed. Then a sender that has sent more than has arrived gets an ICMP error for exactly the lost segment, and
+/// retransmits it at once (RFC 6069).
 /// </summary>
 internal sealed class RetransmitTrigger(
     SpliceKernel kernel, PacketInjector injector, IReadOnlyList<SplicedConnection> asleep)
@@ -11,10 +12,12 @@ internal sealed class RetransmitTrigger(
     private const int AtOnce = 64, Nudges = 3;
     private int _turn;
 
-    /// <summary>All were probed, and nudged as often as it helps.</summary>
+    /// <summary>Whether all connections have been probed and have had all their rounds of ICMP errors.</summary>
     public bool IsDone => (_turn - Nudges) * AtOnce >= asleep.Count;
 
-    /// <summary>One batch is probed, and those before it are nudged: their answers are here.</summary>
+    /// <summary>
+    /// Probes the next batch, and sends ICMP errors for the previous batches, whose replies have arrived by now.
+    /// </summary>
     public void Turn(long now)
     {
         foreach (var c in Batch(_turn))

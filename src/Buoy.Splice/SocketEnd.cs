@@ -3,40 +3,44 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Splice;
 
-/// <summary>One of a connection's two sockets, with what was read for it and does not fit into it yet.</summary>
+/// <summary>One of a connection's two sockets, with the data that is waiting to be written to it.</summary>
 internal sealed unsafe class SocketEnd(int fd)
 {
     private byte[] _rest = [];
     private int _at;
 
-    /// <summary>The descriptor; -1: the kernel's part has taken its place.</summary>
+    /// <summary>The descriptor, or -1 once the socket has been closed or given back.</summary>
     public int Fd { get; private set; } = fd;
 
-    /// <summary>Numbers of the next byte to write and to read; known from the hand-over on.</summary>
+    /// <summary>
+    /// The sequence numbers of the next byte to write and to read. They are known from the handover on.
+    /// </summary>
     public uint Write, Read;
 
-    /// <summary>It failed: reset by its peer, or given up by the kernel.</summary>
+    /// <summary>Whether the socket has failed: it was reset by its peer, or the kernel gave up on it.</summary>
     public bool IsBroken { get; private set; }
 
-    /// <summary>Bytes that the socket has taken in all.</summary>
+    /// <summary>The total number of bytes that were read from the socket.</summary>
     public ulong Taken { get; private set; }
 
-    /// <summary>Its peer has said that nothing more comes.</summary>
+    /// <summary>Whether the peer has sent its FIN.</summary>
     public bool Ended { get; private set; }
 
-    /// <summary>Bytes that wait for room.</summary>
+    /// <summary>The number of bytes that wait for space in the send buffer.</summary>
     public int Waiting => _rest.Length - _at;
 
-    /// <summary>Where the bytes for this peer end that are in this process's hands.</summary>
+    /// <summary>The sequence number after the last byte that this process has written or queued for the peer.</summary>
     public uint SentTo => Write + (uint)Waiting;
 
-    /// <summary>What the poller is to report.</summary>
+    /// <summary>Returns the epoll events to wait for.</summary>
     public uint Interest(SocketEnd other) => (Ended || other.Waiting > 0 ? 0 : EPOLLIN) | (Waiting > 0 ? EPOLLOUT : 0);
 
-    /// <summary>What the poller was told last; 0: it does not have the socket.</summary>
+    /// <summary>The events that are currently registered with epoll, or 0 if the socket is not registered.</summary>
     public uint Watched { get; set; }
 
-    /// <summary>More for this peer. What does not fit waits.</summary>
+    /// <summary>
+    /// Sends bytes to the peer, and queues what does not fit. Returns false if the connection is broken.
+    /// </summary>
     public bool Send(ReadOnlySpan<byte> bytes)
     {
         if (Waiting > 0)
@@ -56,7 +60,7 @@ internal sealed unsafe class SocketEnd(int fd)
         return sent >= 0;
     }
 
-    /// <summary>Tries again with what waits. False: the connection is broken.</summary>
+    /// <summary>Tries to send the queued bytes. Returns false if the connection is broken.</summary>
     public bool Flush()
     {
         while (Waiting > 0)
@@ -75,7 +79,10 @@ internal sealed unsafe class SocketEnd(int fd)
         return true;
     }
 
-    /// <summary>Bytes that came; 0: none now, or the end (<see cref="Ended"/>); -1: the connection is broken.</summary>
+    /// <summary>
+    /// Returns the number of bytes received, 0 if none are available or the peer has closed (<see cref="Ended"/>), or
+    /// -1 if the connection is broken.
+    /// </summary>
     public int Receive(Span<byte> into)
     {
         nint n;
@@ -96,14 +103,14 @@ internal sealed unsafe class SocketEnd(int fd)
         return (int)n;
     }
 
-    /// <summary>The other side has ended: so does this one, behind all that waits.</summary>
+    /// <summary>Sends a FIN after the data already written. Called when the other peer has sent its FIN.</summary>
     public void End()
     {
         _ = shutdown(Fd, SHUT_WR);
         Write++;
     }
 
-    /// <summary>Ends the socket, with a word to the peer or without one.</summary>
+    /// <summary>Closes the socket. If <paramref name="silently"/> is set, nothing is sent to the peer.</summary>
     public void Close(bool silently)
     {
         if (Fd < 0)
@@ -123,7 +130,7 @@ internal sealed unsafe class SocketEnd(int fd)
         Fd = -1;
     }
 
-    /// <summary>The socket is somebody else's from now on, and so is what waits.</summary>
+    /// <summary>Gives up ownership of the socket, and returns the bytes that were still queued.</summary>
     public byte[] GiveAway()
     {
         Fd = -1;

@@ -4,10 +4,12 @@ using System.Runtime.InteropServices;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Source ports of connections that the kernel's own TCP does not see any more. A port must be unique only for one
-/// source address and server, so each such path has the node's whole share. For any thread.
+/// Tracks the source ports of connections that the kernel's TCP stack no longer sees. A port must be unique only for
+/// one pair of source address and server, so each such path can use the node's whole port range. It is thread-safe.
 /// </summary>
-/// <param name="start">Where each path's turn begins: a server may still know a former balancer's last ports.</param>
+/// <param name="start">
+/// The offset at which each path's round robin starts. A server may still know the last ports of a previous balancer.
+/// </param>
 public sealed class SourcePorts(ushort start)
 {
     private const int KeptPaths = 4096;
@@ -16,8 +18,8 @@ public sealed class SourcePorts(ushort start)
     private int _pruneAt = KeptPaths;
     private uint _given = start;
 
-    /// <summary>The next port in turn that is not marked; 0: there is none.</summary>
-    /// <param name="path">As the server's packets show it; its source port does not count.</param>
+    /// <summary>Returns the next port in round-robin order that is not reserved, or 0 if there is none.</summary>
+    /// <param name="path">The flow of the server's packets. The balancer's source port in it is ignored.</param>
     public int Next(in Flow path, int first, int last)
     {
         lock (_gate)
@@ -32,7 +34,9 @@ public sealed class SourcePorts(ushort start)
         }
     }
 
-    /// <summary>A connection without sockets has this port. False: another one has it already.</summary>
+    /// <summary>
+    /// Reserves a port for a connection without sockets. Returns false if another connection has it already.
+    /// </summary>
     public bool Reserve(in Flow path, int port)
     {
         lock (_gate)
@@ -42,7 +46,7 @@ public sealed class SourcePorts(ushort start)
         }
     }
 
-    /// <summary>Its connection is over, or has sockets again.</summary>
+    /// <summary>Releases a port whose connection has ended, or has sockets again.</summary>
     public void Free(in Flow path, int port)
     {
         lock (_gate)
@@ -55,7 +59,7 @@ public sealed class SourcePorts(ushort start)
         }
     }
 
-    /// <summary>A new daemon names all ports that are taken.</summary>
+    /// <summary>Releases all ports. A new daemon then reports every port that is taken.</summary>
     public void FreeAll()
     {
         lock (_gate)
@@ -69,7 +73,7 @@ public sealed class SourcePorts(ushort start)
 
     private Path PathOf(in Flow flow)
     {
-        // Servers' addresses come and go.
+        // Servers' addresses come and go, so paths without reserved ports are removed from time to time.
         if (_paths.Count >= _pruneAt)
         {
             foreach (var (key, path) in _paths)

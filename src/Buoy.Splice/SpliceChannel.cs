@@ -4,65 +4,85 @@ using Buoy.Linux;
 
 namespace Buoy.Splice;
 
-/// <summary>What a balancer and the node's daemon say about spliced connections.</summary>
+/// <summary>The messages that a balancer and the node's daemon exchange about spliced connections.</summary>
 public enum SpliceMessageKind : byte
 {
-    /// <summary>Balancer: here are the two sockets of a connection that only passes bytes.</summary>
+    /// <summary>From the balancer: passes the two sockets of a connection that only forwards bytes.</summary>
     Offer = 1,
 
-    /// <summary>Balancer: close it.</summary>
+    /// <summary>From the balancer: asks the daemon to close a connection.</summary>
     Close,
 
-    /// <summary>Daemon: here are the sockets again, it cannot go on without them.</summary>
+    /// <summary>From the daemon: returns the sockets of a connection that cannot continue without them.</summary>
     Returned,
 
-    /// <summary>Daemon: count this connection, which another balancer has accepted.</summary>
+    /// <summary>From the daemon: asks the balancer to count a connection that another balancer has accepted.</summary>
     Adopt,
 
-    /// <summary>Daemon: it is over for you. Its port stays taken until <see cref="Port"/> says otherwise.</summary>
+    /// <summary>
+    /// From the daemon: the connection is over for this balancer. Its port stays taken until a <see cref="Port"/>
+    /// message frees it.
+    /// </summary>
     Ended,
 
-    /// <summary>Daemon: these connections may be offered.</summary>
+    /// <summary>From the daemon: describes which connections may be offered.</summary>
     Fronts,
 
-    /// <summary>Daemon: a connection has this port, or has it no more.</summary>
+    /// <summary>From the daemon: reports that a source port is taken or free again.</summary>
     Port,
 
-    /// <summary>Balancer: it listens at these addresses and ports, and adopts their connections.</summary>
+    /// <summary>
+    /// From the balancer: lists the addresses and ports on which it listens, and whose connections it adopts.
+    /// </summary>
     Serving,
 
-    /// <summary>Balancer: it was stopped.</summary>
+    /// <summary>From the balancer: reports that it was stopped.</summary>
     Leaving,
 
-    /// <summary>Daemon: why are your connections unprotected? Balancer: so many for each address and reason.</summary>
+    /// <summary>
+    /// From the daemon: asks why connections are unprotected. From the balancer: the number of connections for each
+    /// address and reason.
+    /// </summary>
     Census,
 
-    /// <summary>Balancer: each <see cref="BackendFinding"/>. Releases up to 0.5.0 neither send nor read it.</summary>
+    /// <summary>
+    /// From the balancer: lists each <see cref="BackendFinding"/>. Releases up to 0.5.0 neither send nor read it.
+    /// </summary>
     Findings,
 }
 
-/// <summary>One message. Its word says which fields count.</summary>
+/// <summary>One message. Its kind decides which fields are used.</summary>
 public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
 {
-    /// <summary>Set in the tags of adopted connections, which the daemon makes; never in a balancer's.</summary>
+    /// <summary>
+    /// The bit that is set in the tags of adopted connections, which the daemon generates. A balancer's own tags never
+    /// have it.
+    /// </summary>
     public const ulong Adopted = 1ul << 63;
 
     public SpliceSettings Settings { get; init; }
 
-    /// <summary>The bytes so far; and how it ended, if it has.</summary>
+    /// <summary>The byte counts so far, and the cause if the connection has ended.</summary>
     public SpliceEnd End { get; init; }
 
     public UnprotectedReason Reason { get; init; }
 
-    /// <summary>A source port; of <see cref="SpliceMessageKind.Fronts"/> the first and the last.</summary>
+    /// <summary>
+    /// A source port in <c>First</c>. In a <see cref="SpliceMessageKind.Fronts"/> message, the node's first and last
+    /// source port.
+    /// </summary>
     public (int First, int Last) Ports { get; init; }
 
-    /// <summary>The port is taken; hand-overs are paused.</summary>
+    /// <summary>
+    /// In a Port message, whether the port is taken. In a Fronts message, whether handovers are paused.
+    /// </summary>
     public bool Flag { get; init; }
 
     public SpliceEntry[] Entries { get; init; } = [];
 
-    /// <summary>Of an offer or a port: server and source address. Release 0.2.0 neither sends nor reads them.</summary>
+    /// <summary>
+    /// In an Offer or Port message, the server and the source address. Release 0.2.0 neither sends nor reads them.
+    /// </summary>
     public Flow Path
     {
         get
@@ -79,7 +99,8 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
     }
 
     /// <summary>
-    /// Of <see cref="SpliceMessageKind.Fronts"/>: this daemon names the <see cref="Path"/> of each port.
+    /// In a <see cref="SpliceMessageKind.Fronts"/> message, whether the daemon sends the <see cref="Path"/> with each
+    /// port.
     /// </summary>
     public bool NamesPaths => Tag == 1;
 
@@ -101,14 +122,14 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
         /// <summary>Release 0.2.0 neither sends nor reads it.</summary>
         Elsewhere,
 
-        /// <summary>The number is a prefix length. Releases up to 0.4.0 neither send nor read it.</summary>
+        /// <summary>The entry's number is a prefix length. Releases up to 0.4.0 neither send nor read it.</summary>
         Encrypted,
 
         /// <summary>For a balancer up to 0.4.0 such an address has no protection.</summary>
         Kubernetes,
     }
 
-    /// <summary>What a <see cref="SpliceMessageKind.Fronts"/> says.</summary>
+    /// <summary>Decodes the scope from a <see cref="SpliceMessageKind.Fronts"/> message.</summary>
     public ProtectionScope ReadFronts()
     {
         return new ProtectionScope([.. With(SpliceUse.On), .. With(SpliceUse.Auto), .. With(SpliceUse.Kubernetes)],
@@ -125,7 +146,7 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
             Entries.Where(e => e.Kind == (int)use).Select(static e => e.Address.Address);
     }
 
-    /// <summary>The message that tells of them.</summary>
+    /// <summary>Encodes a scope as a <see cref="SpliceMessageKind.Fronts"/> message.</summary>
     public static SpliceMessage Of(ProtectionScope f) => new(SpliceMessageKind.Fronts, Tag: 1)
     {
         Ports = (f.FirstPort, f.LastPort), Flag = f.Paused,
@@ -146,29 +167,35 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
 /// <summary>An address in a message.</summary>
 /// <param name="Address">The address.</param>
 /// <param name="Number">Its port, or a count of connections.</param>
-/// <param name="Kind">Its use, or their reason.</param>
+/// <param name="Kind">
+/// How the address is used or, with a count of connections, their <see cref="UnprotectedReason"/>.
+/// </param>
 public readonly record struct SpliceEntry(WireAddress Address, int Number, int Kind = 0)
 {
     private static readonly WireAddress AnyIPv4 = WireAddress.Of(System.Net.IPAddress.Any);
 
-    /// <summary>Whether a listener at this address and port gets the connections to that one.</summary>
+    /// <summary>
+    /// Returns whether a listener on this address and port receives the connections to <paramref name="front"/>.
+    /// </summary>
     public bool Accepts(Endpoint front) => Number == front.Port
         && (Address == front.Address || Address == default || (Address == AnyIPv4 && front.Address.IsIPv4));
 }
 
 /// <summary>
-/// The socket between a balancer and its node's daemon (SOCK_SEQPACKET): each message whole or not at all, from any
-/// thread. The balancer listens, so that a new daemon can connect; it gets the listener when it is started.
+/// The socket between a balancer and its node's daemon (SOCK_SEQPACKET). Each message is sent whole or not at all, from
+/// any thread. The balancer listens, so that a new daemon can connect; it gets the listening socket when it is started.
 /// </summary>
 public static class SpliceChannel
 {
-    /// <summary>Room for any message.</summary>
+    /// <summary>A buffer size that is large enough for any message.</summary>
     public const int BufferBytes = 1 << 18;
 
     /// <summary>A balancer may be older or newer than its daemon. Messages of another version are not read.</summary>
     private const int Version = 2;
 
-    /// <summary>Sends one. Returns 0 or an errno(3); <see cref="SpliceOutbox"/> waits for room.</summary>
+    /// <summary>
+    /// Sends one message. Returns 0 or an errno(3). Use <see cref="SpliceOutbox"/> to wait for buffer space.
+    /// </summary>
     public static int Send(int channel, SpliceMessage m)
     {
         var head = new SpliceHeader(
@@ -183,7 +210,8 @@ public static class SpliceChannel
     }
 
     /// <summary>
-    /// The next message; null: none now. <paramref name="closed"/>: there will be none, the other end is gone.
+    /// Returns the next message, or null if there is none now. Sets <paramref name="closed"/> if the other end has
+    /// closed the socket.
     /// </summary>
     public static SpliceMessage? Receive(int channel, byte[] buffer, out bool closed)
     {
@@ -191,7 +219,8 @@ public static class SpliceChannel
         var descriptors = new List<int>(2);
         while (true)
         {
-            // A peer that left messages unread is reported once, before its own last messages.
+            // If the peer closed with unread messages, ECONNRESET is reported once, before the peer's own last
+            // messages.
             int n = DescriptorPassing.Receive(channel, buffer, descriptors);
             if (n <= 0 && -n != DataSyscalls.ECONNRESET)
             {

@@ -3,10 +3,12 @@ using Buoy.Linux;
 
 namespace Buoy.Splice;
 
-/// <summary>A node's interfaces and routes. Asked on the splicer's thread.</summary>
+/// <summary>A node's interfaces and routes. The methods are called on the splicer's thread.</summary>
 public interface ISpliceNetwork
 {
-    /// <summary>The Ethernet interface to another host, or lo to this node; 0: there is none.</summary>
+    /// <summary>
+    /// Returns the index of the Ethernet interface to another host, that of lo for this node, or 0 if there is none.
+    /// </summary>
     /// <param name="source">The floating IP, which may be on another node now.</param>
     int LinkTo(IPAddress peer, IPAddress source);
 
@@ -23,20 +25,25 @@ public interface ISpliceNetwork
 /// <summary>An interface.</summary>
 public sealed record SpliceLink(int Index, string Name, IReadOnlyList<IPAddress> Addresses);
 
-/// <summary>Keeps the programs attached where and while they are needed. On the splicer's thread only.</summary>
+/// <summary>
+/// Keeps the BPF programs attached where and while they are needed. Use it on the splicer's thread only.
+/// </summary>
 internal sealed class SpliceInterfaces(BpfAttachments attachments, ISpliceNetwork network, Action<string> log)
 {
     private readonly Dictionary<int, string> _failed = [];
     private IReadOnlyList<SpliceLink> _links = [];
 
-    /// <summary>Why an interface cannot have the programs; null: all can.</summary>
+    /// <summary>The error if the programs could not be attached to any interface, and otherwise null.</summary>
     public string? Impairment { get; private set; }
 
     /// <summary>The interfaces that have one of these addresses.</summary>
     public int[] With(IReadOnlyList<IPAddress> addresses) =>
         [.. _links.Where(l => l.Addresses.Any(addresses.Contains)).Select(static l => l.Index)];
 
-    /// <summary>The interfaces to a connection's peers, with the programs at them; null: there are none.</summary>
+    /// <summary>
+    /// Returns the interfaces to a connection's peers, and attaches the programs to them. Returns null if an interface
+    /// is missing or the programs cannot be attached.
+    /// </summary>
     public Links? Of(in SpliceRecord record)
     {
         try
@@ -83,7 +90,10 @@ internal sealed class SpliceInterfaces(BpfAttachments attachments, ISpliceNetwor
         }
     }
 
-    /// <summary>Attaches them at every interface at which packets for a floating IP may arrive, or at none.</summary>
+    /// <summary>
+    /// Attaches the programs to every interface at which packets for a floating IP may arrive, or detaches them from
+    /// all if they are not needed.
+    /// </summary>
     public void Keep(bool needed)
     {
         try
@@ -95,16 +105,18 @@ internal sealed class SpliceInterfaces(BpfAttachments attachments, ISpliceNetwor
                 attachments.Detach();
             }
 
-            // If only some fail, the connections that use those say so.
+            // If only some interfaces fail, the error is reported for the connections that use them.
             Impairment = _links.Count(l => Attach(l.Index)) == 0 ? _failed.Values.FirstOrDefault() : null;
         }
         catch (LinuxException)
         {
-            // The kernel was busy; it is asked again in a second.
+            // The kernel was busy. The call is repeated in a second.
         }
     }
 
-    /// <summary>Attaches them again where somebody has removed or shadowed them. False: nobody has.</summary>
+    /// <summary>
+    /// Attaches the programs again where they were removed or shadowed. Returns whether any interface was repaired.
+    /// </summary>
     public bool Repair()
     {
         try

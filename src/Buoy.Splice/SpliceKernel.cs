@@ -4,8 +4,9 @@ using Buoy.Linux;
 namespace Buoy.Splice;
 
 /// <summary>
-/// The BPF programs with the memory that they share with this process: one place for each connection, and a table from
-/// what a packet shows to the place. They go on without this process; the next one finds them at the interfaces.
+/// The BPF programs and the memory that they share with this process: one slot for each connection, and a flow table
+/// that maps a packet's addresses and ports to its slot. The programs keep running without this process, and the next
+/// process finds them on the interfaces.
 /// </summary>
 public sealed unsafe class SpliceKernel : IDisposable
 {
@@ -24,29 +25,29 @@ public sealed unsafe class SpliceKernel : IDisposable
         (_maps, _flows, EventsFd, _floating, Attachments) = (maps, maps[0], maps[2], maps[4], attachments);
         _places = new KernelSlots(maps[1], maps[5], maps[6], maps[7], first);
         _eventRead = Bpf.Map(EventsFd, Environment.SystemPageSize);
-        // The kernel shows the ring's memory twice in a row, so that an entry never breaks at its end.
+        // The kernel maps the ring buffer twice in a row, so that an entry never wraps around its end.
         _eventWritten = Bpf.Map(EventsFd, Environment.SystemPageSize + (2 * EventBytes), Environment.SystemPageSize,
             write: false);
     }
 
-    /// <summary>Places that it has now: 312 bytes each, and two entries of a flow table.</summary>
+    /// <summary>The current number of slots. Each takes 312 bytes, and two entries of a flow table.</summary>
     public int Capacity => _places.Count;
 
-    /// <summary>Readable when there are events.</summary>
+    /// <summary>A descriptor that is readable when there are events.</summary>
     public int EventsFd { get; }
 
     /// <summary>Where the programs are attached.</summary>
     internal BpfAttachments Attachments { get; }
 
-    /// <summary>A connection's place.</summary>
+    /// <summary>The connection in a slot.</summary>
     public ref KernelConnection this[int index] => ref _places[index];
 
-    /// <summary>Whether a former process left the programs at one of these interfaces.</summary>
+    /// <summary>Returns whether a previous process left the programs attached to one of these interfaces.</summary>
     public static bool IsLeft(IEnumerable<int> links) => links.Any(static l => BpfAttachments.Left(l) is not null);
 
     /// <summary>
-    /// Loads the programs, with the connections that a former process left at one of these interfaces. Throws
-    /// <see cref="LinuxException"/> where the kernel or the process's rights do not allow it.
+    /// Loads the programs, and takes over the connections that a previous process left on one of these interfaces.
+    /// Throws <see cref="LinuxException"/> if the kernel or the process's privileges do not allow it.
     /// </summary>
     /// <param name="classic">Attach as tc filters even where the kernel has tcx.</param>
     public static SpliceKernel Open(IReadOnlyCollection<int> links, bool classic = false)
@@ -56,7 +57,7 @@ public sealed unsafe class SpliceKernel : IDisposable
         List<int> opened = former.Length > 0 && BpfAttachments.Left(former[0]) is { } id ? [.. Bpf.MapsOf(id)] : [];
         try
         {
-            // The number in a name is that of the map's layout.
+            // The number in a map's name is the version of its layout.
             var (n, first) = opened.Exists(static m => Bpf.NameOf(m) == "buoy_conns_1") ? (1, Block)
                 : (2, KernelSlots.Few);
             int[] maps =
@@ -114,7 +115,9 @@ public sealed unsafe class SpliceKernel : IDisposable
         }
     }
 
-    /// <summary>What only the daemon needs of a place. The kernel keeps it for the next daemon.</summary>
+    /// <summary>
+    /// Returns the settings of a slot. Only the daemon reads them; the kernel keeps them for the next daemon.
+    /// </summary>
     public ref SpliceSettings SettingsOf(int index) => ref _places.SettingsOf(index);
 
     /// <inheritdoc cref="KernelSlots.PlaceAt"/>
@@ -123,22 +126,22 @@ public sealed unsafe class SpliceKernel : IDisposable
     /// <inheritdoc cref="KernelSlots.Grow"/>
     public bool Grow() => _places.Grow();
 
-    /// <summary>SYNs from this address may ask for fewer TCP options (<see cref="ClientOptions"/>).</summary>
+    /// <summary>
+    /// Registers a floating IP, so that SYNs from it may ask for fewer TCP options (<see cref="ClientOptions"/>).
+    /// </summary>
     public void AddFloating(WireAddress address)
     {
         uint one = 1;
         _ = _addresses.Add(address) && Bpf.Update(_floating, &address, &one) == 0;
     }
 
-    /// <summary>
-    /// Packets that look like this belong to a place, and to one side of it. False where the table is full.
-    /// </summary>
+    /// <summary>Maps a flow to a slot and to one side of it. Returns false if the flow table is full.</summary>
     public bool Add(in Flow flow, int index, int side)
     {
         uint value = ((uint)index << 1) | (uint)side;
         fixed (Flow* f = &flow)
         {
-            // An older connection with the same look may be in the other table.
+            // An older connection with the same flow may be in the other table.
             if (_places.MoreFlows is { } more)
             {
                 _ = Bpf.Delete(_places.HasMoreFlows(index) ? _flows : more, f);
@@ -148,7 +151,10 @@ public sealed unsafe class SpliceKernel : IDisposable
         }
     }
 
-    /// <summary>They are the sockets' again, unless a newer connection has the same look already.</summary>
+    /// <summary>
+    /// Removes a flow, so that its packets go to the sockets again, unless a newer connection has the same flow
+    /// already.
+    /// </summary>
     public void Remove(in Flow flow, int index)
     {
         if (Find(flow) == index)
@@ -160,7 +166,7 @@ public sealed unsafe class SpliceKernel : IDisposable
         }
     }
 
-    /// <summary>Removes what leads to free places.</summary>
+    /// <summary>Removes the flows that point to free slots.</summary>
     public void Sweep()
     {
         Sweep(_flows);
@@ -194,7 +200,7 @@ public sealed unsafe class SpliceKernel : IDisposable
     }
 
     /// <summary>
-    /// The place of such packets; null: none, and its port is as free as the kernel's own TCP thinks.
+    /// Returns the slot of a flow. Returns null if it has none; then only the kernel's TCP stack can be using its port.
     /// </summary>
     public int? Find(in Flow flow)
     {
@@ -211,7 +217,7 @@ public sealed unsafe class SpliceKernel : IDisposable
         }
     }
 
-    /// <summary>Both directions change hands at once.</summary>
+    /// <summary>Changes a slot's state atomically, for both directions at once.</summary>
     public void Switch(int index, KernelState state)
     {
         Thread.MemoryBarrier();
@@ -219,7 +225,7 @@ public sealed unsafe class SpliceKernel : IDisposable
         Thread.MemoryBarrier();
     }
 
-    /// <summary>The next event; false: none.</summary>
+    /// <summary>Reads the next event. Returns false if there is none.</summary>
     public bool Next(out KernelEvent what)
     {
         const uint busy = 1u << 31, discarded = 1u << 30, lengthBits = discarded - 1;
@@ -247,7 +253,7 @@ public sealed unsafe class SpliceKernel : IDisposable
         return false;
     }
 
-    /// <summary>Lets go of it. What is attached goes on.</summary>
+    /// <summary>Unmaps and closes the maps and programs. Attached programs keep running.</summary>
     public void Dispose()
     {
         if (_disposed)

@@ -3,23 +3,27 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Splice;
 
 /// <summary>
-/// What waits for room in a <see cref="SpliceChannel"/>. The socket holds some hundred messages, and thousands of
-/// connections may end at once: an end that the balancer never hears would count against its maxconn for ever.
+/// Queues the messages that wait for buffer space in a <see cref="SpliceChannel"/>. The socket holds some hundred
+/// messages, and thousands of connections may end at once. A connection whose end the balancer never learns of would
+/// count against its maxconn for ever.
 /// </summary>
-/// <param name="channel">The socket; it stays the caller's.</param>
-/// <param name="watchRoom">Told whether <see cref="Flush"/> is to be called when the socket has room.</param>
+/// <param name="channel">The socket. The caller still owns it.</param>
+/// <param name="watchRoom">
+/// Called with true when <see cref="Flush"/> must be called as soon as the socket is writable, and with false when that
+/// is no longer needed.
+/// </param>
 public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposable
 {
     private readonly Queue<SpliceMessage> _waiting = new();
 
-    /// <summary>Only the newest word on a port is kept: a balancer that hangs reads nothing.</summary>
+    /// <summary>Only the newest message for each port is kept, because a balancer that hangs reads nothing.</summary>
     private readonly Dictionary<(Flow Path, int Port), SpliceMessage> _ports = [];
     private bool _full, _disposed;
 
-    /// <summary>Messages wait for room.</summary>
+    /// <summary>Whether messages are waiting for buffer space.</summary>
     public bool IsFull => _full;
 
-    /// <summary>Sends it, now or later. Its descriptors are closed then.</summary>
+    /// <summary>Sends a message, now or later, and then closes its descriptors.</summary>
     public void Send(SpliceMessage message)
     {
         if (_disposed)
@@ -41,7 +45,7 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
         }
     }
 
-    /// <summary>Sends what fits.</summary>
+    /// <summary>Sends as many waiting messages as the socket accepts.</summary>
     public void Flush()
     {
         while (_waiting.TryPeek(out var next)
@@ -69,13 +73,13 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
 
     private static (Flow, int) PortOf(SpliceMessage message) => (message.Path, message.Ports.First);
 
-    /// <summary>False: there is no room now.</summary>
+    /// <summary>Returns false if the socket's buffer is full.</summary>
     private bool Deliver(SpliceMessage message)
     {
         int error = SpliceChannel.Send(channel, message);
         if (error is not (0 or EAGAIN) && message.Kind == SpliceMessageKind.Returned)
         {
-            // Its sockets cannot travel, so it ends here.
+            // The sockets cannot be passed back, so the connection is reported as closed.
             error = SpliceChannel.Send(channel, new SpliceMessage(SpliceMessageKind.Ended, message.Tag)
             {
                 End = message.End with { Cause = SpliceCause.Closed },

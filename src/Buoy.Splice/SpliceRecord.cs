@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace Buoy.Splice;
 
 /// <summary>
-/// All that another node needs to go on with a connection: who talks to whom, and what is added to whose numbers. It
-/// holds no content, but who can write one can lead a connection elsewhere: records travel only where nobody else can
-/// speak.
+/// Everything that another node needs to continue a connection: its endpoints, and the offsets that are added to each
+/// peer's numbers. It holds no payload, but whoever can forge a record can redirect a connection. So records are sent
+/// only over channels to which nobody else can write.
 /// </summary>
 /// <param name="Client">The client, as the balancer sees it.</param>
 /// <param name="Front">The address that the client connected to.</param>
@@ -14,10 +14,12 @@ namespace Buoy.Splice;
 /// <param name="Server">The server.</param>
 /// <param name="Numbers">What is added to the client's sequence numbers for the server, and to the server's for the
 /// client.</param>
-/// <param name="Clocks">The same for the clocks in their segments.</param>
+/// <param name="Clocks">The same offsets for the TCP timestamps.</param>
 /// <param name="Scales">How the windows are scaled at the four sockets.</param>
-/// <param name="Delivered">Up to where each end's bytes have arrived at the other, in the sender's numbers.</param>
-/// <param name="Settings">What the balancer's configuration says of it.</param>
+/// <param name="Delivered">
+/// How far each peer's bytes have arrived at the other peer, in the sender's sequence numbers.
+/// </param>
+/// <param name="Settings">The connection's settings from the balancer's configuration.</param>
 public readonly record struct SpliceRecord(
     Endpoint Client, Endpoint Front, Endpoint Source, Endpoint Server, PerDirection Numbers, PerDirection Clocks,
         WindowScales Scales, PerDirection Delivered,
@@ -26,28 +28,31 @@ public readonly record struct SpliceRecord(
     private const byte Version = 1, Wide = 0x80;
     private const int FixedBytes = 1 + 8 + 28 + 2;
 
-    /// <summary>The most bytes that one takes.</summary>
+    /// <summary>The maximum size of an encoded record.</summary>
     public const int MaxBytes = FixedBytes + 64;
 
     /// <summary>Bytes of the client and of the server up to <see cref="Delivered"/>. A FIN counts as one.</summary>
     public (ulong Client, ulong Server) Bytes { get; init; }
 
-    /// <summary>Whose FIN has been delivered.</summary>
+    /// <summary>For each peer, whether its FIN has been delivered.</summary>
     public (bool Client, bool Server) Ended { get; init; }
 
     /// <summary>
-    /// The connection belongs to the node that has this floating IP. It differs from the client's only where that is on
-    /// all nodes.
+    /// The floating IP whose node owns the connection. It differs from the address that the client connected to only if
+    /// that address is on all nodes.
     /// </summary>
     public WireAddress Home => Source.Address;
 
-    /// <summary>What the client's packets look like, and what the server's do.</summary>
+    /// <summary>The flow of the client's packets.</summary>
     public Flow FromClient => new(Client.Address, Front.Address, Client.PortWire, Front.PortWire);
 
     /// <inheritdoc cref="FromClient"/>
     public Flow FromServer => new(Server.Address, Source.Address, Server.PortWire, Source.PortWire);
 
-    /// <summary>Writes what every release reads (<see cref="RecordBatch"/> adds the rest); how many bytes.</summary>
+    /// <summary>
+    /// Writes the fields that every release reads (<see cref="RecordBatch"/> adds the rest), and returns the number of
+    /// bytes written.
+    /// </summary>
     public int Write(Span<byte> to)
     {
         bool wide = !(Client.Address.IsIPv4 && Front.Address.IsIPv4 && Source.Address.IsIPv4 && Server.Address.IsIPv4);
@@ -76,7 +81,8 @@ public readonly record struct SpliceRecord(
     }
 
     /// <summary>
-    /// Reads one and goes on behind it; false where what is there is none of this version, or not all of it.
+    /// Reads one record and advances <paramref name="from"/> past it. Returns false if the data is incomplete or is not
+    /// a record of this version.
     /// </summary>
     public static bool Read(ref ReadOnlySpan<byte> from, out SpliceRecord record)
     {
@@ -123,13 +129,12 @@ public readonly record struct SpliceRecord(
     }
 }
 
-/// <summary>An address and a port, as they travel.</summary>
+/// <summary>An address and a port, in network byte order.</summary>
 public readonly record struct Endpoint(WireAddress Address, ushort PortWire)
 {
-    /// <summary>The same address and port.</summary>
     public static Endpoint Of(System.Net.IPEndPoint e) => new(WireAddress.Of(e.Address), Flow.Wire((ushort)e.Port));
 
-    /// <summary>With the port as people write it.</summary>
+    /// <summary>The port in host byte order.</summary>
     public int Port => Flow.Wire(PortWire);
 
     /// <inheritdoc/>
@@ -139,5 +144,8 @@ public readonly record struct Endpoint(WireAddress Address, ushort PortWire)
 /// <summary>One number for each direction.</summary>
 public readonly record struct PerDirection(uint ToServer, uint ToClient);
 
-/// <summary>Window scales: of the client and what it was told of ours, of the server and what that was told.</summary>
+/// <summary>
+/// The four window scales: the client's, the one that we announced to the client, the server's, and the one that we
+/// announced to the server.
+/// </summary>
 public readonly record struct WindowScales(int Client, int ForClient, int Server, int ForServer);

@@ -4,29 +4,36 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Splice;
 
-/// <summary>What the other nodes of a service must know. Told on the splicer's thread.</summary>
+/// <summary>
+/// Receives the connection events that must be replicated to the other nodes. It is called on the splicer's thread.
+/// </summary>
 public interface ISpliceJournal
 {
-    /// <summary>A connection goes on here, and could go on there. Told again when it has moved on.</summary>
+    /// <summary>
+    /// Called when a connection is spliced on this node, so that another node could continue it. Called again when it
+    /// has made progress.
+    /// </summary>
     void Begun(in SpliceRecord record);
 
-    /// <summary>It is over.</summary>
+    /// <summary>Called when a connection has ended.</summary>
     void Ended(in SpliceRecord record);
 
-    /// <summary>Its sockets have delivered all, and <see cref="Begun"/> will follow.</summary>
-    /// <param name="holds">False: a socket has taken more after all, so the record is withdrawn.</param>
+    /// <summary>
+    /// Called when a connection's sockets have delivered all their data. <see cref="Begun"/> will follow.
+    /// </summary>
+    /// <param name="holds">False if a socket has received more data after all, which withdraws the record.</param>
     void Announce(in SpliceRecord record, bool holds)
     {
     }
 
-    /// <summary>Sends what is due, or all. Returns when it is to be called again at the latest.</summary>
+    /// <summary>Sends the records that are due, or all of them. Returns the latest time for the next call.</summary>
     long Flush(long now, bool all) => long.MaxValue;
 }
 
 /// <summary>
-/// Splices connections for the balancers of a node, which are processes of their own and have no rights: they offer
-/// sockets over a <see cref="SpliceChannel"/>. The balancer that listens for a connection's port counts and logs it,
-/// whoever has accepted it.
+/// Splices connections for the balancers of a node. The balancers are separate, unprivileged processes, which offer
+/// their sockets over a <see cref="SpliceChannel"/>. The balancer that listens on a connection's port counts and logs
+/// it, no matter which one accepted it.
 /// </summary>
 public sealed class SpliceService : ISpliceOwner, IDisposable
 {
@@ -42,10 +49,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     private readonly string _directory;
     private readonly Action<string> _log;
 
-    /// <summary>The one that began to serve last stands last.</summary>
+    /// <summary>The balancers, with the one that most recently began to serve at the end.</summary>
     private readonly List<BalancerLink> _balancers = [];
 
-    /// <summary>Records of other nodes for which there is no route or no room here.</summary>
+    /// <summary>Records of other nodes for which this node has no route or no free slot.</summary>
     private readonly Dictionary<Flow, SpliceRecord> _unkept = [];
     private readonly HashSet<UnprotectedReason> _logged = [];
     private readonly byte[] _buffer = new byte[SpliceChannel.BufferBytes];
@@ -54,13 +61,15 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     private ulong _lastTag;
     private long _keptAt;
 
-    /// <summary>Spans every share of ports that this node has had. Balancers need not hear of the others.</summary>
+    /// <summary>
+    /// Spans every port range that this node has had. Balancers need no messages about ports outside it.
+    /// </summary>
     private (int First, int Last) _ownPorts = (int.MaxValue, 0);
 
-    /// <param name="kernel">The programs; ours from now on.</param>
-    /// <param name="journal">Who tells the other nodes.</param>
+    /// <param name="kernel">The BPF programs. The service takes ownership of them.</param>
+    /// <param name="journal">Replicates the records to the other nodes.</param>
     /// <param name="directory">Where the <see cref="BalancerSockets"/> are.</param>
-    /// <param name="log">Gets what an operator should know; on the splicer's thread.</param>
+    /// <param name="log">Receives messages for the operator, on the splicer's thread.</param>
     public SpliceService(
         SpliceKernel kernel, ISpliceNetwork network, ISpliceJournal journal, string directory, Action<string> log)
     {
@@ -84,13 +93,21 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         _splicer.Start();
     }
 
-    /// <summary>Why this node could not continue another one's connections now; null: it could.</summary>
+    /// <summary>
+    /// The reason why this node could not continue another node's connections now, or null if it could.
+    /// </summary>
     public string? Impairment { get; private set; }
 
-    /// <summary>What the balancers that listen have found; null: none knows anything. Any thread may read it.</summary>
+    /// <summary>
+    /// The findings of the balancers that are listening, or null if none of them has any information. Any thread may
+    /// read it.
+    /// </summary>
     public IReadOnlyList<BackendFinding>? Findings { get; private set; }
 
-    /// <summary>Connections that have sockets still, that pass here without them, and that would go on here.</summary>
+    /// <summary>
+    /// The numbers of connections that still have their sockets, that are spliced on this node, and that this node
+    /// could continue for another.
+    /// </summary>
     public (int Offered, int Here, int Kept) Count
     {
         get
@@ -102,10 +119,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
     private SplicedConnections Connections => _splicer.Connections;
 
-    /// <summary>Connects to the balancers that have got their socket since.</summary>
+    /// <summary>Connects to the balancers whose sockets have appeared since the last call.</summary>
     public void FindBalancers() => _splicer.Post(Reach);
 
-    /// <summary>Which connections may be protected from now on.</summary>
+    /// <summary>Sets which connections may be protected from now on.</summary>
     public void Use(ProtectionScope fronts) => _splicer.Post(() =>
     {
         _fronts = fronts with { Encrypted = _fronts.Encrypted };
@@ -125,14 +142,17 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         Broadcast(SpliceMessage.Of(_fronts));
     });
 
-    /// <summary>Another node's connections: they go on here when their address is here.</summary>
+    /// <summary>Stores another node's connections, so that they continue here when their address moves here.</summary>
     public void Keep(IReadOnlyList<SpliceRecord> records) => _splicer.Post(() => Put(records));
 
-    /// <summary>What a passive node keeps. It may have missed their end, or this node may have lost them.</summary>
+    /// <summary>
+    /// Reconciles the records that a passive node keeps with this node's. That node may have missed a connection's end,
+    /// or this node may have lost the connection.
+    /// </summary>
     public void Compare(IReadOnlyList<SpliceRecord> kept) =>
         _splicer.Post(() => Put([.. kept.Where(r => Connections.IsMissing(r))]));
 
-    /// <summary>They are over.</summary>
+    /// <summary>Removes connections that another node reports as ended.</summary>
     public void Drop(IReadOnlyList<SpliceRecord> records) => _splicer.Post(() =>
     {
         foreach (var record in records)
@@ -140,13 +160,16 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             _ = _unkept.Remove(record.FromServer);
             if (!Connections.Drop(record))
             {
-                // That node took it for its own. It needs the record again, as a passive node.
+                // That node mistook the connection for its own. As a passive node, it needs the record again.
                 _journal.Begun(record);
             }
         }
     });
 
-    /// <summary>The address is here from now on: its connections go on, and those that slept are woken.</summary>
+    /// <summary>
+    /// Called when an address has moved to this node. Its connections continue here, and stalled ones are made to
+    /// retransmit.
+    /// </summary>
     public void Take(IPAddress front) => _splicer.Post(() =>
     {
         _splicer.Wake(Connections.Take(WireAddress.Of(front), MonotonicMs()));
@@ -156,7 +179,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         }
     });
 
-    /// <summary>Another node has it.</summary>
+    /// <summary>Called when an address has moved to another node.</summary>
     public void Give(IPAddress front) => _splicer.Post(() =>
     {
         Connections.Give(WireAddress.Of(front));
@@ -171,24 +194,27 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     public void SetShared(IReadOnlyList<IPAddress> addresses) =>
         _splicer.Post(() => Connections.SetShared([.. addresses.Select(WireAddress.Of)]));
 
-    /// <summary>Nobody has it: its connections are closed.</summary>
-    /// <param name="certain">No other node can have taken it unseen.</param>
+    /// <summary>Closes the connections of an address that no node has any more.</summary>
+    /// <param name="certain">True if no other node can have taken the address unnoticed.</param>
     public void Stop(IPAddress front, bool certain) => _splicer.Post(() =>
     {
         _splicer.Stop(WireAddress.Of(front), certain ? CloseKind.AtOnce : CloseKind.IfHere);
         _ = _journal.Flush(MonotonicMs(), all: true);
     });
 
-    /// <summary>Closes the connections of an address that carry nothing at the moment.</summary>
+    /// <summary>Closes the connections of an address that are idle at the moment.</summary>
     public void CloseIdle(IPAddress front) =>
         _splicer.Post(() => Connections.CloseIdle(WireAddress.Of(front), MonotonicMs()));
 
-    /// <summary>Resets the connections of some clients that pass here.</summary>
-    /// <param name="done">Gets their number, on the splicer's thread.</param>
+    /// <summary>Resets the connections of these clients that are spliced on this node.</summary>
+    /// <param name="done">Receives the number of connections that were reset, on the splicer's thread.</param>
     public void Disconnect(IPNetwork clients, Action<int> done) =>
         _splicer.Post(() => done(_splicer.Disconnect(client => clients.Contains(client.Address))));
 
-    /// <summary>The connections of an address that pass here, and their packets. Waits for the splicer.</summary>
+    /// <summary>
+    /// Returns the connections of an address that are spliced on this node, and their packet count. It blocks until the
+    /// splicer's thread has replied.
+    /// </summary>
     public (IReadOnlyList<SpliceRecord> Records, long Packets) List(IPAddress front)
     {
         var listed = new TaskCompletionSource<(IReadOnlyList<SpliceRecord>, long)>();
@@ -205,14 +231,17 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         return listed.Task.Result;
     }
 
-    /// <summary>The open connections, wherever they pass, and a number that changes with them.</summary>
+    /// <summary>
+    /// Lists the open connections of all nodes, with a version number that changes whenever one opens or ends.
+    /// </summary>
     /// <param name="listed">Called on the splicer's thread.</param>
     public void Records(Action<IEnumerable<SpliceRecord>, long> listed) => _splicer.Post(() =>
         listed(Connections.All.Where(static c => c.IsOpen).Select(static c => c.Record), Connections.Version));
 
     /// <summary>
-    /// Those that pass here and those that are kept, for a new view. They may be read over many turns of the splicer's
-    /// thread: each record is made when it is read, and what has ended by then is left out.
+    /// Lists this node's own connections and those that it keeps for other nodes, for a new cluster membership. The
+    /// lists may be read over many iterations of the splicer's loop: each record is built when it is read, and
+    /// connections that have ended by then are left out.
     /// </summary>
     public void ReportRecords(Action<IEnumerable<SpliceRecord>, IEnumerable<SpliceRecord>> joined) =>
         _splicer.Post(() =>
@@ -222,13 +251,16 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             all[false].Where(static c => c.IsOpen).Select(Connections.RecordOf));
     });
 
-    /// <summary>Does something on the splicer's thread.</summary>
+    /// <summary>Runs an action on the splicer's thread.</summary>
     public void Post(Action action) => _splicer.Post(action);
 
     /// <summary>
-    /// The connections by floating IP; told on the splicer's thread. The balancers' reasons are one call old.
+    /// Counts the connections by floating IP, and passes the result on the splicer's thread. The balancers' reasons are
+    /// those requested by the previous call.
     /// </summary>
-    /// <param name="hasSockets">False: no client is connected, so no balancer is woken for its reasons.</param>
+    /// <param name="hasSockets">
+    /// False if no client is connected. Then no balancer is woken up to report its reasons.
+    /// </param>
     public void CountByAddress(
         Action<IReadOnlyDictionary<IPAddress, SpliceCensus>> counted, bool hasSockets = true) => _splicer.Post(() =>
     {
@@ -243,7 +275,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
                 reasons[a].AggregateBy(static e => (UnprotectedReason)e.Kind, 0, static (n, e) => n + e.Number)
                     .ToDictionary())));
 
-        // Questions must not pile up for a balancer that hangs.
+        // Requests must not pile up for a balancer that hangs.
         foreach (var balancer in _balancers.Where(b =>
             !b.Outbox.IsFull && ((hasSockets && _fronts.Addresses.Count > 0) || b.Census.Length > 0)))
         {
@@ -302,7 +334,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// <inheritdoc/>
     void ISpliceOwner.Forgotten(in SpliceRecord record) => SendPort(record, taken: false);
 
-    /// <summary>Connections that pass here go on. Without any, the programs are detached.</summary>
+    /// <summary>
+    /// Stops the service. Connections that are spliced on this node continue. If there are none, the programs are
+    /// detached.
+    /// </summary>
     public void Dispose()
     {
         _splicer.Post(() => Broadcast(SpliceMessage.Of(_fronts with { Paused = true })));
@@ -350,13 +385,16 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     {
         while (_notices.Receive(_buffer) != 0)
         {
-            // Whatever has changed, all interfaces are looked at.
+            // The notifications are only drained. Whatever has changed, all interfaces are checked.
         }
 
         Repair();
     }
 
-    /// <summary>The node's TCP may have reset a peer meanwhile, and the other one must hear of it.</summary>
+    /// <summary>
+    /// Attaches lost programs again, and then probes all connections. The node's TCP stack may have reset a peer
+    /// meanwhile, and the other peer must learn of it.
+    /// </summary>
     private void Repair() => _splicer.Wake(_interfaces.Repair() ? [.. Connections.Ours] : []);
 
     private void KeepAttached()
@@ -405,7 +443,8 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
                 case SpliceMessageKind.Offer:
                     Begin(new Claim(balancer, message.Tag), message);
 
-                    // Returned sockets are open while they wait in the outbox. Unread ones take no descriptor.
+                    // Returned sockets stay open while they wait in the outbox. Unread offers take no descriptor, so
+                    // reading is paused.
                     if (balancer.Outbox.IsFull && DescriptorBudget.IsReserved(message.ServerFd))
                     {
                         balancer.IsPaused = true;
@@ -538,7 +577,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         }
         else
         {
-            // The balancer that offers it has marked its port already.
+            // The balancer that offers the connection has reserved its port already.
             foreach (var other in _balancers.Where(b => b != claim.Balancer))
             {
                 other.Outbox.Send(PortOf(record, taken: true));
@@ -569,7 +608,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         }
     }
 
-    /// <summary>The kernel's TCP thinks that a spliced connection's port is free: balancers must know better.</summary>
+    /// <summary>
+    /// Builds the message that marks a source port as taken or free. Balancers need it because the kernel's TCP stack
+    /// thinks that a spliced connection's port is free.
+    /// </summary>
     private static SpliceMessage PortOf(in SpliceRecord record, bool taken) =>
         new(SpliceMessageKind.Port) { Ports = (record.Source.Port, 0), Path = record.FromServer, Flag = taken };
 }

@@ -3,14 +3,18 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Splice;
 
-/// <summary>What the balancer has set on a socket. It is read there, so that no keyword or rule is missed.</summary>
+/// <summary>
+/// Reads the options that the balancer has set on a socket. They are read from the socket itself, so that no keyword or
+/// rule is missed.
+/// </summary>
 internal static class SpliceSocketOptions
 {
     private const int EcnBits = 3;
 
-    /// <summary>Whether it has an option that the kernel's program cannot honour.</summary>
+    /// <summary>Returns whether the socket has an option that the BPF programs cannot honour.</summary>
     /// <param name="settings">
-    /// Our keepalive also probes while bytes are unacknowledged, so it stands in for a user time-out of its own length.
+    /// The peer's keepalive settings. Our keepalive also probes while bytes are unacknowledged, so it can replace a
+    /// TCP_USER_TIMEOUT of the same total length.
     /// </param>
     public static bool NeedsSocket(int fd, bool v6, in SplicePeerSettings settings = default) =>
         (TcpSequenceState.Option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT) is not 0 and var ms
@@ -19,7 +23,7 @@ internal static class SpliceSocketOptions
         || TcpSequenceState.Option(fd, SOL_SOCKET, SO_LINGER) != 0
         || (TcpSequenceState.Option(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_TCLASS : IP_TOS) & ~EcnBits) != 0;
 
-    /// <summary>The terms with the socket's keepalive.</summary>
+    /// <summary>Returns the settings with the socket's keepalive options filled in.</summary>
     public static SplicePeerSettings WithKeepAlive(in SplicePeerSettings settings, int fd)
     {
         if (TcpSequenceState.Option(fd, SOL_SOCKET, SO_KEEPALIVE) == 0)

@@ -1,14 +1,17 @@
 namespace Buoy.Splice;
 
 /// <summary>
-/// The places of <see cref="SpliceKernel"/>: who has one, and what a record says there. Not for two threads at once.
+/// Allocates the slots of <see cref="SpliceKernel"/>, and converts between a slot and its record. It is not
+/// thread-safe.
 /// </summary>
 public sealed class SpliceTable(SpliceKernel kernel)
 {
     private readonly Stack<int> _given = new();
     private int _next;
 
-    /// <summary>What a former process left.</summary>
+    /// <summary>
+    /// Takes over the connections that a previous process left in the table, and returns their slots.
+    /// </summary>
     public List<int> Adopt()
     {
         var found = new List<int>();
@@ -18,7 +21,8 @@ public sealed class SpliceTable(SpliceKernel kernel)
             var state = kernel[place].State;
             if (state is KernelState.Spliced or KernelState.Closing or KernelState.Overlap)
             {
-                // What its sockets had not delivered is lost, and the peers must hear that it is over.
+                // In the Overlap state, what the sockets had not delivered is lost, so the connection must be closed
+                // towards both peers.
                 kernel.Switch(place, state == KernelState.Overlap ? KernelState.Closing : state);
                 _next = Math.Max(_next, n + 1);
                 found.Add(place);
@@ -43,9 +47,12 @@ public sealed class SpliceTable(SpliceKernel kernel)
         return found;
     }
 
-    /// <summary>A free place whose packets go to their sockets still; -1: there is none.</summary>
-    /// <param name="record">Addresses and ports.</param>
-    /// <param name="tag">Comes back with each event.</param>
+    /// <summary>
+    /// Allocates a slot in the Learning state, in which packets still go to the sockets. Returns -1 if the table is
+    /// full.
+    /// </summary>
+    /// <param name="record">The connection's addresses and ports.</param>
+    /// <param name="tag">A number that the kernel includes in each event of this slot.</param>
     public int Learn(in SpliceRecord record, uint tag)
     {
         if (!_given.TryPop(out int place))
@@ -68,7 +75,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
         return -1;
     }
 
-    /// <summary>Writes what is added to the packets; what the kernel's part has learnt stays.</summary>
+    /// <summary>Writes how the packets are to be rewritten. What the BPF programs have learnt so far is kept.</summary>
     public void Fill(int place, in SpliceRecord record, in Links links)
     {
         ref var c = ref kernel[place];
@@ -82,7 +89,8 @@ public sealed class SpliceTable(SpliceKernel kernel)
     }
 
     /// <summary>
-    /// Another node's connection: it goes on here as soon as its packets come here. Its place; -1: there is none.
+    /// Stores another node's connection, which continues here as soon as its packets arrive here. Returns its slot, or
+    /// -1 if the table is full.
     /// </summary>
     public int Put(in SpliceRecord record, in Links links, uint tag)
     {
@@ -98,8 +106,13 @@ public sealed class SpliceTable(SpliceKernel kernel)
         return place;
     }
 
-    /// <summary>Another node says how far the connection has come. What was seen here counts more.</summary>
-    /// <param name="elsewhere">Its packets do not come here, so what was seen here is old.</param>
+    /// <summary>
+    /// Applies the progress that another node reports for a connection. What this node has seen itself takes
+    /// precedence.
+    /// </summary>
+    /// <param name="elsewhere">
+    /// True if the connection's packets do not arrive here, so that what this node has seen is out of date.
+    /// </param>
     public void Follow(int place, in SpliceRecord record, bool elsewhere = true)
     {
         ref var c = ref kernel[place];
@@ -120,7 +133,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
         }
     }
 
-    /// <summary>What another node would have to know of the connection.</summary>
+    /// <summary>The record that another node would need to continue the connection in a slot.</summary>
     public SpliceRecord this[int place]
     {
         get
@@ -146,7 +159,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
         }
     }
 
-    /// <summary>The connection is over, or belongs to sockets again.</summary>
+    /// <summary>Frees the slot of a connection that has ended, or that has gone back to its sockets.</summary>
     public void Remove(int place, in SpliceRecord record)
     {
         kernel.Switch(place, KernelState.Free);
@@ -155,11 +168,14 @@ public sealed class SpliceTable(SpliceKernel kernel)
         _given.Push(place);
     }
 
-    /// <summary>Release 0.1.0 kept this number only during a hand-over.</summary>
+    /// <summary>Fills in <see cref="Side.Acked"/>, which release 0.1.0 maintained only during a handover.</summary>
     private static void Upgrade(ref Side side, in Side other) =>
         side.Acked = side.Has(SideFlags.Placed) ? side.Ack : other.Sent;
 
-    /// <summary>Never more than has arrived: a successor acknowledges it in the receiver's name.</summary>
+    /// <summary>
+    /// Returns how much of the sender's data has arrived. It must never be more than that, because a successor node
+    /// acknowledges it on behalf of the receiver.
+    /// </summary>
     private static (uint Number, ulong Bytes, bool Ended) Delivered(in Side sender, in Side receiver)
     {
         uint number = receiver.Acked + receiver.AddAck;
@@ -186,6 +202,6 @@ public sealed class SpliceTable(SpliceKernel kernel)
 /// <summary>The interfaces through which the client and the server are reached.</summary>
 public readonly record struct Links(int Client, int Server)
 {
-    /// <summary>To a peer on this node.</summary>
+    /// <summary>The index of lo, which leads to a peer on this node.</summary>
     public const int Loopback = 1;
 }

@@ -2,34 +2,38 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Splice;
 
-/// <summary>Who hears what becomes of connections; always on the splicer's thread.</summary>
+/// <summary>Receives the events of spliced connections. It is always called on the splicer's thread.</summary>
 internal interface ISpliceOwner
 {
-    /// <summary>It needs its sockets. They are the balancer's again, and so is what waits for them.</summary>
+    /// <summary>
+    /// Called when a connection needs its sockets. They go back to the balancer, with the data that is queued for them.
+    /// </summary>
     void Returned(in SpliceOffer offer, UnprotectedReason reason, SpliceCause cause);
 
-    /// <summary>Any node that has the record can go on with it. Told again when it has moved on.</summary>
+    /// <summary>
+    /// Called when any node that has the record can continue the connection. Called again when it has made progress.
+    /// </summary>
     void Protected(in SpliceRecord record);
 
-    /// <summary>It passes here, and may need another balancer.</summary>
+    /// <summary>Called for a connection that is spliced on this node and may need another balancer.</summary>
     void Assign(SplicedConnection connection);
 
-    /// <summary>It carries nothing more for this balancer. Its port is still in use.</summary>
+    /// <summary>Called when a connection has ended for this balancer. Its port is still in use.</summary>
     void Left(Claim claim, in SpliceEnd end);
 
-    /// <summary>It is over: no other node is to go on with it.</summary>
+    /// <summary>Called when a connection has ended, so that no other node continues it.</summary>
     void Ended(in SpliceRecord record);
 
-    /// <summary>Its port is free.</summary>
+    /// <summary>Called when a connection's source port is free again.</summary>
     void Forgotten(in SpliceRecord record);
 
-    /// <summary>The interfaces to its peers; null: there are none that would do.</summary>
+    /// <summary>Returns the interfaces to a connection's peers, or null if there are no usable ones.</summary>
     Links? LinksOf(in SpliceRecord record);
 }
 
 /// <summary>
-/// Looks after the connections that the kernel passes on: those of the floating IPs that are here, and those that this
-/// node would go on with. On the splicer's thread only.
+/// Manages the connections that the kernel forwards: those of the floating IPs on this node, and those that this node
+/// would continue after a failover. Use it on the splicer's thread only.
 /// </summary>
 internal sealed class SplicedConnections(
     SpliceKernel kernel, SpliceTable table, PacketInjector injector, ISpliceOwner owner)
@@ -37,7 +41,10 @@ internal sealed class SplicedConnections(
     private const int LingerMs = 3000, MaxLingerMs = 60_000, RestMs = 1000, RestlessMs = 30_000, GoneMs = 3000;
     private const int AssignedAtOnce = 128, AskedPerMs = 2;
 
-    /// <summary>A node whose daemon alone has died responds again when its lease ends.</summary>
+    /// <summary>
+    /// How long to wait before a peer on a silent node counts as lost. If only that node's daemon has died, the node
+    /// responds again when its lease expires.
+    /// </summary>
     private const int LostNodeMs = 1500;
     private readonly Dictionary<int, SplicedConnection> _byPlace = [];
     private readonly Dictionary<Claim, SplicedConnection> _byOwner = [];
@@ -48,49 +55,60 @@ internal sealed class SplicedConnections(
     private readonly ConnectionStates _states = new();
     private readonly Queue<SplicedConnection> _unassigned = new();
 
-    /// <summary>The addresses that are here. A connection is ours exactly while its address is among them.</summary>
+    /// <summary>
+    /// The addresses that are on this node. A connection is ours exactly while its address is among them.
+    /// </summary>
     private readonly HashSet<WireAddress> _held = [];
 
-    /// <summary>Those whose packets come here, also while they wait for a successor.</summary>
+    /// <summary>
+    /// The addresses whose packets arrive at this node, including those that wait for a successor node.
+    /// </summary>
     private readonly HashSet<WireAddress> _active = [];
     private HashSet<WireAddress> _shared = [];
     private int _all, _ours, _sweepStart;
 
-    /// <summary>A burst of packets asks once.</summary>
+    /// <summary>The slot that was probed last, and when, so that a burst of packets causes only one probe.</summary>
     private (int Place, long At) _probed;
 
-    /// <summary>How many there are, and how many of them pass here; from any thread.</summary>
+    /// <summary>
+    /// The number of all connections, and of those that are spliced on this node. Any thread may read it.
+    /// </summary>
     public (int All, int Ours) Count => (Volatile.Read(ref _all), Volatile.Read(ref _ours));
 
     /// <inheritdoc cref="ProtectionScope.Colocated"/>
     public HashSet<WireAddress> Colocated { get; set; } = [];
 
-    /// <summary>Hears of each end.</summary>
+    /// <summary>Removes the conntrack entries of each connection that ends.</summary>
     public Conntrack? Conntrack { get; init; }
 
-    /// <summary>All, wherever they pass.</summary>
+    /// <summary>All connections, including those that are kept for other nodes.</summary>
     public IReadOnlyCollection<SplicedConnection> All => _byPlace.Values;
 
-    /// <summary>Those that pass here and are not over.</summary>
+    /// <summary>The open connections that are spliced on this node.</summary>
     public IEnumerable<SplicedConnection> Ours => _byPlace.Values.Where(static c => c.IsOurs && c.IsOpen);
 
-    /// <summary>Something is being closed, and wants <see cref="Turn"/> soon.</summary>
+    /// <summary>Whether a connection is being closed, so that <see cref="Turn"/> must be called soon.</summary>
     public bool IsBusy => _closing.Count > 0;
 
-    /// <summary>Connections wait for <see cref="AssignSome"/>.</summary>
+    /// <summary>Whether connections are waiting for <see cref="AssignSome"/>.</summary>
     public bool IsAssigning => _unassigned.Count > 0;
 
-    /// <summary>How many are open, by their floating IP and by whether they pass here.</summary>
+    /// <summary>
+    /// The numbers of open connections, by their floating IP and by whether they are spliced on this node.
+    /// </summary>
     public IReadOnlyDictionary<(WireAddress Address, bool IsOurs), int> Open => _open;
 
-    /// <summary>Grows whenever one opens or ends.</summary>
+    /// <summary>A counter that grows whenever a connection opens or ends.</summary>
     public long Version { get; private set; }
 
-    /// <summary>Those of one floating IP.</summary>
+    /// <summary>Returns the connections of one floating IP.</summary>
     public HashSet<SplicedConnection> Of(WireAddress home) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_byHome, home, out _) ??= [];
 
-    /// <summary>It may need another balancer. Many at once would hold up the hand-overs of new connections.</summary>
+    /// <summary>
+    /// Queues a connection that may need another balancer. Assigning many at once would delay the handovers of new
+    /// connections.
+    /// </summary>
     public void AssignLater(SplicedConnection c)
     {
         if (!c.AwaitsOwner)
@@ -100,7 +118,7 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>Gives the next few to their balancers.</summary>
+    /// <summary>Assigns the next batch of queued connections to their balancers.</summary>
     public void AssignSome()
     {
         for (int i = 0; i < AssignedAtOnce && _unassigned.TryDequeue(out var c); i++)
@@ -109,16 +127,16 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>With how far it has come.</summary>
+    /// <summary>Returns a connection's record with its current progress.</summary>
     public SpliceRecord RecordOf(SplicedConnection c) => table[c.Place];
 
-    /// <summary>Its bytes so far.</summary>
+    /// <summary>Returns a connection's byte counts so far, together with a cause.</summary>
     public SpliceEnd EndOf(SplicedConnection c, SpliceCause cause) =>
         new(kernel[c.Place].Client.Payload, kernel[c.Place].Server.Payload, cause);
 
-    /// <summary>One more that has a place already.</summary>
+    /// <summary>Starts to manage a connection that has a slot already.</summary>
     /// <param name="claim">The balancer that has offered it.</param>
-    /// <param name="end">It is to end at once, for this cause.</param>
+    /// <param name="end">If set, the connection is closed at once with this cause.</param>
     public void Add(int place, in SpliceRecord record, long now, Claim? claim = null, SpliceCause? end = null)
     {
         var c = _states.Create(place, record, now);
@@ -156,10 +174,10 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>What the balancer that counts it calls it; null: none does.</summary>
+    /// <summary>Returns the balancer that counts the connection, with its tag, or null if none does.</summary>
     public Claim? OwnerOf(SplicedConnection c) => _owners.TryGetValue(c.Place, out var claim) ? claim : null;
 
-    /// <summary>This balancer counts it from now on; null: none does.</summary>
+    /// <summary>Sets the balancer that counts the connection from now on. With null, none does.</summary>
     public void Own(SplicedConnection c, Claim? claim)
     {
         Leave(c, SpliceCause.Moved);
@@ -170,10 +188,14 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>Another node's: it goes on here when its packets come here. False: there is no room.</summary>
+    /// <summary>
+    /// Stores another node's connection, which continues here when its packets arrive here. Returns false if the table
+    /// is full.
+    /// </summary>
     public bool Put(in SpliceRecord record, in Links links, long now)
     {
-        // One that is being closed here lives on at the node that says so.
+        // A connection that is being closed here is still alive on the node that sent the record, so it does not count
+        // as known.
         int? at = kernel.Find(record.FromServer);
         if (Find(record, at) is { IsClosing: false } known)
         {
@@ -183,7 +205,8 @@ internal sealed class SplicedConnections(
             }
             else if (known.IsOurs)
             {
-                // The record was overtaken by its end, and the other members would keep it.
+                // The connection ended before this record arrived. Report the end again, or the other members would
+                // keep the record.
                 owner.Ended(record);
             }
 
@@ -196,7 +219,7 @@ internal sealed class SplicedConnections(
             return true;
         }
 
-        // A port may have been used again before the end was told.
+        // The client's port may have been reused before the end of the previous connection was reported.
         if (Find(record.FromClient) is { } former)
         {
             End(former, SpliceCause.ResetByClient);
@@ -212,8 +235,9 @@ internal sealed class SplicedConnections(
     }
 
     /// <summary>
-    /// A record that a passive node keeps. True: it is missing here, and should be put. The active node knows all that
-    /// lives, and reports the end of the rest. The record may be old, so it replaces nothing.
+    /// Checks a record that a passive node keeps. Returns true if it is missing here and should be stored. The active
+    /// node knows every live connection, and reports the end of any other. The record may be old, so it replaces
+    /// nothing.
     /// </summary>
     public bool IsMissing(in SpliceRecord record)
     {
@@ -230,7 +254,10 @@ internal sealed class SplicedConnections(
         return false;
     }
 
-    /// <summary>It is over at another node. False: it passes here and lives, which that node cannot see.</summary>
+    /// <summary>
+    /// Handles another node's report that a connection has ended. Returns false if the connection is spliced here and
+    /// still open, which that node cannot see.
+    /// </summary>
     public bool Drop(in SpliceRecord record)
     {
         var c = Find(record);
@@ -242,20 +269,25 @@ internal sealed class SplicedConnections(
         return c is not { IsOurs: true, IsOpen: true };
     }
 
-    /// <summary>The address is here from now on, and so are its connections. They are returned for a wake-up.</summary>
+    /// <summary>
+    /// Takes over an address and its connections. Returns those connections, so that their retransmissions can be
+    /// triggered.
+    /// </summary>
     public List<SplicedConnection> Take(WireAddress front, long now)
     {
         _ = _held.Add(front);
         var taken = Of(front).Where(static c => !c.IsOurs).ToList();
         foreach (var (i, c) in taken.Index())
         {
-            // The wake-up takes its time, and those that it has not reached must not all be probed at once.
+            // Triggering retransmissions takes a while, and the connections that it has not reached yet must not all be
+            // probed at once.
             (c.IsInherited, c.Since, c.AskedAt) = (true, now, now + (i / AskedPerMs));
             c.HasStandbyRoutes = true;
             SetOurs(c, true);
             if (c.IsOpen)
             {
-                // Its packets went elsewhere. That was no silence, and what was seen of it here is old.
+                // Its packets went to another node. That was no idle time, and what this node has seen of it is out of
+                // date.
                 const SideFlags seen = SideFlags.Placed | SideFlags.HasClock | SideFlags.StrayReset;
                 kernel[c.Place].Client.Flags &= ~seen;
                 kernel[c.Place].Server.Flags &= ~seen;
@@ -272,7 +304,7 @@ internal sealed class SplicedConnections(
         return taken;
     }
 
-    /// <summary>Another node gets the address, and its connections.</summary>
+    /// <summary>Gives an address and its connections up to another node.</summary>
     public void Give(WireAddress front)
     {
         _ = _held.Remove(front);
@@ -289,7 +321,10 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>Where all nodes are active, a client's packets pass on the node that has the return address.</summary>
+    /// <summary>
+    /// Sets whether an address's packets arrive at this node. If all nodes are active, a client's packets are spliced
+    /// on the node that has the return address.
+    /// </summary>
     public void SetActive(WireAddress address, bool isActive)
     {
         _ = isActive ? _active.Add(address) : _active.Remove(address);
@@ -299,7 +334,10 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>The addresses that all nodes have. Connections from before that have no return address.</summary>
+    /// <summary>
+    /// Sets the addresses that all nodes have. Connections from before an address was shared have no separate return
+    /// address.
+    /// </summary>
     public void SetShared(HashSet<WireAddress> addresses)
     {
         (var changed, _shared) = (_shared, addresses);
@@ -310,7 +348,7 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>Nobody gets the address: its connections are closed.</summary>
+    /// <summary>Closes the connections of an address that no node takes over.</summary>
     public void Stop(WireAddress front, CloseKind kind, long now)
     {
         _ = _held.Remove(front);
@@ -320,7 +358,7 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>Closes those of an address that rest.</summary>
+    /// <summary>Closes the idle connections of an address.</summary>
     public void CloseIdle(WireAddress front, long now)
     {
         foreach (var c in Of(front).Where(c => c.IsOurs && c.IsOpen && now - kernel[c.Place].MovedAt >= RestMs))
@@ -329,7 +367,9 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>Resets those of some clients that pass here, and counts them.</summary>
+    /// <summary>
+    /// Resets the connections of the matching clients that are spliced on this node, and returns their number.
+    /// </summary>
     public int Disconnect(Func<WireAddress, bool> isMeant, long now)
     {
         var meant = Ours.Where(c => isMeant(c.Record.Client.Address)).ToList();
@@ -337,7 +377,7 @@ internal sealed class SplicedConnections(
         return meant.Count;
     }
 
-    /// <summary>Its balancer wants it closed.</summary>
+    /// <summary>Closes a connection at its balancer's request.</summary>
     public void Close(Claim claim, long now)
     {
         if (_byOwner.TryGetValue(claim, out var c))
@@ -346,7 +386,7 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>The kernel has something to tell of a place.</summary>
+    /// <summary>Handles an event that the BPF programs report for a slot.</summary>
     public void OnKernelEvent(in KernelEvent what, long now)
     {
         if (kernel[what.Index].Tag != what.Tag
@@ -363,7 +403,8 @@ internal sealed class SplicedConnections(
         }
         else if (what.What == SideFlags.Probe)
         {
-            // For a SYN either answer is the challenge ACK. A peer that has forgotten the connection resets it then.
+            // For a SYN, either peer's reply to the probe serves as the challenge ACK. A peer that has forgotten the
+            // connection then resets it.
             if (_probed != (what.Index, now))
             {
                 _probed = (what.Index, now);
@@ -378,7 +419,8 @@ internal sealed class SplicedConnections(
     }
 
     /// <summary>
-    /// A few times a second, for one block of places: time-outs, keepalives, and ends whose event found no room.
+    /// Checks one block of slots for timeouts, due keepalives, and closes whose event did not fit into the ring buffer.
+    /// It is called a few times a second.
     /// </summary>
     public void Sweep(long now)
     {
@@ -395,7 +437,7 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>Goes on with what is being closed.</summary>
+    /// <summary>Takes the next step for each connection that is being closed.</summary>
     public void Turn(long now)
     {
         foreach (var c in _closing.Keys)
@@ -471,7 +513,7 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>Whether the peers have ended it. True: it is open.</summary>
+    /// <summary>Handles a RST or FINs from the peers. Returns whether the connection is still open.</summary>
     private bool Check(SplicedConnection c, long now)
     {
         ref var k = ref kernel[c.Place];
@@ -482,7 +524,7 @@ internal sealed class SplicedConnections(
 
         if (k.Client.Has(SideFlags.SaidReset) || k.Server.Has(SideFlags.SaidReset))
         {
-            // The RST was passed on, but nobody would repeat it.
+            // The RST was forwarded, but nobody would retransmit it if it were lost.
             Close(c, k.Client.Has(SideFlags.SaidReset) ? SpliceCause.ResetByClient : SpliceCause.ResetByServer, now,
                 CloseKind.Reset);
         }
@@ -490,7 +532,7 @@ internal sealed class SplicedConnections(
         {
             Finish(c, SpliceCause.Ended, now);
 
-            // The last segments may have been lost, and be repeated. They go to the node that has the address.
+            // The last segments may have been lost, and be retransmitted. They go to the node that has the address.
             bool delivered = !c.IsOurs || (k.Client.HasAllOf(k.Server) && k.Server.HasAllOf(k.Client));
             if (k.Client.Has(SideFlags.OpenedAnew)
                 || now - Math.Max(c.OverSince!.Value, k.MovedAt) >= (delivered ? LingerMs : MaxLingerMs))
@@ -502,12 +544,13 @@ internal sealed class SplicedConnections(
         return c.IsOpen;
     }
 
-    /// <summary>Closes it if its time is up.</summary>
+    /// <summary>Closes the connection if it has timed out or a peer is dead, and returns whether it did.</summary>
     private bool IsDue(SplicedConnection c, long now)
     {
         ref var k = ref kernel[c.Place];
 
-        // Both peers deny it: it ended just before its node did. One may have answered from TIME-WAIT at first.
+        // Both peers answer with a RST: the connection ended just before its node failed. One of them may have replied
+        // from TIME-WAIT at first.
         bool gone = (k.Client.Flags & k.Server.Flags & SideFlags.StrayReset) != 0
             && (k.Client.Flags & k.Server.Flags & SideFlags.Placed) == 0 && now - c.Since >= GoneMs;
         bool isLate = now - c.Since >= LostNodeMs + (_ours / AskedPerMs);
@@ -524,7 +567,9 @@ internal sealed class SplicedConnections(
         return cause is not null;
     }
 
-    /// <summary>A peer on a node that has not responded since the failover. The other peer would wait for ever.
+    /// <summary>
+    /// Returns whether the peer runs on a cluster node and has not responded since the failover. The other peer would
+    /// wait for it for ever.
     /// </summary>
     private bool MayBeLost(in Endpoint peer, in Side side) =>
         !side.Has(SideFlags.Placed) && Colocated.Contains(peer.Address);
@@ -535,10 +580,11 @@ internal sealed class SplicedConnections(
         bool placed = (k.Client.Flags & k.Server.Flags & SideFlags.Placed) != 0;
         bool rests = now - k.MovedAt >= RestMs;
 
-        // The other FIN may have passed another node. Then a peer has forgotten the connection, and resets a probe.
+        // The other FIN may have passed through another node. Then a peer has forgotten the connection, and answers a
+        // probe with a RST.
         bool mayBeOver = c.IsInherited && ((k.Client.Flags | k.Server.Flags) & SideFlags.SaidEnd) != 0;
 
-        // Each time after as long again as it has waited so far.
+        // Probes back off exponentially: each one waits as long again as the connection has waited so far.
         bool again = now - c.AskedAt >= Math.Max(RestMs, c.AskedAt - Math.Max(c.Since, k.MovedAt))
             || (now > c.AskedAt && (MayBeLost(c.Record.Client, k.Client) || MayBeLost(c.Record.Server, k.Server)));
         bool stuck = again && (!placed
@@ -561,8 +607,8 @@ internal sealed class SplicedConnections(
             injector.Probe(c.Place, server: true);
         }
 
-        // A successor needs the numbers of a resting connection to probe it through a firewall; a busy one tells them
-        // itself. All together cost the ring at most one record a millisecond.
+        // A successor node needs the sequence numbers of an idle connection to probe it through a firewall; the packets
+        // of a busy one show them anyway. All connections together cost the ring at most one record per millisecond.
         if (placed && k.MovedAt >= c.ReportedAt && now - c.ReportedAt >= Math.Max(rests ? RestMs : RestlessMs, _ours))
         {
             c.ReportedAt = now;
@@ -594,7 +640,7 @@ internal sealed class SplicedConnections(
         return null;
     }
 
-    /// <summary>That very connection, not another one from the same port.</summary>
+    /// <summary>Finds exactly this connection, and not another one from the same port.</summary>
     private SplicedConnection? Find(in SpliceRecord record) => Find(record, kernel.Find(record.FromServer));
 
     private SplicedConnection? Find(in SpliceRecord record, int? place)
@@ -608,7 +654,7 @@ internal sealed class SplicedConnections(
         return null;
     }
 
-    /// <summary>Its balancer has room for another. Told once.</summary>
+    /// <summary>Reports to the connection's balancer, only once, that it no longer counts the connection.</summary>
     private void Leave(SplicedConnection c, SpliceCause cause)
     {
         if (_owners.Remove(c.Place, out var claim))
@@ -618,7 +664,10 @@ internal sealed class SplicedConnections(
         }
     }
 
-    /// <summary>It is logged now, so a successor must not adopt it. Its place stays for its last segments.</summary>
+    /// <summary>
+    /// Marks a connection as ended. It is logged now, so a successor node must not adopt it. Its slot is kept for its
+    /// last segments.
+    /// </summary>
     private void Finish(SplicedConnection c, SpliceCause cause, long now)
     {
         if (c is { IsOpen: true, IsOurs: true })

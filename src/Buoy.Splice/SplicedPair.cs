@@ -15,7 +15,8 @@ namespace Buoy.Splice;
 internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, SpliceOffer offer, int place, long now)
 {
     /// <summary>
-    /// What a socket may hold unsent. A slow reader must take all that the sockets hold before it is protected.
+    /// The limit on a socket's unsent bytes. A slow reader must receive everything that the sockets hold before its
+    /// connection is protected.
     /// </summary>
     public const int MaxUnsent = 1 << 15;
 
@@ -27,26 +28,29 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     private int _pause = FirstTryMs;
     private long _ticket, _moved = now, _switched;
 
-    /// <summary>Where it is.</summary>
+    /// <summary>The current stage of the handover.</summary>
     public PairState State { get; private set; }
 
-    /// <summary>Why the kernel cannot take it.</summary>
+    /// <summary>Why the kernel cannot take over the connection.</summary>
     public UnprotectedReason Refusal { get; private set; }
 
-    /// <summary>Why it is over.</summary>
+    /// <summary>Why the connection has ended.</summary>
     public SpliceCause Cause { get; private set; }
 
-    /// <summary>Packets have passed the sockets by, so these cannot tell the peers of an end.</summary>
+    /// <summary>
+    /// Whether packets have begun to bypass the sockets. From then on, the sockets can no longer close the connection
+    /// towards the peers.
+    /// </summary>
     public bool HasSwitched => _switched != 0;
 
-    /// <summary>All bytes that were read of the client and of the server.</summary>
+    /// <summary>The total numbers of bytes that were read from the client and from the server.</summary>
     public (ulong Client, ulong Server) Bytes =>
         (offer.Record.Bytes.Client + _client.Taken, offer.Record.Bytes.Server + _server.Taken);
 
     /// <summary>When <see cref="Turn"/> is to be called at the latest.</summary>
     public long Due { get; private set; } = now;
 
-    /// <summary>The other nodes were sent its record.</summary>
+    /// <summary>Whether its record has been sent to the other nodes.</summary>
     public bool IsAnnounced { get; set; }
 
     public SpliceOffer Offer => offer;
@@ -59,7 +63,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
 
     public SocketEnd Server => _server;
 
-    /// <summary>Moves what can be moved.</summary>
+    /// <summary>Copies the available data between the two sockets.</summary>
     public void Pump(long now, Span<byte> buffer)
     {
         uint before = _client.Read + _server.Read, written = _client.Write + _server.Write;
@@ -69,7 +73,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
             End(_client.IsBroken ? SpliceCause.ResetByClient : SpliceCause.ResetByServer);
         }
 
-        // The balancer knows how connections end.
+        // Before the switch, a connection that is closing goes back to the balancer, which handles the close.
         if (!HasSwitched && (State == PairState.Over || _client.Ended || _server.Ended))
         {
             Refuse(UnprotectedReason.Closing);
@@ -86,16 +90,17 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         }
         else if (State == PairState.Learning && _client.Read + _server.Read != before)
         {
-            // Whoever speaks has said what must be known, and pauses soon.
+            // The peer that is sending has now shown the values that the handover needs, and will pause soon. So try
+            // again early.
             _pause = FirstTryMs;
             Due = Math.Min(Due, now + _pause);
         }
     }
 
-    /// <summary>The next step, if its time has come.</summary>
+    /// <summary>Takes the next step of the handover, if it is due.</summary>
     public void Turn(long now, PacketBarrier barrier, Span<byte> buffer)
     {
-        // A hand-over may never come to its end, and the balancer's time-outs hold meanwhile.
+        // A handover may never complete, and the balancer's timeouts still apply meanwhile.
         if (Timeouts.Of(_record.Settings, kernel[place], now - Math.Max(_moved, kernel[place].MovedAt)) is { } idle)
         {
             End(idle);
@@ -130,14 +135,14 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         }
     }
 
-    /// <summary>It is to end though both sides could go on.</summary>
+    /// <summary>Marks the connection to be closed, even if both peers could continue.</summary>
     public void End(SpliceCause cause)
     {
         Cause = cause;
         State = PairState.Over;
     }
 
-    /// <summary>It goes back to its balancer; only before the switch.</summary>
+    /// <summary>Marks the connection to be returned to its balancer. This is possible only before the switch.</summary>
     public void Refuse(UnprotectedReason reason)
     {
         Refusal = reason;
@@ -164,7 +169,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
             return;
         }
 
-        // A server answers a probe before it knows that the connection is up, so it must have said or taken something.
+        // A server answers a probe before it knows that the connection is up, so it must have sent or acknowledged some
+        // data.
         ref var k = ref kernel[place];
         bool awake = server.BytesAcked > 1 || server.BytesReceived > 0;
         bool isSeen = IsSeen(_client.Fd, k.Client) & (awake && IsSeen(_server.Fd, k.Server));
@@ -209,7 +215,9 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     private bool NeedsMark(in Side side, in Endpoint peer, in Endpoint own) =>
         side.SentTo != 0 && offer.IgnoresMark?.Invoke(peer.Address, own.Address, side.SentTo) != true;
 
-    /// <summary>Whether both programs have seen packets of this socket. If not, it is made to exchange some.</summary>
+    /// <summary>
+    /// Returns whether both BPF programs have seen packets of this socket. If not, makes the socket exchange some.
+    /// </summary>
     private static bool IsSeen(int fd, in Side side)
     {
         bool seen = side.Has(SideFlags.Heard) && side.Has(SideFlags.Reached);
@@ -221,14 +229,14 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         return seen;
     }
 
-    /// <summary>The socket has had segments that a program has not seen.</summary>
+    /// <summary>Returns whether the socket has sent or received segments that a BPF program has not seen.</summary>
     private static bool IsMissed(in Side side, in TcpInfo first, in TcpInfo now) =>
         (!side.Has(SideFlags.Heard) && now.SegmentsIn != first.SegmentsIn)
         || (!side.Has(SideFlags.Reached) && now.SegmentsOut != first.SegmentsOut);
 
     private void Switch(in TcpInfo client, in TcpInfo server, long now)
     {
-        // What the sockets have taken they acknowledge now, not later.
+        // The sockets must acknowledge what they have received now, not with a delayed ACK.
         QuickAck(_client.Fd);
         QuickAck(_server.Fd);
         if (!TcpSequenceState.Read(_client.Fd, out _client.Write, out _client.Read)
@@ -238,7 +246,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
             return;
         }
 
-        // An end that came meanwhile would be one number too many.
+        // A FIN that arrived meanwhile would make a sequence number too high by one.
         if (!TcpSequenceState.Info(_client.Fd, out var c) || !TcpSequenceState.Info(_server.Fd, out var s)
             || c.State != TcpInfo.Established || s.State != TcpInfo.Established)
         {
@@ -283,7 +291,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
 
     private static ushort UnitsOf(uint window) => (ushort)Math.Min((window >> 12) + 1, ushort.MaxValue);
 
-    /// <summary>Nothing is left that only the sockets know.</summary>
+    /// <summary>Returns whether the sockets have delivered all the data that they held.</summary>
     private bool IsDelivered()
     {
         ref var k = ref kernel[place];
@@ -311,7 +319,9 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         State = PairState.Spliced;
     }
 
-    /// <summary>The kernel has not counted what was on its way to a socket at the switch.</summary>
+    /// <summary>
+    /// Adds the bytes that were on their way to a socket at the switch, which the BPF programs have not counted.
+    /// </summary>
     private static void CatchUp(SocketEnd end, ref Side side)
     {
         if ((int)(end.Read + (end.Ended ? 1u : 0) - side.Sequence) is > 0 and var missed)
@@ -325,7 +335,10 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         }
     }
 
-    /// <summary>A socket has taken something after all: it stays until that is delivered.</summary>
+    /// <summary>
+    /// Returns to Overlap because a socket has received more data after all. The socket stays until that data is
+    /// delivered.
+    /// </summary>
     private void OverlapAgain()
     {
         NoteExpected();
@@ -361,7 +374,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
                 OverlapAgain();
             }
 
-            // Whoever acknowledges these bytes speaks to this socket: the kernel's part must know before they leave.
+            // The ACKs for these bytes are meant for this socket. The BPF programs must know that before the bytes are
+            // sent.
             if (State == PairState.Overlap)
             {
                 Volatile.Write(ref toSide.SentTo, to.SentTo + (from.Ended ? 1u : (uint)n));
@@ -396,7 +410,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     }
 }
 
-/// <summary>The life of a <see cref="SplicedPair"/>.</summary>
+/// <summary>The states of a <see cref="SplicedPair"/>.</summary>
 internal enum PairState
 {
     Learning,

@@ -5,20 +5,23 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Hands connections from their sockets to the kernel's part, on a thread of its own, and looks after those that are
-/// there. Until the hand-over is done it passes their bytes itself.
+/// Hands connections over from their sockets to the BPF programs, on its own thread, and manages the connections that
+/// are spliced. Until a handover is complete, it forwards the connection's bytes itself.
 /// </summary>
 internal sealed unsafe class Splicer : IDisposable
 {
     private const int BufferBytes = 1 << 16, MaxEvents = 256, SweepMs = 250, BusyMs = 5, EPOLL_CTL_MOD = 3;
 
     /// <summary>
-    /// How long a daemon that stops waits for hand-overs, for FINs and for late packets. A peer that misses bytes gets
+    /// How long a stopping daemon waits for handovers, for FINs and for late packets. A peer that is missing bytes gets
     /// its RST only after <see cref="PeerClosing.InFlightMs"/>.
     /// </summary>
     private const int FarewellMs = PeerClosing.InFlightMs + 500;
 
-    /// <summary>Without connections it looks around when the daemon's count wakes it, once a second.</summary>
+    /// <summary>
+    /// The sweep interval while there are no connections. The daemon's request for the counts wakes the thread once a
+    /// second anyway.
+    /// </summary>
     private const int RestMs = 1100;
     private const ulong Others = 1ul << 62;
     private const ulong Woken = ulong.MaxValue, KernelSpoke = ulong.MaxValue - 1;
@@ -43,7 +46,7 @@ internal sealed unsafe class Splicer : IDisposable
     private long _lookedAround, _nextBatch, _turned;
     private long? _stopAt;
 
-    /// <param name="lookAround">Called a few times a second, on its thread.</param>
+    /// <param name="lookAround">Called a few times a second, on the splicer's thread.</param>
     public Splicer(SpliceKernel kernel, ISpliceOwner owner, ISpliceJournal journal, Action<long> lookAround)
     {
         _journal = journal;
@@ -66,37 +69,43 @@ internal sealed unsafe class Splicer : IDisposable
         _thread = new Thread(Run, 512 * 1024) { IsBackground = true, Name = "splicer" };
     }
 
-    /// <summary>Those that are handed over; on its thread.</summary>
+    /// <summary>The connections that have been handed over. Use it on the splicer's thread only.</summary>
     public SplicedConnections Connections => _connections;
 
-    /// <summary>Those that have their sockets still; on its thread.</summary>
+    /// <summary>The connections that still have their sockets. Use it on the splicer's thread only.</summary>
     public IReadOnlyCollection<SplicedPair> Offered => _pairs.Values;
 
-    /// <summary>Begins its thread.</summary>
+    /// <summary>Starts the splicer's thread.</summary>
     public void Start() => _thread.Start();
 
-    /// <summary>Calls back, on its thread, whenever there is something to read.</summary>
+    /// <summary>
+    /// Calls <paramref name="readable"/> on the splicer's thread whenever the descriptor is readable.
+    /// </summary>
     internal void Watch(int fd, Action readable)
     {
         _others[fd] = readable;
         Watch(fd, Others | (uint)fd, EPOLLIN, EPOLL_CTL_ADD);
     }
 
-    /// <summary>Whether it also calls back when there is room to write.</summary>
+    /// <summary>Sets whether the descriptor's callback is also called when it is writable.</summary>
     internal void WatchWritable(int fd, bool room) =>
         Watch(fd, Others | (uint)fd, room ? EPOLLIN | EPOLLOUT : EPOLLIN, EPOLL_CTL_MOD);
 
-    /// <summary>Until the next <see cref="WatchWritable"/> it calls back only when there is room to write.</summary>
+    /// <summary>
+    /// Makes the descriptor's callback run only when it is writable, until the next <see cref="WatchWritable"/>.
+    /// </summary>
     internal void WatchOnlyWritable(int fd) => Watch(fd, Others | (uint)fd, EPOLLOUT, EPOLL_CTL_MOD);
 
-    /// <summary>Ends <see cref="Watch(int, Action)"/>.</summary>
+    /// <summary>Stops watching a descriptor that was passed to <see cref="Watch(int, Action)"/>.</summary>
     internal void Forget(int fd)
     {
         _ = _others.Remove(fd);
         _ = epoll_ctl(_poller, EPOLL_CTL_DEL, fd, null);
     }
 
-    /// <summary>Wakes connections that have come to this node; on its thread.</summary>
+    /// <summary>
+    /// Triggers retransmissions on connections that have moved to this node. Call it on the splicer's thread.
+    /// </summary>
     public void Wake(List<SplicedConnection> taken)
     {
         if (taken.Count > 0)
@@ -105,28 +114,30 @@ internal sealed unsafe class Splicer : IDisposable
         }
     }
 
-    /// <summary>Closes the connections of an address; on its thread.</summary>
+    /// <summary>Closes the connections of an address. Call it on the splicer's thread.</summary>
     public void Stop(WireAddress front, CloseKind kind)
     {
         End(p => p.Record.Home == front);
         _connections.Stop(front, kind, MonotonicMs());
     }
 
-    /// <summary>Closes one for its balancer; on its thread.</summary>
+    /// <summary>Closes a connection at its balancer's request. Call it on the splicer's thread.</summary>
     public void Close(Claim claim)
     {
         End(p => p.Offer.Claim == claim);
         _connections.Close(claim, MonotonicMs());
     }
 
-    /// <summary>Resets those of some clients, and counts them; on its thread.</summary>
+    /// <summary>
+    /// Resets the connections of the matching clients, and returns their number. Call it on the splicer's thread.
+    /// </summary>
     public int Disconnect(Func<WireAddress, bool> isMeant)
     {
         End(p => isMeant(p.Record.Client.Address));
         return _connections.Disconnect(isMeant, MonotonicMs());
     }
 
-    /// <summary>Does something on the splicer's thread.</summary>
+    /// <summary>Runs an action on the splicer's thread.</summary>
     public void Post(Action action)
     {
         _mail.Enqueue(action);
@@ -149,7 +160,7 @@ internal sealed unsafe class Splicer : IDisposable
         _thread.Join();
         foreach (var moved in _connections.All.Where(static c => !c.IsOurs))
         {
-            // This node will not hear of their end.
+            // This node will not learn when these connections end.
             _conntrack.Forget(moved.Record);
         }
 
@@ -213,7 +224,10 @@ internal sealed unsafe class Splicer : IDisposable
         _ = _journal.Flush(MonotonicMs(), all: true);
     }
 
-    /// <summary>Neighbours send to the former node of an address for a moment, and its TCP would reset them.</summary>
+    /// <summary>
+    /// Returns whether a stopping splicer must keep running. Neighbours keep sending to an address's previous node for
+    /// a moment, and its TCP stack would reset those connections.
+    /// </summary>
     private bool IsNeeded() => _pairs.Count > 0 || _connections.IsBusy
         || _connections.All.Any(c => !c.IsOurs && MonotonicMs() - _kernel[c.Place].MovedAt < SweepMs);
 
@@ -227,8 +241,9 @@ internal sealed unsafe class Splicer : IDisposable
     }
 
     /// <summary>
-    /// A batch of a takeover, and then a pause at least as long. This thread goes before the balancer's, and a shard
-    /// that is pinned to the same CPU would stand still until its supervisor restarts it.
+    /// Processes one batch of a takeover, and then pauses for at least as long as that took. This thread has priority
+    /// over the balancer's, so a shard that is pinned to the same CPU would otherwise stall until its supervisor
+    /// restarts it.
     /// </summary>
     private void WakeSome(long now)
     {
@@ -255,7 +270,8 @@ internal sealed unsafe class Splicer : IDisposable
             ulong count;
             _ = read(_wake, &count, sizeof(ulong));
 
-            // What is posted meanwhile wakes it again, so hand-overs get their turn.
+            // Run only the actions that are queued now, so that handovers get their turn. Later ones wake the thread
+            // again.
             for (int i = _mail.Count; i > 0 && _mail.TryDequeue(out var action); i--)
             {
                 action();
@@ -280,7 +296,7 @@ internal sealed unsafe class Splicer : IDisposable
         }
     }
 
-    /// <summary>Takes a connection over; on its thread.</summary>
+    /// <summary>Begins the handover of a connection. Call it on the splicer's thread.</summary>
     internal void Begin(in SpliceOffer offer)
     {
         int place = _stopAt is null ? _table.Learn(offer.Record, ++_tags) : -1;
@@ -314,8 +330,10 @@ internal sealed unsafe class Splicer : IDisposable
         }
     }
 
-    /// <summary>What follows from the state that a pair has come to.</summary>
-    /// <param name="filed">Its next turn is filed already.</param>
+    /// <summary>
+    /// Acts on a pair's new state: schedules its next step, or completes, closes or returns the connection.
+    /// </summary>
+    /// <param name="filed">True if the pair's next step is already in the timer queue.</param>
     private void After(SplicedPair pair, bool filed = false)
     {
         Announce(pair);
@@ -356,7 +374,10 @@ internal sealed unsafe class Splicer : IDisposable
         _owner.Returned(offer, pair.Refusal, pair.Cause);
     }
 
-    /// <summary>Settling seldom fails and takes longer than the rest, so the record leaves when it begins.</summary>
+    /// <summary>
+    /// Sends a pair's record as soon as Settling begins, because that state seldom fails and takes longer than the
+    /// others.
+    /// </summary>
     private void Announce(SplicedPair pair)
     {
         bool isDelivered = pair.State is PairState.Settling or PairState.Spliced;
@@ -367,14 +388,19 @@ internal sealed unsafe class Splicer : IDisposable
         }
     }
 
-    /// <summary>The socket is the balancer's again; what waits for it.</summary>
+    /// <summary>
+    /// Releases a socket that goes back to the balancer, and returns the bytes that were queued for it.
+    /// </summary>
     private byte[] Release(SocketEnd end)
     {
         Watch(end, 0, 0);
         return end.GiveAway();
     }
 
-    /// <summary>Without an interest the socket leaves the poller, which would report a hang-up for ever.</summary>
+    /// <summary>
+    /// Updates a socket's epoll events. A socket without events is removed from epoll, which would otherwise report a
+    /// hang-up for ever.
+    /// </summary>
     private void Watch(SocketEnd end, ulong key, uint what)
     {
         if (what != end.Watched)

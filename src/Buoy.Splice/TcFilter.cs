@@ -16,12 +16,15 @@ public static class TcFilter
     private const ushort Kind = 1, Options = 2, BpfDescriptor = 6, BpfName = 7, BpfFlags = 8, BpfId = 11;
     private const uint ProgramDecides = 1;
 
-    /// <summary>Ours has a number of its own, behind those that people use: their filters keep their places.</summary>
+    /// <summary>
+    /// The priority and protocol of our filters. Their priority comes after those that people commonly use, so other
+    /// filters keep their places.
+    /// </summary>
     private const uint Place = (0xB00 << 16) | 0x0300;
 
     /// <summary>
-    /// From now on these programs see what arrives at the interface and what leaves it. True: the interface had no
-    /// qdisc for filters before. Throws <see cref="LinuxException"/>.
+    /// Attaches the programs to the interface's ingress and egress. Returns true if it had to create the clsact qdisc.
+    /// Throws <see cref="LinuxException"/>.
     /// </summary>
     public static bool Attach(int link, int arriving, int leaving)
     {
@@ -50,8 +53,8 @@ public static class TcFilter
         }
     }
 
-    /// <summary>Takes our filters off. Other people's stay, and so does the qdisc while it has one.</summary>
-    /// <param name="queue">The qdisc is ours too.</param>
+    /// <summary>Removes our filters. Other filters stay, and so does the qdisc while it has any of them.</summary>
+    /// <param name="queue">True if we created the qdisc, so that it may be removed too.</param>
     public static void Detach(int link, bool queue)
     {
         foreach (uint hook in (ReadOnlySpan<uint>)[Arriving, Leaving])
@@ -70,7 +73,9 @@ public static class TcFilter
         }
     }
 
-    /// <summary>The number of our program, which outlives the process that attached it; null: none.</summary>
+    /// <summary>
+    /// Returns the id of our attached program, which outlives the process that attached it, or null if there is none.
+    /// </summary>
     public static uint? Find(int link, bool egress) =>
         Filters(link, egress ? Leaving : Arriving).Find(static f => f is { Ours: true, Program: not null }).Program;
 

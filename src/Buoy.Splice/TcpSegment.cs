@@ -1,18 +1,19 @@
 namespace Buoy.Splice;
 
-/// <summary>A TCP segment without payload that the daemon sends to one peer in the other's name.</summary>
-/// <param name="Flags">Of its header.</param>
-/// <param name="Sequence">Its number.</param>
-/// <param name="Ack">What it acknowledges.</param>
-/// <param name="Clock">Its timestamp and echo; null: none.</param>
+/// <summary>A TCP segment without payload that the daemon sends to one peer on behalf of the other.</summary>
+/// <param name="Flags">The flags of the TCP header.</param>
+/// <param name="Sequence">The sequence number.</param>
+/// <param name="Ack">The acknowledgement number.</param>
+/// <param name="Clock">The timestamp and its echo, or null if the segment has no timestamp option.</param>
 internal readonly record struct TcpSegment(byte Flags, uint Sequence, uint Ack, (uint Value, uint Echo)? Clock = null)
 {
     public const byte Fin = 1, Reset = 4, AckFlag = 16;
 
     /// <summary>
-    /// A keepalive: it lies just before the peer's window, so the peer answers with where it stands (RFC 9293,
-    /// 3.10.7.4). Stateful firewalls and NAT take only numbers near the real ones. Where those are only another node's
-    /// last word, a NAT may answer with a RST at our ACK number; so that number is then one that ends nothing.
+    /// Builds a keepalive probe. It lies just before the peer's window, so the peer replies with its current numbers
+    /// (RFC 9293, 3.10.7.4). Stateful firewalls and NAT accept only numbers near the real ones. If our numbers come
+    /// only from another node's last record, a NAT may reply with a RST at our ACK number. In that case the ACK number
+    /// is lowered, so that such a RST closes nothing.
     /// </summary>
     public static TcpSegment Probe(in Side peer, in Side other) => new(
         AckFlag, peer.Acked - 1,

@@ -1,12 +1,16 @@
 namespace Buoy.Splice;
 
-/// <summary>The balancer's time-outs and TCP's keepalive, for a connection without sockets. Pure.</summary>
+/// <summary>
+/// Applies the balancer's timeouts to a connection without sockets. The methods have no side effects.
+/// </summary>
 internal static class Timeouts
 {
-    /// <summary>Senders do not fill a smaller window.</summary>
+    /// <summary>A window below this size counts as closed, because senders do not fill it.</summary>
     private const uint ClosedWindow = 2048;
 
-    /// <summary>Whose time is up after so long without progress; null: nobody's.</summary>
+    /// <summary>
+    /// Returns whose timeout has expired after <paramref name="quietMs"/> without progress, or null if neither has.
+    /// </summary>
     public static SpliceCause? Of(in SpliceSettings settings, in KernelConnection k, long quietMs)
     {
         bool toClient = Holds(k.Client, k.Server), toServer = Holds(k.Server, k.Client);
@@ -25,7 +29,7 @@ internal static class Timeouts
         return SpliceCause.ClientIdle;
     }
 
-    /// <summary>A peer's time-out runs only while it is to take something, or to speak.</summary>
+    /// <summary>Returns a peer's timeout. It runs only while the peer is expected to receive or to send data.</summary>
     private static long Allowed(in SplicePeerSettings settings, in Side peer, in Side other, bool holds, bool isHeld)
     {
         uint ms = holds ? settings.TimeoutMs
@@ -40,7 +44,7 @@ internal static class Timeouts
             || (!other.Has(SideFlags.SaidEnd) && peer.Window << peer.WindowScale < ClosedWindow));
 }
 
-/// <summary>TCP's keepalive towards one peer (RFC 9293, 3.8.4). Pure.</summary>
+/// <summary>The state of TCP's keepalive towards one peer (RFC 9293, 3.8.4). It does no I/O.</summary>
 internal struct KeepAlive
 {
     private uint _packets;
@@ -51,8 +55,8 @@ internal struct KeepAlive
     public bool IsDead { get; private set; }
 
     /// <summary>Whether a probe is due.</summary>
-    /// <param name="packets">How many the peer has sent.</param>
-    /// <param name="since">Since when this node would have seen them.</param>
+    /// <param name="packets">The number of packets that the peer has sent.</param>
+    /// <param name="since">The time since which this node would have seen the peer's packets.</param>
     public bool Probes(in SplicePeerSettings settings, uint packets, long since, long now)
     {
         if (packets != _packets || _lastReceived < since)

@@ -1,12 +1,14 @@
 namespace Buoy.Splice;
 
-/// <summary>Why a connection would end with its node. The numbers travel between processes and nodes.</summary>
+/// <summary>
+/// Why a connection would not survive the loss of its node. The numeric values are sent between processes and nodes.
+/// </summary>
 public enum UnprotectedReason : byte
 {
-    /// <summary>No reason: it is protected.</summary>
+    /// <summary>The connection is protected.</summary>
     None,
 
-    /// <summary>It is too young, or its hand-over is under way.</summary>
+    /// <summary>The connection is too young, or its handover is under way.</summary>
     Young,
 
     /// <summary>Neither end has sent a byte, so the server may not know yet that it is connected.</summary>
@@ -15,16 +17,18 @@ public enum UnprotectedReason : byte
     /// <summary>One end has closed.</summary>
     Closing,
 
-    /// <summary>The node takes part in it: HTTP mode, TLS, a filter, or another program.</summary>
+    /// <summary>The node terminates the connection itself: HTTP mode, TLS, a filter, or another program.</summary>
     Terminated,
 
-    /// <summary><c>protection=auto</c> leaves its backend out: the servers judge by the client's address.</summary>
+    /// <summary>
+    /// <c>protection=auto</c> excludes its backend, because the servers depend on the client's address.
+    /// </summary>
     AddressMatters,
 
     /// <summary>Its backend has a <c>source</c>, or its server has no fixed address.</summary>
     Source,
 
-    /// <summary>The server does not answer to the floating IP.</summary>
+    /// <summary>The server's replies do not reach the floating IP.</summary>
     NoAnswer,
 
     /// <summary>The client or the server runs on a cluster node.</summary>
@@ -33,7 +37,7 @@ public enum UnprotectedReason : byte
     /// <summary>The server lacks timestamps or SACK, which the client uses, or an end uses unknown options.</summary>
     TcpOptions,
 
-    /// <summary>One end sends larger segments than the other takes.</summary>
+    /// <summary>One peer sends larger segments than the other accepts.</summary>
     SegmentSize,
 
     /// <summary><c>tcp-ut</c>, <c>set-tos</c>, <c>set-mark</c> or <c>option nolinger</c> needs its socket.</summary>

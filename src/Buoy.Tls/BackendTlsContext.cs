@@ -1,18 +1,18 @@
 namespace Buoy.Tls;
 
 /// <summary>
-/// What connections to a server are opened with. It is made anew where a file that it is of gets other content at run
-/// time; connections that are open keep what they have.
+/// Holds the TLS context for connections to a server. The context is rebuilt when one of its files is changed at run
+/// time. Open connections keep the old one.
 /// </summary>
-/// <param name="make">Makes the context of the files as they are now; what it throws leaves all as it was.</param>
+/// <param name="make">Builds the context from the files' current content. If it throws, the old context stays.</param>
 public sealed class BackendTlsContext(Func<TlsClientContext> make)
 {
     private TlsClientContext _context = make();
 
-    /// <summary>For new connections.</summary>
+    /// <summary>The context for new connections.</summary>
     public TlsClientContext Context => Volatile.Read(ref _context);
 
-    /// <summary>The files have other content.</summary>
+    /// <summary>Rebuilds the context. Called when the content of its files has changed.</summary>
     public void Renew() => Volatile.Write(ref _context, make());
 }
 
@@ -21,6 +21,8 @@ public sealed class BackendTlsContext(Func<TlsClientContext> make)
 public sealed record TlsClient(
     string? Certificate, string? Authorities, string? Revocations, BackendTlsContext? Context)
 {
-    /// <summary>Called when its context is new, so that no kept connection uses the old one.</summary>
+    /// <summary>
+    /// Called when the context has been rebuilt, so that no pooled connection goes on using the old one.
+    /// </summary>
     public Action? Renewed { get; init; }
 }

@@ -2,35 +2,36 @@ namespace Buoy.Tls;
 
 /// <summary>A transaction of <c>set ssl cert</c>.</summary>
 /// <param name="Path">The certificate's name.</param>
-/// <param name="Texts">What it has so far.</param>
+/// <param name="Texts">The content that the transaction has received so far.</param>
 /// <param name="Certificate">Null while certificate and key do not match.</param>
 /// <param name="Problem">Why there is no certificate.</param>
 public sealed record PendingCertificate(
     string Path, CertificateTexts Texts, TlsCertificate? Certificate, string? Problem);
 
 /// <summary>
-/// What the runtime API prepares of a store's files before it counts (management manual 9.3): one certificate, one CA
-/// file and one CRL file at a time.
+/// The runtime API's uncommitted changes to a store's files (management manual 9.3). There can be one certificate, one
+/// CA file and one CRL file at a time.
 /// </summary>
 public sealed class CertificateChanges(CertificateStore store)
 {
-    /// <summary>Certificates that were made known by name, and have no content yet.</summary>
+    /// <summary>Certificates that were created by name, and have no content yet.</summary>
     public SortedSet<string> Empty { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Files of authorities, and of revocations, that no line names (<c>new ssl ca-file</c>).</summary>
+    /// <summary>CA files and CRL files that no configuration line names (<c>new ssl ca-file</c>).</summary>
     public SortedSet<string> AddedAuthorities { get; } = new(StringComparer.Ordinal);
 
     /// <inheritdoc cref="AddedAuthorities"/>
     public SortedSet<string> AddedRevocations { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The prepared certificate; null = none is.</summary>
+    /// <summary>The certificate transaction in progress, or null if there is none.</summary>
     public PendingCertificate? Pending { get; private set; }
 
-    /// <summary>The prepared authorities or revocations, by <c>ca-file</c> and <c>crl-file</c>.</summary>
+    /// <summary>The CA and CRL transactions in progress, under the keys <c>ca-file</c> and <c>crl-file</c>.</summary>
     public Dictionary<string, (string Path, byte[] Pem)?> PendingAuthorities { get; private set; } = [];
 
     /// <summary>
-    /// Prepares new content for a file, or for one beside it. Null = done; else what is wrong.
+    /// Adds new content for a certificate, or for one of its extra files (such as .key), to the transaction. Returns
+    /// null on success, or else the error message.
     /// </summary>
     public string? Prepare(string path, string ending, byte[] content)
     {
@@ -43,7 +44,7 @@ public sealed class CertificateChanges(CertificateStore store)
             ".ocsp" => before with { Status = content },
             ".sctl" => before with { Timestamps = content },
 
-            // A certificate that comes without its key is the old one's renewal.
+            // A certificate that comes without a key is a renewal of the old one, and keeps the old key.
             _ => before with
             {
                 IsFromFile = false,
@@ -93,7 +94,9 @@ public sealed class CertificateChanges(CertificateStore store)
 
     private static bool HasKey(ReadOnlySpan<byte> pem) => pem.IndexOf("PRIVATE KEY-----"u8) >= 0;
 
-    /// <summary>Gives the prepared certificate to all its users. Null = done; else why not.</summary>
+    /// <summary>
+    /// Commits the pending certificate for all its users. Returns null on success, or else the error message.
+    /// </summary>
     public string? Commit()
     {
         if (Pending is not { Certificate: { } certificate } pending)
@@ -106,7 +109,7 @@ public sealed class CertificateChanges(CertificateStore store)
         return store.Replace(pending.Path, certificate);
     }
 
-    /// <summary>Forgets what is prepared.</summary>
+    /// <summary>Discards the pending certificate.</summary>
     public void Abort()
     {
         Pending?.Certificate?.Dispose();

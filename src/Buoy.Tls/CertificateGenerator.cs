@@ -7,12 +7,14 @@ using System.Text;
 namespace Buoy.Tls;
 
 /// <summary>
-/// Makes certificates for names that no file has one for, signed by an authority whose key is here. They have the key
-/// of the listener's own certificate, so that one costs a signature and no new key.
+/// Generates certificates for names that have none in a file, signed by a CA whose key is available here. They reuse
+/// the key of the listener's own certificate, so that each costs only a signature and no new key.
 /// </summary>
 public sealed class CertificateGenerator : IDisposable
 {
-    /// <summary>Names are the clients': there may be any number. Beyond this all are made anew.</summary>
+    /// <summary>
+    /// Clients choose the names, so there may be any number of them. At this size the cache is cleared.
+    /// </summary>
     private const int MaxCached = 1000;
 
     private readonly X509Certificate2 _authority;
@@ -25,9 +27,11 @@ public sealed class CertificateGenerator : IDisposable
         _key = key;
     }
 
-    /// <summary>Reads an authority's certificate and key; null where one of them is missing or locked.</summary>
-    /// <param name="pem">Both, in any order.</param>
-    /// <param name="password">Of the key; null = it has none.</param>
+    /// <summary>
+    /// Reads a CA's certificate and key. Returns null if one of them is missing, or if the key cannot be decrypted.
+    /// </summary>
+    /// <param name="pem">The certificate and the key, in any order.</param>
+    /// <param name="password">The key's password, or null if it has none.</param>
     public static CertificateGenerator? Read(byte[] pem, string? password)
     {
         string text = Encoding.Latin1.GetString(pem);
@@ -52,8 +56,10 @@ public sealed class CertificateGenerator : IDisposable
         }
     }
 
-    /// <summary>What a client gets that asks for a name; null where none can be made.</summary>
-    /// <param name="name">In lower case.</param>
+    /// <summary>
+    /// Returns the context for a client that asks for this name, or null if no certificate can be generated.
+    /// </summary>
+    /// <param name="name">The SNI name, in lower case.</param>
     /// <param name="own">The listener's own certificate.</param>
     /// <param name="make">Makes the context for a certificate.</param>
     internal TlsServerContext? Find(string name, TlsCertificate own, Func<TlsCertificate, TlsServerContext?> make)
@@ -71,13 +77,13 @@ public sealed class CertificateGenerator : IDisposable
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException)
             {
-                // It is no name of a host.
+                // The name is not a valid host name.
                 return null;
             }
         });
     }
 
-    /// <summary>The listener has another certificate of its own.</summary>
+    /// <summary>Clears the cache. Called when the listener's own certificate may have changed.</summary>
     internal void Forget() => _made.Clear();
 
     private CertificateTexts Make(string name, TlsCertificate own)
@@ -91,7 +97,7 @@ public sealed class CertificateGenerator : IDisposable
         var signer = _key is RSA rsa ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
             : X509SignatureGenerator.CreateForECDsa((ECDsa)_key);
 
-        // A positive number (RFC 5280, 4.1.2.2).
+        // The serial number must be positive (RFC 5280, 4.1.2.2).
         byte[] serial = RandomNumberGenerator.GetBytes(16);
         serial[0] = (byte)((serial[0] & 0x7F) | 1);
         lock (_key)
@@ -106,7 +112,9 @@ public sealed class CertificateGenerator : IDisposable
         }
     }
 
-    /// <summary>The authority's, and the host's name, as the original's.</summary>
+    /// <summary>
+    /// Returns the CA's subject followed by the host name as CN, as in the certificates that HAProxy generates.
+    /// </summary>
     private X500DistinguishedName Subject(string name)
     {
         var host = new X500DistinguishedNameBuilder();

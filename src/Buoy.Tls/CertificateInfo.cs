@@ -5,10 +5,10 @@ namespace Buoy.Tls;
 
 /// <summary>One part of a distinguished name.</summary>
 /// <param name="Type">Its short name (CN, O, emailAddress …), or its object identifier.</param>
-/// <param name="Value">The text, as bytes of UTF-8 in Latin-1 characters.</param>
+/// <param name="Value">The text as UTF-8, with each byte stored in one Latin-1 character.</param>
 public readonly record struct NamePart(string Type, string Value);
 
-/// <summary>What a certificate says, read from its DER form.</summary>
+/// <summary>The fields of a certificate, parsed from its DER form.</summary>
 public sealed class CertificateInfo
 {
     private const string SubjectAlternativeName = "2.5.29.17";
@@ -74,10 +74,10 @@ public sealed class CertificateInfo
     /// <summary>The certificate itself.</summary>
     public byte[] Der { get; }
 
-    /// <summary>1 to 3.</summary>
+    /// <summary>The X.509 version, from 1 to 3.</summary>
     public int Version { get; }
 
-    /// <summary>The serial number's bytes, highest first.</summary>
+    /// <summary>The serial number's bytes, most significant first.</summary>
     public byte[] Serial { get; }
 
     public string SignatureAlgorithm { get; }
@@ -92,7 +92,7 @@ public sealed class CertificateInfo
 
     public DateTimeOffset NotAfter { get; }
 
-    /// <summary>As the certificate has it: <c>261222065426Z</c>.</summary>
+    /// <summary>The time as it is written in the certificate, such as <c>261222065426Z</c>.</summary>
     public string NotBeforeText { get; }
 
     /// <inheritdoc cref="NotBeforeText"/>
@@ -102,7 +102,8 @@ public sealed class CertificateInfo
     public IReadOnlyList<string> DnsNames { get; }
 
     /// <summary>
-    /// The names that it is for: the alternative ones, and each common name as well, as the original takes them.
+    /// The host names that the certificate is valid for. As in HAProxy, these are the alternative names and each common
+    /// name as well.
     /// </summary>
     public IEnumerable<string> HostNames => DnsNames.Concat(Subject.Where(p => p.Type == "CN").Select(p => p.Value));
 
@@ -110,11 +111,11 @@ public sealed class CertificateInfo
 
     public byte[] Sha1 => SHA1.HashData(Der);
 
-    /// <summary>A name on one line: <c>/C=NL/CN=user one</c>.</summary>
+    /// <summary>Formats a distinguished name on one line, such as <c>/C=NL/CN=user one</c>.</summary>
     public static string OnOneLine(IEnumerable<NamePart> name) =>
         string.Concat(name.Select(p => $"/{p.Type}={p.Value}"));
 
-    /// <summary>Reads one; null = that is no certificate.</summary>
+    /// <summary>Parses a certificate. Returns null if the data is not a valid certificate.</summary>
     public static CertificateInfo? Read(byte[] der)
     {
         try

@@ -4,8 +4,8 @@ using Buoy.Linux;
 namespace Buoy.Tls;
 
 /// <summary>
-/// The certificates and lists of authorities that a configuration names, by their paths. Files are read once, when the
-/// configuration is: later the process may have lost the right to.
+/// The certificates and CA files that a configuration names, by their paths. Files are read once, together with the
+/// configuration, because the process may lose the permission to read them later.
 /// </summary>
 public sealed class CertificateStore
 {
@@ -20,41 +20,47 @@ public sealed class CertificateStore
     private List<(string Subject, string File, byte[] Pem)>? _chains;
 
     /// <summary>
-    /// ssl-load-extra-files: what is looked for beside a certificate: bundle, key, issuer, ocsp, sctl.
+    /// ssl-load-extra-files: the extra files to look for next to a certificate (bundle, key, issuer, ocsp, sctl).
     /// </summary>
     public HashSet<string> Beside { get; set; } = ["bundle", "key", "issuer", "ocsp", "sctl"];
 
     /// <summary>ssl-load-extra-del-ext: the files beside <c>a.crt</c> are called <c>a.key</c> and so on.</summary>
     public bool DropsExtension { get; set; }
 
-    /// <summary>issuers-chain-path: a folder of chains for certificates that come without one.</summary>
+    /// <summary>issuers-chain-path: a directory of chains for certificates that come without one.</summary>
     public string? ChainDirectory { get; set; }
 
-    /// <summary>ocsp-update, of the certificates for which a line says it.</summary>
+    /// <summary>The ocsp-update setting of each certificate for which a configuration line sets it.</summary>
     public Dictionary<string, bool> UpdatesStatus { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>All listeners that use its files, also those of peers and log-forward.</summary>
+    /// <summary>All listeners that use the store's files, including those of peers and log-forward sections.</summary>
     public List<ListenerTlsContext> Entrances { get; } = [];
 
-    /// <summary>All servers that name its files.</summary>
+    /// <summary>All servers that name the store's files.</summary>
     public IEnumerable<TlsClient> Clients => _clients.SelectMany(static find => find());
 
-    /// <summary>Adds servers. They are listed when needed, because the runtime API adds and deletes some.</summary>
+    /// <summary>
+    /// Registers a source of servers. It is queried each time, because the runtime API adds and deletes servers.
+    /// </summary>
     public void Register(Func<IEnumerable<TlsClient>> clients) => _clients.Add(clients);
 
-    /// <summary>The listeners' entries and the servers that show a certificate.</summary>
+    /// <summary>Returns the number of listener entries and servers that present a certificate.</summary>
     public int UsersOf(string certificate) => Entrances.Sum(e => e.Entries.Count(x => x.Paths.Contains(certificate)))
         + Clients.Count(c => c.Context is not null && c.Certificate == certificate);
 
-    /// <summary>The name of a certificate, or of a file beside it, that may be given by its alias.</summary>
+    /// <summary>
+    /// Resolves the alias of a certificate, or of one of its extra files. Other names are returned unchanged.
+    /// </summary>
     public string WithoutAlias(string name) => Aliases.GetValueOrDefault(name)
         ?? (Path.GetExtension(name) is var ending && Extras.Contains(ending)
             && Aliases.TryGetValue(name[..^ending.Length], out string? real) ? real + ending : name);
 
-    /// <summary>What the runtime API prepares.</summary>
+    /// <summary>The runtime API's uncommitted changes.</summary>
     public CertificateChanges Changes => field ??= new CertificateChanges(this);
 
-    /// <summary>What is damaged in files that were loaded nevertheless, by the names that lines use.</summary>
+    /// <summary>
+    /// Descriptions of the damage in files that were loaded nevertheless, by the names that configuration lines use.
+    /// </summary>
     public IReadOnlyDictionary<string, string> Damage => _damage;
 
     /// <summary>Notes the damage of a file that belongs to <paramref name="name"/>, if it has any.</summary>
@@ -66,7 +72,10 @@ public sealed class CertificateStore
         }
     }
 
-    /// <summary>Inspects the CA and CRL files. It comes after their use, which shows what OpenSSL rejects.</summary>
+    /// <summary>
+    /// Inspects the CA and CRL files for damage. Call it after they have been used, because that shows what OpenSSL
+    /// rejects.
+    /// </summary>
     public void InspectAuthorities()
     {
         bool wasRejected = _trust.Values.Any(static store => store.IsCut);
@@ -82,12 +91,14 @@ public sealed class CertificateStore
     public IReadOnlyDictionary<string, TlsCertificate> Certificates => _certificates;
 
     /// <summary>
-    /// The files of certificates that <c>crt PATH</c> stands for: a file, all of a folder in the order of their names,
-    /// or a
-    /// bundle of files with one kind of key each; all are loaded. Null with what is wrong.
+    /// Loads the certificates that <c>crt PATH</c> stands for, and returns their paths: one file, all files of a
+    /// directory in the order of their names, or a bundle with one file per key type. Returns null and sets
+    /// <paramref name="problem"/> on an error.
     /// </summary>
     /// <param name="path">The path.</param>
-    /// <param name="first">How many of them are the first certificate.</param>
+    /// <param name="first">
+    /// How many of the returned files make up the first certificate. It is more than one for a bundle.
+    /// </param>
     public IReadOnlyList<string>? Find(string path, out int first, out string? problem)
     {
         first = 1;
@@ -121,19 +132,26 @@ public sealed class CertificateStore
         return files;
     }
 
-    /// <summary>Other names of certificates, which begin with an @.</summary>
+    /// <summary>The aliases of certificates, which begin with an @.</summary>
     public Dictionary<string, string> Aliases { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The certificate of a file; null with what is wrong.</summary>
+    /// <summary>
+    /// Loads the certificate of a file. Returns null and sets <paramref name="problem"/> on an error.
+    /// </summary>
     public TlsCertificate? Load(string path, out string? problem) => Load(path, path, Nothing, out problem);
 
     private static readonly Dictionary<string, string> Nothing = [];
 
-    /// <summary>Likewise under a name of its own, and with other files than those beside it.</summary>
-    /// <param name="name">What it is called from here on.</param>
+    /// <summary>
+    /// Loads a certificate under a name of its own, optionally with extra files from other places. Returns null on an
+    /// error.
+    /// </summary>
+    /// <param name="name">The name under which the certificate is stored.</param>
     /// <param name="path">Its file.</param>
-    /// <param name="others">By ending (<c>.key</c>) the files that are not where they are looked for.</param>
-    /// <param name="problem">What is wrong.</param>
+    /// <param name="others">
+    /// The extra files that are not in their usual place, by their extension (such as <c>.key</c>).
+    /// </param>
+    /// <param name="problem">The error message if null is returned.</param>
     public TlsCertificate? Load(
         string name, string path, IReadOnlyDictionary<string, string> others, out string? problem)
     {
@@ -233,7 +251,10 @@ public sealed class CertificateStore
         }
     }
 
-    /// <summary>A certificate of these texts, with its chain completed; null with what is wrong.</summary>
+    /// <summary>
+    /// Parses a certificate, and completes its chain from issuers-chain-path. Returns null and sets
+    /// <paramref name="problem"/> on an error.
+    /// </summary>
     public TlsCertificate? Read(CertificateTexts texts, string path, string keyPath, out string? problem)
     {
         var certificate = TlsCertificate.Read(texts, out var result);
@@ -255,7 +276,9 @@ public sealed class CertificateStore
             texts with { Pem = [.. texts.Pem, (byte)'\n', .. chain.Pem], ChainFile = chain.File }, out _);
     }
 
-    /// <summary>Replaces a certificate for all its users, or for none. Null = done; else why not.</summary>
+    /// <summary>
+    /// Replaces a certificate for all its users, or for none. Returns null on success, or else the error message.
+    /// </summary>
     public string? Replace(string path, TlsCertificate certificate)
     {
         var before = _certificates.GetValueOrDefault(path, certificate);
@@ -264,8 +287,10 @@ public sealed class CertificateStore
             path, e => e.Paths.Contains(path), c => c.Certificate == path, () => _certificates[path] = before);
     }
 
-    /// <summary>The same for a CA or CRL file.</summary>
-    /// <param name="users">The certificates of listeners, and the servers, that verify with it.</param>
+    /// <summary>
+    /// Replaces a CA or CRL file for all its users, or for none. Returns null on success, or else the error message.
+    /// </summary>
+    /// <param name="users">The number of listener certificates and servers that verify with the file.</param>
     public string? ReplaceAuthorities(string path, byte[] pem, out int users)
     {
         bool Listens(CertificateEntry e) =>
@@ -277,7 +302,9 @@ public sealed class CertificateStore
         return Renew(path, Listens, Connects, () => SetAuthorities(path, before));
     }
 
-    /// <summary>Only a listener can refuse a file, so the listeners come first.</summary>
+    /// <summary>
+    /// Rebuilds the contexts that use a file. Only a listener can reject a file, so the listeners come first.
+    /// </summary>
     private string? Renew(
         string path, Func<CertificateEntry, bool> listens, Func<TlsClient, bool> connects, Action undo)
     {
@@ -307,7 +334,9 @@ public sealed class CertificateStore
         return null;
     }
 
-    /// <summary>An issuer's answer counts for the certificates that it is about. False where there are none.</summary>
+    /// <summary>
+    /// Applies an OCSP response to the certificates that it is about. Returns false if there are none.
+    /// </summary>
     public bool SetStatus(byte[] reply)
     {
         if (OcspResponse.Read(reply) is not { } status)
@@ -321,7 +350,7 @@ public sealed class CertificateStore
         return about.Count > 0;
     }
 
-    /// <summary>Forgets a certificate. False where there is none.</summary>
+    /// <summary>Removes a certificate. Returns false if it does not exist.</summary>
     public bool Remove(string path)
     {
         UpdatesStatus.Remove(path);
@@ -329,7 +358,7 @@ public sealed class CertificateStore
         return _certificates.Remove(path);
     }
 
-    /// <summary>The texts in PEM of a file of authorities or revocations.</summary>
+    /// <summary>Returns the PEM texts of a CA or CRL file.</summary>
     public IReadOnlyList<byte[]> Authorities(string path)
     {
         if (_authorities.TryGetValue(path, out var known))
@@ -342,7 +371,7 @@ public sealed class CertificateStore
         return _authorities[path] = files.ConvertAll(static file => file.Text);
     }
 
-    /// <summary>Other texts take a file's place.</summary>
+    /// <summary>Replaces the content of a CA or CRL file.</summary>
     public void SetAuthorities(string path, IReadOnlyList<byte[]> texts)
     {
         _authorities[path] = texts;
@@ -352,7 +381,9 @@ public sealed class CertificateStore
         }
     }
 
-    /// <summary>These files, parsed. It is the same object until one of them changes.</summary>
+    /// <summary>
+    /// Returns the trust store parsed from these files. It is the same object until one of the files changes.
+    /// </summary>
     public TrustStore TrustOf(string? authorities, string? untold, string? revocations)
     {
         IReadOnlyList<byte[]>? Texts(string? path) => path is null ? null : Authorities(path);
@@ -360,7 +391,9 @@ public sealed class CertificateStore
             _ => new TrustStore(Texts(authorities), Texts(untold), Texts(revocations)));
     }
 
-    /// <summary>Null: clients are not verified.</summary>
+    /// <summary>
+    /// Returns the validity periods of the CAs and CRLs that verify clients, or null if clients are not verified.
+    /// </summary>
     public TrustPeriods? PeriodsOf(TlsServerSettings settings) => TrustOf(settings)?.Periods;
 
     internal TrustStore? TrustOf(TlsServerSettings s)
@@ -373,14 +406,16 @@ public sealed class CertificateStore
         return TrustOf(s.Authorities, s.UntoldAuthorities, s.Revocations);
     }
 
-    /// <summary>Nobody needs a file of authorities or revocations any more.</summary>
+    /// <summary>Drops a CA or CRL file that is no longer used.</summary>
     public void ForgetAuthorities(string path) => _authorities.Remove(path);
 
-    /// <summary>Where the file with an ending of its own stands.</summary>
+    /// <summary>Returns the path of a certificate's extra file with this extension.</summary>
     public string NameBeside(string path, string ending) =>
         (DropsExtension && path.EndsWith(".crt", StringComparison.Ordinal) ? path[..^4] : path) + ending;
 
-    /// <summary>The chain that begins with the certificate's issuer; null where the folder has none.</summary>
+    /// <summary>
+    /// Returns the chain that begins with the certificate's issuer, or null if issuers-chain-path has none.
+    /// </summary>
     private (string File, byte[] Pem)? ChainOf(TlsCertificate certificate)
     {
         if (ChainDirectory is null || CertificateInfo.OnOneLine(certificate.Facts.Issuer) is var issuer

@@ -11,12 +11,15 @@ namespace Buoy.Tls;
 /// </summary>
 internal unsafe ref struct ChainReader(ReadOnlySpan<byte> pem)
 {
-    /// <summary>Those that are kept stay until the process exits.</summary>
+    /// <summary>The size of the issuer cache. Cached issuers stay until the process exits.</summary>
     private const int MaxIssuers = 64;
     private static readonly ConcurrentDictionary<string, (nint Certificate, CertificateInfo? Facts)> Issuers = new();
     private ReadOnlySpan<byte> _rest = pem;
 
-    /// <summary>The caller frees it. 0: there is none, and OpenSSL's queue of errors says why.</summary>
+    /// <summary>
+    /// Returns the next certificate, which the caller must free. Returns 0 if there is none; OpenSSL's error queue then
+    /// has the reason.
+    /// </summary>
     public nint Next()
     {
         fixed (byte* p = _rest.IsEmpty ? "\n"u8 : _rest)

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace Buoy.Tls;
 
-/// <summary>What a list of revoked certificates says (RFC 5280, 5), read from its DER form.</summary>
+/// <summary>The fields of a certificate revocation list (RFC 5280, 5), parsed from its DER form.</summary>
 public sealed class CrlInfo
 {
     private CrlInfo(byte[] der, bool withEntries)
@@ -40,16 +40,16 @@ public sealed class CrlInfo
 
     public DateTimeOffset MadeAt { get; }
 
-    /// <summary>When the next one comes; null = it does not say.</summary>
+    /// <summary>The nextUpdate time, or null if the list has none.</summary>
     public DateTimeOffset? NextAt { get; }
 
-    /// <summary>Serial numbers, and since when.</summary>
+    /// <summary>The serial numbers of the revoked certificates, with their revocation times.</summary>
     public List<(byte[] Serial, DateTimeOffset At)> Revoked { get; } = [];
 
-    /// <summary>Reads one; null = that is no such list.</summary>
+    /// <summary>Parses a list. Returns null if the data is not a valid CRL.</summary>
     public static CrlInfo? Read(byte[] der) => Read(der, withEntries: true);
 
-    /// <param name="withEntries">False leaves <see cref="Revoked"/> empty. A list can have a million.</param>
+    /// <param name="withEntries">False leaves <see cref="Revoked"/> empty. A list can have a million entries.</param>
     internal static CrlInfo? Read(byte[] der, bool withEntries)
     {
         try

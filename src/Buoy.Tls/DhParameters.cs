@@ -3,13 +3,15 @@ using static Buoy.Linux.OpenSslCertificates;
 
 namespace Buoy.Tls;
 
-/// <summary>Parameters for ephemeral Diffie-Hellman. The caller frees those that it gets.</summary>
+/// <summary>Parameters for ephemeral Diffie-Hellman. The caller must free the parameters that it gets.</summary>
 public static unsafe class DhParameters
 {
     /// <summary>The groups of RFC 7919, in bits.</summary>
     private static readonly int[] Sizes = [2048, 3072, 4096, 6144, 8192];
 
-    /// <summary>Does the PEM text hold any? Needs <see cref="TlsLibrary.Problem"/> to be null.</summary>
+    /// <summary>
+    /// Returns whether a PEM text contains DH parameters. Needs <see cref="TlsLibrary.Problem"/> to be null.
+    /// </summary>
     public static bool AreIn(byte[] pem)
     {
         nint found = Read(pem);
@@ -18,7 +20,7 @@ public static unsafe class DhParameters
         return found != 0;
     }
 
-    /// <summary>Those of a PEM text; 0 = it has none.</summary>
+    /// <summary>Reads the DH parameters of a PEM text. Returns 0 if it has none.</summary>
     internal static nint Read(byte[] pem)
     {
         // Left to search by itself, OpenSSL does not find them behind a key or other parameters.
@@ -37,7 +39,9 @@ public static unsafe class DhParameters
         }
     }
 
-    /// <summary>The largest standard group of at most so many bits, but none below 2048.</summary>
+    /// <summary>
+    /// Returns the largest standard group of at most <paramref name="bits"/> bits, but none below 2048.
+    /// </summary>
     internal static nint Standard(int bits)
     {
         nint made = 0;

@@ -4,23 +4,26 @@ using static Buoy.Linux.OpenSslRecords;
 
 namespace Buoy.Tls;
 
-/// <summary>Certificates of a listener that a <c>crt</c>, or a line of a list, names.</summary>
-/// <param name="Paths">Their files; several where it is a folder or a bundle.</param>
-/// <param name="Settings">What their clients are offered and asked for.</param>
-/// <param name="Filters">Names, <c>*.</c> for one label, and behind <c>!</c> what they are not for.</param>
+/// <summary>The certificates of a listener that one <c>crt</c> option, or one line of a crt-list, names.</summary>
+/// <param name="Paths">The certificate files. There are several for a directory or a bundle.</param>
+/// <param name="Settings">The TLS settings for clients that get these certificates.</param>
+/// <param name="Filters">The SNI filters. <c>*.</c> matches one label, and a leading <c>!</c> excludes a name.</param>
 public sealed record CertificateEntry(
     IReadOnlyList<string> Paths, TlsServerSettings Settings, IReadOnlyList<string> Filters)
 {
-    /// <summary>The crt-list that has it, and its line there; null = the bind line itself.</summary>
+    /// <summary>
+    /// The crt-list that contains the entry, and its line number there. The list is null for an entry on the bind line
+    /// itself.
+    /// </summary>
     public string? List { get; init; }
 
     /// <inheritdoc cref="List"/>
     public int Line { get; init; }
 
-    /// <summary>What stands there in brackets, with a blank behind each word.</summary>
+    /// <summary>The SSL options in brackets on the crt-list line, with a space after each word.</summary>
     public string Options { get; init; } = "";
 
-    /// <summary>How each of them is used.</summary>
+    /// <summary>Returns each certificate of the entry with its settings and the names that it serves.</summary>
     internal IEnumerable<CertificateUse> Uses(CertificateStore store)
     {
         var names = Filters.Where(static f => f[0] != '!').ToList();
@@ -36,15 +39,17 @@ public sealed record CertificateEntry(
 }
 
 /// <summary>
-/// Where clients of a listener come in with TLS: its certificates, which may be exchanged while it runs. Any thread may
-/// open connections; changes are one thread's.
+/// The TLS configuration of a listener, whose certificates can be replaced at run time. Any thread may open
+/// connections, but only one thread may make changes.
 /// </summary>
-/// <param name="store">Its certificates by their paths.</param>
-/// <param name="settings">For clients that find no certificate.</param>
-/// <param name="entries">In the order in which they count; the first one's certificate is the default.</param>
-/// <param name="first">How many certificates the default has: it may come with several kinds of keys.</param>
-/// <param name="strict">Who asks for no name that is here is refused.</param>
-/// <param name="tickets">What session tickets are sealed with; null = keys that OpenSSL makes.</param>
+/// <param name="store">The store that holds the certificates by their paths.</param>
+/// <param name="settings">The settings for clients that match no certificate.</param>
+/// <param name="entries">The certificates in order of precedence. The first entry's certificate is the default.</param>
+/// <param name="first">
+/// The number of certificates that make up the default, which may come with several key types.
+/// </param>
+/// <param name="strict">Whether a client is refused unless it asks for a known name (strict-sni).</param>
+/// <param name="tickets">The keys that protect session tickets, or null for keys that OpenSSL generates.</param>
 public sealed unsafe class ListenerTlsContext(
     CertificateStore store, TlsServerSettings settings, IReadOnlyList<CertificateEntry> entries, int first, bool strict,
     TicketKeys? tickets)
@@ -57,19 +62,23 @@ public sealed unsafe class ListenerTlsContext(
     private readonly bool _strict = strict;
     private readonly TicketKeys? _tickets = tickets;
 
-    /// <summary>For OpenSSL's callback. It stays: connections may outlive everything else.</summary>
+    /// <summary>
+    /// A GC handle for OpenSSL's callback. It is never freed, because connections may outlive everything else.
+    /// </summary>
     private nint _self;
     private SniTable? _names;
 
-    /// <summary>Its certificates; <see cref="Renew"/> makes a change count.</summary>
+    /// <summary>The listener's certificates. A change takes effect with <see cref="Renew"/>.</summary>
     public IReadOnlyList<CertificateEntry> Entries { get; set; } = entries;
 
-    /// <summary>Makes certificates for names that have none; null = those clients get the default.</summary>
+    /// <summary>
+    /// Generates certificates for names that have none. If it is null, such clients get the default certificate.
+    /// </summary>
     public CertificateGenerator? Forge { get; init; }
 
     /// <summary>
-    /// Makes what new connections get, from the files as the store has them now. False, with what is wrong in whose
-    /// settings, where that cannot be: then all stays as it was.
+    /// Rebuilds the contexts for new connections from the store's current files. On failure it changes nothing, returns
+    /// false, and sets <paramref name="wrong"/> to the problem and the settings that caused it.
     /// </summary>
     public bool Renew(out (ServerProblem Problem, TlsServerSettings Settings) wrong)
     {
@@ -92,7 +101,9 @@ public sealed unsafe class ListenerTlsContext(
         return true;
     }
 
-    /// <summary>Its certificates with their names; <c>*</c> stands for clients that find no other.</summary>
+    /// <summary>
+    /// Returns the listener's certificates with their names. <c>*</c> stands for clients that match no other name.
+    /// </summary>
     public IEnumerable<(string Path, CertificateUse Use)> Served() =>
         Entries.SelectMany(e => e.Paths.Zip(e.Uses(_store))).Select((one, i) =>
             i < _first && !_strict ? (one.First, one.Second with { Names = [.. one.Second.Names!, "*"] }) : one);
@@ -108,13 +119,13 @@ public sealed unsafe class ListenerTlsContext(
         return null;
     }
 
-    /// <summary>A client's connection begins.</summary>
+    /// <summary>Starts the TLS connection of a new client.</summary>
     /// <param name="closed">An earlier client's connection on this shard, whose object is reused.</param>
     public TlsConnection Open(TlsShard shard, TlsConnection? closed = null) =>
         TlsConnection.Accept(Volatile.Read(ref _names)!.First, shard, closed);
 
     /// <summary>
-    /// The client said whom it wants. Before anything else is decided, the connection gets that context.
+    /// OpenSSL's ClientHello callback. It selects the context by the SNI name before anything else is negotiated.
     /// </summary>
     [UnmanagedCallersOnly]
     private static int OnHello(nint ssl, int* alert, nint self)
@@ -164,7 +175,8 @@ public sealed unsafe class ListenerTlsContext(
     }
 
     /// <summary>
-    /// The name in the extension (RFC 6066, 3), in lower case: the list's length, a type, the name's length, the name.
+    /// Copies the name from the SNI extension (RFC 6066, 3) in lower case, and returns its length, or 0 if there is no
+    /// valid name. The extension holds the list's length, a type, the name's length and the name.
     /// </summary>
     private static int NameIn(ReadOnlySpan<byte> extension, Span<char> into)
     {

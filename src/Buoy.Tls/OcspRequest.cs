@@ -7,8 +7,8 @@ using static Buoy.Linux.OpenSslOcsp;
 namespace Buoy.Tls;
 
 /// <summary>
-/// The question for a certificate's status (RFC 6960). The answer comes over plain HTTP, so nothing of it is believed
-/// before it is checked.
+/// An OCSP request for a certificate's status (RFC 6960). The response comes over plain HTTP, so nothing in it is
+/// trusted before it is verified.
 /// </summary>
 public sealed unsafe class OcspRequest
 {
@@ -22,13 +22,15 @@ public sealed unsafe class OcspRequest
         Id = id;
     }
 
-    /// <summary>Who answers it.</summary>
+    /// <summary>The URL of the OCSP responder.</summary>
     public Uri Url { get; }
 
-    /// <summary>As <see cref="OcspResponse.Certificate"/>.</summary>
+    /// <summary>The certificate's id, in the same form as <see cref="OcspResponse.Certificate"/>.</summary>
     public byte[] Id { get; }
 
-    /// <summary>Null, with the reason, where it cannot be asked.</summary>
+    /// <summary>
+    /// Builds the request for a certificate. Returns null and sets <paramref name="problem"/> if that is not possible.
+    /// </summary>
     public static OcspRequest? Of(TlsCertificate certificate, out string? problem)
     {
         nint urls = X509_get1_ocsp(certificate.Pointer);
@@ -61,7 +63,10 @@ public sealed unsafe class OcspRequest
         return new OcspRequest(certificate, url!, der);
     }
 
-    /// <summary>In DER: a request, its content, its list, and the one entry (4.1.1).</summary>
+    /// <summary>
+    /// Encodes the request in DER. The four nested sequences are the request, its content, its list, and the one entry
+    /// (RFC 6960, 4.1.1).
+    /// </summary>
     public byte[] Write()
     {
         var writer = new AsnWriter(AsnEncodingRules.DER);
@@ -76,7 +81,10 @@ public sealed unsafe class OcspRequest
         return writer.Encode();
     }
 
-    /// <summary>Clients get this answer from now on (3.2); else what is wrong with it.</summary>
+    /// <summary>
+    /// Verifies a response (RFC 6960, 3.2) and staples it from now on. Returns null on success, or else the reason for
+    /// rejecting it.
+    /// </summary>
     public string? Take(byte[] reply, DateTimeOffset now)
     {
         var status = OcspResponse.Read(reply);

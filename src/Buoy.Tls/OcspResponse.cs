@@ -7,14 +7,16 @@ using Buoy.Linux;
 namespace Buoy.Tls;
 
 /// <summary>
-/// What a certificate's issuer says of it (OCSP, RFC 6960). It goes to clients that ask, with the handshake, so that
-/// they need not ask the issuer.
+/// An OCSP response for a certificate (RFC 6960). It is stapled to the handshake for clients that ask, so that they
+/// need not query the issuer.
 /// </summary>
 public sealed unsafe class OcspResponse
 {
     private const int Sent = 0, NotSent = 3;
 
-    /// <summary>By certificate, as OpenSSL has it in hand when a client asks.</summary>
+    /// <summary>
+    /// The responses by the certificate's OpenSSL pointer, which is what the callback has when a client asks.
+    /// </summary>
     private static readonly ConcurrentDictionary<nint, OcspResponse> Known = new();
     private readonly byte[] _response;
 
@@ -25,22 +27,22 @@ public sealed unsafe class OcspResponse
         Until = until;
     }
 
-    /// <summary>The certificate that it is about, as the answer names it (RFC 6960, 4.1.1), in DER.</summary>
+    /// <summary>The id of the certificate that the response is about (RFC 6960, 4.1.1), in DER.</summary>
     public byte[] Certificate { get; }
 
-    /// <summary>As the issuer signed it.</summary>
+    /// <summary>The response exactly as the issuer signed it.</summary>
     public ReadOnlySpan<byte> Der => _response;
 
-    /// <summary>It says neither "good" nor "revoked".</summary>
+    /// <summary>Whether the status is neither "good" nor "revoked".</summary>
     public bool IsUnknown { get; private init; }
 
-    /// <summary>When it was true.</summary>
+    /// <summary>The thisUpdate time, at which the status was known to be correct.</summary>
     public DateTimeOffset From { get; private init; }
 
-    /// <summary>Afterwards it is not sent any more.</summary>
+    /// <summary>The nextUpdate time, after which the response is no longer stapled.</summary>
     public DateTimeOffset Until { get; }
 
-    /// <summary>Reads an issuer's answer; null = it is none, or says that there is none.</summary>
+    /// <summary>Parses a response. Returns null if it is malformed or not successful.</summary>
     public static OcspResponse? Read(byte[] reply)
     {
         const string Basic = "1.3.6.1.5.5.7.48.1.1";
@@ -62,7 +64,7 @@ public sealed unsafe class OcspResponse
             var data = new AsnReader(bytes.ReadOctetString(), AsnEncodingRules.BER).ReadSequence().ReadSequence();
             while (data.PeekTag().TagClass == TagClass.ContextSpecific)
             {
-                // Version, and who answers.
+                // Skip the version and the responder's id.
                 data.ReadEncodedValue();
             }
 
@@ -110,7 +112,7 @@ public sealed unsafe class OcspResponse
         }
     }
 
-    /// <summary>All that it says, in OpenSSL's words.</summary>
+    /// <summary>Returns the whole response as text, as OpenSSL prints it.</summary>
     public string Print()
     {
         fixed (byte* p = _response)
@@ -136,14 +138,17 @@ public sealed unsafe class OcspResponse
 
     internal static void Forget(nint certificate) => Known.TryRemove(certificate, out _);
 
-    /// <summary>A context's clients may ask.</summary>
+    /// <summary>Enables OCSP stapling on a context.</summary>
     internal static void Offer(nint context) => _ = OpenSslRecords.SSL_CTX_callback_ctrl(
         context, OpenSsl.SetStatusCallback, (nint)(delegate* unmanaged<nint, nint, int>)&OnAsked);
 
     [ThreadStatic]
     private static bool? _wasStapled;
 
-    /// <summary>Whether this thread has stapled a response since the last call; null if there was none to.</summary>
+    /// <summary>
+    /// Returns whether this thread has stapled a response since the last call, or null if no client asked or there was
+    /// no response.
+    /// </summary>
     internal static bool? TakeResult()
     {
         (bool? result, _wasStapled) = (_wasStapled, null);

@@ -7,8 +7,8 @@ using System.Text;
 namespace Buoy.Tls;
 
 /// <summary>
-/// The first damage in a PEM text (RFC 7468). OpenSSL names no line, and passes over a block whose first line is lost.
-/// Text between the blocks is no damage.
+/// The first damage in a PEM text (RFC 7468). OpenSSL reports no line number, and silently skips a block whose first
+/// line is lost. Text between the blocks does not count as damage.
 /// </summary>
 public sealed record PemDamage(int Line, string Cause)
 {
@@ -32,8 +32,10 @@ public sealed record PemDamage(int Line, string Cause)
 
     private static ReadOnlySpan<byte> End => "-----END "u8;
 
-    /// <summary>Null: the text is whole.</summary>
-    /// <param name="wasRejected">OpenSSL has failed on it. It then decodes each block again, which is slow.</param>
+    /// <summary>Returns the first damage, or null if the text is intact.</summary>
+    /// <param name="wasRejected">
+    /// True if OpenSSL has rejected the text. Each block is then decoded again, which is slow.
+    /// </param>
     public static PemDamage? Find(ReadOnlySpan<byte> pem, bool wasRejected)
     {
         Block? open = null;
@@ -86,8 +88,8 @@ public sealed record PemDamage(int Line, string Cause)
     public string Describe(string file) => $"'{file}' is damaged at line {Line}: {Cause}";
 
     /// <summary>
-    /// OpenSSL drops such bytes too, as a non-breaking space from a mail. It keeps those beyond ASCII where C's char is
-    /// unsigned.
+    /// Trims invisible bytes from the end of a line, as OpenSSL does, such as a non-breaking space from a mail. OpenSSL
+    /// keeps bytes beyond ASCII on platforms where C's char is unsigned.
     /// </summary>
     private static ReadOnlySpan<byte> WithoutInvisibleEnd(ReadOnlySpan<byte> line) =>
         line[..(line.LastIndexOfAnyInRange((byte)'!', LastVisible) + 1)];
@@ -117,7 +119,7 @@ public sealed record PemDamage(int Line, string Cause)
             ? $"a newline is missing after {expected}" : $"expected {expected}");
     }
 
-    /// <param name="body">From the newline of the BEGIN line on.</param>
+    /// <param name="body">The block's text, starting at the newline of its BEGIN line.</param>
     private static PemDamage? OfBody(Block block, ReadOnlySpan<byte> body, bool wasRejected)
     {
         bool hasHeaders = body.IndexOf("Proc-Type:"u8) >= 0;
@@ -150,7 +152,7 @@ public sealed record PemDamage(int Line, string Cause)
         return block.Damage("is incomplete: a line or a character is missing");
     }
 
-    /// <summary>Whether it has as many bytes as its ASN.1 header announces.</summary>
+    /// <summary>Returns whether the decoded data has as many bytes as its ASN.1 header announces.</summary>
     private static bool IsComplete(ReadOnlySpan<byte> base64)
     {
         byte[] der = new byte[base64.Length];

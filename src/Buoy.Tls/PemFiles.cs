@@ -5,16 +5,19 @@ namespace Buoy.Tls;
 /// <summary>Files of certificates and revocation lists.</summary>
 public static class PemFiles
 {
-    /// <summary>Stands for what this machine trusts.</summary>
+    /// <summary>The file name that stands for the system's trusted CAs.</summary>
     public const string SystemAuthorities = "@system-ca";
 
     /// <summary>
-    /// The texts of a file, or of all files of a folder, that have something in PEM; empty with the reason.
+    /// Returns the content of a file, or of all files in a directory, that contain a PEM block. If the list is empty,
+    /// <paramref name="problem"/> has the reason.
     /// </summary>
     public static List<byte[]> Read(string path, out string problem) =>
         ReadNamed(path, out problem).ConvertAll(static file => file.Text);
 
-    /// <summary>The same, each with its file's name.</summary>
+    /// <summary>
+    /// Works like <see cref="Read(string, out string)"/>, but returns each text with its file's name.
+    /// </summary>
     internal static List<(string Name, byte[] Text)> ReadNamed(string path, out string problem)
     {
         List<(string, byte[])> texts = [];
@@ -40,8 +43,9 @@ public static class PemFiles
     }
 
     /// <summary>
-    /// As in HAProxy, a file is retired by giving it another ending. Releases also started with a directory in which
-    /// no name has the usual endings at all.
+    /// Returns the files of a CA directory that are in use. As in HAProxy, a file is retired by giving it another
+    /// extension. If no name has a usual extension at all, every file is used, because earlier releases started with
+    /// such a directory.
     /// </summary>
     private static IEnumerable<string> InUse(string directory)
     {
@@ -56,14 +60,17 @@ public static class PemFiles
         return files;
     }
 
-    /// <summary>Where OpenSSL looks if nothing else is said, as Linux distributions build it.</summary>
+    /// <summary>OpenSSL's default CA file and directory, as Linux distributions build it.</summary>
     private static string[] Places =>
     [
         Environment.GetEnvironmentVariable("SSL_CERT_FILE") ?? "/etc/ssl/cert.pem",
         Environment.GetEnvironmentVariable("SSL_CERT_DIR") ?? "/etc/ssl/certs",
     ];
 
-    /// <summary>What is wrong with the file; null = nothing.</summary>
+    /// <summary>
+    /// Adds the file to <paramref name="texts"/> if it contains a PEM block. Returns the error message if it cannot be
+    /// read, and otherwise null.
+    /// </summary>
     private static string? Read(string file, List<(string, byte[])> texts, bool system)
     {
         try

@@ -4,12 +4,14 @@ using static Buoy.Linux.OpenSslRecords;
 namespace Buoy.Tls;
 
 /// <summary>
-/// How many messages of the handshake protocol a peer may still send behind the handshake: key updates and tickets. A
-/// key update costs its sender 27 bytes and us 40 microseconds, and OpenSSL takes any number in one call.
+/// Limits how many handshake messages (key updates and tickets) a peer may send after the handshake. A key update costs
+/// its sender 27 bytes and us 40 microseconds, and OpenSSL processes any number of them in one call.
 /// </summary>
 internal unsafe struct PostHandshakeBudget()
 {
-    /// <summary>At once; one more is allowed for every <see cref="EveryMs"/>.</summary>
+    /// <summary>
+    /// The number of messages that may come at once. One more is allowed for every <see cref="EveryMs"/>.
+    /// </summary>
     private const int MaxBurst = 100;
     private const int EveryMs = 20;
 
@@ -21,11 +23,11 @@ internal unsafe struct PostHandshakeBudget()
 
     public readonly bool IsExceeded => _left < 0;
 
-    /// <summary>The handshake is over.</summary>
+    /// <summary>Starts counting a connection's messages. Called when its handshake is complete.</summary>
     public static void Watch(nint ssl) =>
         SSL_set_info_callback(ssl, (nint)(delegate* unmanaged<nint, int, int, void>)&OnState);
 
-    /// <summary>Before a read.</summary>
+    /// <summary>Refills the budget and passes it to the callback. Called before a read.</summary>
     public void Lend(TlsShard.RecordBuffers* trays)
     {
         if (_left < MaxBurst)
@@ -38,7 +40,7 @@ internal unsafe struct PostHandshakeBudget()
         trays->MessagesLeft = _left;
     }
 
-    /// <summary>Behind it. False: there were too many.</summary>
+    /// <summary>Takes the remaining budget back after a read. Returns false if there were too many messages.</summary>
     public bool TakeBack(TlsShard.RecordBuffers* trays)
     {
         if (_left == MaxBurst && trays->MessagesLeft != MaxBurst)
@@ -56,7 +58,7 @@ internal unsafe struct PostHandshakeBudget()
         var trays = (TlsShard.RecordBuffers*)BIO_get_data(SSL_get_rbio(ssl));
         if ((where & Exit) != 0 && --trays->MessagesLeft < 0)
         {
-            // OpenSSL returns only when it finds no more records.
+            // Discard the remaining input, because OpenSSL returns only when it finds no more records.
             trays->InAt = trays->InEnd;
         }
     }

@@ -4,14 +4,14 @@ using System.Text;
 
 namespace Buoy.Tls;
 
-/// <summary>Lists of ALPN as the wire has them: each name behind its length.</summary>
+/// <summary>ALPN protocol lists in wire format, where each name is preceded by its length.</summary>
 internal static unsafe class ProtocolList
 {
     private const int Accepted = 0, NoneInCommon = 3;
 
     /// <summary>
-    /// In memory that does not move: their length in four bytes, then the names. There are few, and they stay, as
-    /// connections may outlive their context.
+    /// The lists in native memory, each as a four-byte length followed by the names. There are few, and they are never
+    /// freed, because connections may outlive their context.
     /// </summary>
     private static readonly ConcurrentDictionary<string, nint> Lists = new();
 
@@ -30,7 +30,8 @@ internal static unsafe class ProtocolList
             .Where(n => n.Length <= byte.MaxValue).SelectMany(n => (byte[])[(byte)n.Length, .. n])];
 
     /// <summary>
-    /// The first of ours that the client has as well; with none in common the handshake goes on without.
+    /// OpenSSL's ALPN callback. It selects the first of our protocols that the client offers too. If there is none, the
+    /// handshake continues without ALPN.
     /// </summary>
     [UnmanagedCallersOnly]
     public static int Choose(nint ssl, byte** chosen, byte* chosenLength, byte* offered, uint length, nint list)

@@ -2,19 +2,21 @@ using System.Globalization;
 
 namespace Buoy.Tls;
 
-/// <summary>Which certificate a client gets, by the name that it asks for.</summary>
+/// <summary>A certificate with the SNI names that select it.</summary>
 /// <param name="Certificate">The certificate.</param>
-/// <param name="Settings">What its clients are offered and asked for.</param>
-/// <param name="Names">Names, <c>*.</c> for one label; null = those in the certificate.</param>
-/// <param name="Exceptions">Names that a wildcard of these is not for.</param>
+/// <param name="Settings">The TLS settings for clients that get this certificate.</param>
+/// <param name="Names">
+/// The names, in which <c>*.</c> matches one label. If it is null, the names in the certificate apply.
+/// </param>
+/// <param name="Exceptions">The names that the wildcards do not match.</param>
 public sealed record CertificateUse(
     TlsCertificate Certificate, TlsServerSettings Settings, IReadOnlyList<string>? Names = null,
     IReadOnlyList<string>? Exceptions = null);
 
 /// <summary>
-/// The certificates of a listener by name. Of each kind of key, the exact name comes first, then a wildcard for one
-/// label; among the kinds the client decides. Other names get the default. Never changed: new certificates make a new
-/// one.
+/// The certificates of a listener by name. For each key type, an exact name comes first, then a wildcard for one label;
+/// the client decides among the key types. Other names get the default. The table is immutable: new certificates make a
+/// new table.
 /// </summary>
 public sealed class SniTable
 {
@@ -32,26 +34,35 @@ public sealed class SniTable
         _wildBy = _wild.GetAlternateLookup<ReadOnlySpan<char>>();
     }
 
-    /// <summary>Where a name's ECDSA certificate has other options than its RSA one: the context with those.</summary>
+    /// <summary>
+    /// If a name's ECDSA certificate has other options than its RSA certificate, this maps the name's usual context to
+    /// the one with the ECDSA options.
+    /// </summary>
     private readonly Dictionary<TlsServerContext, TlsServerContext> _forEcdsa = [];
 
     public TlsServerContext? ForEcdsa(TlsServerContext found) => _forEcdsa.GetValueOrDefault(found);
 
-    /// <summary>For clients that name nobody, or nobody here. It may be without a certificate.</summary>
+    /// <summary>The context for clients that send no name, or an unknown one. It may have no certificate.</summary>
     public TlsServerContext Default { get; private set; } = null!;
 
-    /// <summary>What a connection begins with. It lacks the default's own curves, which cannot be unset.</summary>
+    /// <summary>
+    /// The context with which each connection starts. It lacks the default certificate's own curves, because they
+    /// cannot be unset later.
+    /// </summary>
     public TlsServerContext First { get; private set; } = null!;
 
-    /// <summary>Makes the contexts; null with what is wrong in whose settings.</summary>
-    /// <param name="settings">For clients that find no certificate.</param>
-    /// <param name="uses">In the order in which they count; the first is the default.</param>
+    /// <summary>
+    /// Builds the table and its contexts. On failure it returns null, and sets <paramref name="wrong"/> to the problem
+    /// and the settings that caused it.
+    /// </summary>
+    /// <param name="settings">The settings for clients that match no certificate.</param>
+    /// <param name="uses">The certificates in order of precedence. The first is the default.</param>
     /// <param name="defaults">
-    /// How many of them the default has: a certificate may come with several kinds of keys.
+    /// The number of certificates that make up the default, which may come with several key types.
     /// </param>
-    /// <param name="tickets">What session tickets are sealed with.</param>
-    /// <param name="store">Has the CA and CRL files.</param>
-    /// <param name="before">Its contexts are used again where nothing of theirs has changed.</param>
+    /// <param name="tickets">The keys that protect session tickets.</param>
+    /// <param name="store">The store that holds the CA and CRL files.</param>
+    /// <param name="before">The previous table. Its contexts are reused if nothing in them has changed.</param>
     public static SniTable? Make(
         TlsServerSettings settings, IReadOnlyList<CertificateUse> uses, int defaults, TicketKeys? tickets,
         CertificateStore store, SniTable? before, out (ServerProblem Problem, TlsServerSettings Settings) wrong)
@@ -102,7 +113,8 @@ public sealed class SniTable
 
         TlsServerContext? Context(TlsServerSettings settings, List<CertificateUse> all)
         {
-            // The first of each kind of key. A client must not escape verification by the kind that it asks for.
+            // Take the first certificate of each key type. A client must not escape verification by the key type that
+            // it asks for.
             var kinds = all.Where(u => u.Settings == settings || (!Verifies(u.Settings) && !Verifies(settings)))
                 .DistinctBy(u => u.Certificate.KeyKind).ToList();
             var certificates = kinds.ConvertAll(u => u.Certificate);
@@ -145,7 +157,7 @@ public sealed class SniTable
         }
     }
 
-    /// <summary>The context for a name in lower case; null = nothing here is for it.</summary>
+    /// <summary>Returns the context for a name in lower case, or null if no certificate matches it.</summary>
     public TlsServerContext? Find(ReadOnlySpan<char> name)
     {
         if (_exactBy.TryGetValue(name, out var exact))

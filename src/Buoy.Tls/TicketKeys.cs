@@ -6,38 +6,40 @@ using static Buoy.Linux.OpenSslTickets;
 namespace Buoy.Tls;
 
 /// <summary>
-/// What session tickets are sealed with: one of a few keys, while tickets of the others are still taken. They come from
-/// a file that several balancers share, or are made here; then a process hands them to the next one, so that clients
-/// need not shake hands anew after a reload.
+/// The keys that protect session tickets. One key encrypts new tickets, while tickets of the others are still accepted.
+/// The keys come from a file that several balancers share, or are generated here. A process passes generated keys to
+/// its successor, so that clients need no full handshake after a reload.
 /// </summary>
 public sealed unsafe class TicketKeys
 {
     /// <summary>
-    /// Bytes of a key: 16 that name it, as many for the cipher as for the seal's check (16 each, or 32).
+    /// The sizes of a key in bytes: a name of 16 bytes, then the cipher key and the HMAC key (16 bytes each, or 32).
     /// </summary>
     public const int ShortKey = 48, LongKey = 80;
 
-    /// <summary>How many there are at most.</summary>
     public const int MaxKeys = 3;
     private const int NameSize = 16, VectorSize = 16;
 
-    /// <summary>A key that was made here seals so long, ms: who learns it can read no more than that.</summary>
+    /// <summary>
+    /// How long a generated key encrypts new tickets, in milliseconds. This limits how much traffic a stolen key can
+    /// decrypt.
+    /// </summary>
     private const long Life = 12 * 3600 * 1000L;
     private readonly nint _self;
     private readonly Lock _changing = new();
     private readonly bool _isGiven;
 
-    /// <summary>The first one seals.</summary>
+    /// <summary>The first key encrypts new tickets.</summary>
     private byte[][] _keys;
     private long _since;
 
-    /// <summary>Makes a key.</summary>
+    /// <summary>Generates a random key.</summary>
     public TicketKeys()
         : this([RandomNumberGenerator.GetBytes(LongKey)]) => _isGiven = false;
 
     /// <param name="keys">
-    /// Three keys in the order of their file: the last but one seals, so that all balancers know a key before one seals
-    /// with it.
+    /// Three keys in the order of their file. The last but one encrypts new tickets, so that all balancers know a key
+    /// before any of them uses it.
     /// </param>
     public TicketKeys(IReadOnlyList<byte[]> keys)
     {
@@ -47,7 +49,7 @@ public sealed unsafe class TicketKeys
         _since = Environment.TickCount64;
     }
 
-    /// <summary>The file that they are from; null = they were made here.</summary>
+    /// <summary>The file that the keys come from, or null if they were generated here.</summary>
     public string? File { get; init; }
 
     /// <summary>The keys in the order of their file.</summary>
@@ -62,7 +64,10 @@ public sealed unsafe class TicketKeys
         }
     }
 
-    /// <summary>Another key comes last, and the oldest goes. False where its length is not that of others.</summary>
+    /// <summary>
+    /// Appends a key and drops the oldest. Returns false if its length differs from that of the others, or if there are
+    /// fewer than three keys.
+    /// </summary>
     public bool Add(byte[] next)
     {
         lock (_changing)
@@ -77,10 +82,10 @@ public sealed unsafe class TicketKeys
         }
     }
 
-    /// <summary>For <see cref="TlsCallbackData"/>.</summary>
+    /// <summary>A GC handle to this object, for <see cref="TlsCallbackData"/>.</summary>
     internal nint Self => _self;
 
-    /// <summary>Goes on with the keys of the process before this one, as <see cref="Export"/> gave them.</summary>
+    /// <summary>Takes over the keys that the previous process has written with <see cref="Export"/>.</summary>
     public void Import(ReadOnlySpan<byte> former)
     {
         if (former.Length < sizeof(long) + LongKey || (former.Length - sizeof(long)) % LongKey != 0)
@@ -95,7 +100,7 @@ public sealed unsafe class TicketKeys
         }
     }
 
-    /// <summary>The newest key's age in ms, then the keys.</summary>
+    /// <summary>Returns the newest key's age in milliseconds, followed by the keys.</summary>
     public byte[] Export()
     {
         lock (_changing)
@@ -104,11 +109,11 @@ public sealed unsafe class TicketKeys
         }
     }
 
-    /// <summary>A context's tickets are sealed with the keys that stand in its notes.</summary>
+    /// <summary>Makes a context protect its tickets with the keys in its <see cref="TlsCallbackData"/>.</summary>
     internal static void Use(nint context) => _ = SSL_CTX_set_tlsext_ticket_key_evp_cb(
         context, (nint)(delegate* unmanaged<nint, byte*, byte*, nint, nint, int, int>)&OnTicket);
 
-    /// <summary>The key that seals now.</summary>
+    /// <summary>Returns the key for new tickets. A generated key is rotated when it is too old.</summary>
     private byte[] Current()
     {
         long now = Environment.TickCount64;
@@ -140,7 +145,9 @@ public sealed unsafe class TicketKeys
         return null;
     }
 
-    /// <summary>OpenSSL makes a ticket, or has one that a client brought.</summary>
+    /// <summary>
+    /// OpenSSL's ticket key callback. It is called to encrypt a new ticket, or to decrypt one that a client has sent.
+    /// </summary>
     [UnmanagedCallersOnly]
     private static int OnTicket(nint ssl, byte* name, byte* vector, nint cipher, nint hash, int makes)
     {

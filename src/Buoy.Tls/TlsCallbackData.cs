@@ -6,8 +6,8 @@ using Buoy.Linux;
 namespace Buoy.Tls;
 
 /// <summary>
-/// What OpenSSL's callbacks must know of the context they are called for. There are few different ones, and they stay:
-/// connections may outlive their context.
+/// The data that OpenSSL's callbacks need about the context they are called for. There are few distinct instances, and
+/// they are never freed, because connections may outlive their context.
 /// </summary>
 internal unsafe struct TlsCallbackData
 {
@@ -17,11 +17,11 @@ internal unsafe struct TlsCallbackData
     private const byte Own = 1, Authorities = 2;
     private static readonly ConcurrentDictionary<(nint, string?, string?), nint> Known = new();
 
-    /// <summary>The <see cref="TicketKeys"/>; 0 = OpenSSL's own.</summary>
+    /// <summary>A GC handle to the <see cref="TicketKeys"/>, or 0 if OpenSSL's own keys are used.</summary>
     public nint Tickets;
     private fixed byte _ignored[Errors];
 
-    /// <summary>Writes them to a context.</summary>
+    /// <summary>Attaches the data for these settings to a context.</summary>
     public static void Give(nint context, TicketKeys? tickets, string? ignored, string? ignoredOfAuthorities)
     {
         nint notes = Known.GetOrAdd((tickets?.Self ?? 0, ignored, ignoredOfAuthorities), static key =>
@@ -35,11 +35,11 @@ internal unsafe struct TlsCallbackData
         _ = OpenSslRecords.SSL_CTX_set_ex_data(context, 0, notes);
     }
 
-    /// <summary>Those of a connection's context.</summary>
+    /// <summary>Returns the data of a connection's context.</summary>
     public static TlsCallbackData* Of(nint ssl) =>
         (TlsCallbackData*)OpenSslRecords.SSL_CTX_get_ex_data(OpenSslRecords.SSL_get_SSL_CTX(ssl), 0);
 
-    /// <summary>Is an error of the verification let pass?</summary>
+    /// <summary>Returns whether a verification error at this depth of the chain is ignored.</summary>
     public bool Ignores(int error, int depth) =>
         error is > 0 and < Errors && (_ignored[error] & (depth > 0 ? Authorities : Own)) != 0;
 

@@ -4,35 +4,40 @@ using static Buoy.Linux.OpenSslCertificates;
 
 namespace Buoy.Tls;
 
-/// <summary>The texts that a certificate is made of, by the endings of their files.</summary>
+/// <summary>The content of a certificate's file and of its extra files.</summary>
 /// <param name="Pem">The file itself: certificate, chain, often the key, in any order.</param>
 public sealed record CertificateTexts(byte[] Pem)
 {
-    /// <summary>.key</summary>
+    /// <summary>The content of the .key file.</summary>
     public byte[]? Key { get; init; }
 
-    /// <summary>The key's file was named: a key in <see cref="Pem"/> does not count.</summary>
+    /// <summary>Whether the key's file was named explicitly. A key in <see cref="Pem"/> is then ignored.</summary>
     public bool IsKeyNamed { get; init; }
 
-    /// <summary>The file in issuers-chain-path that completed <see cref="Pem"/>; null = none did.</summary>
+    /// <summary>The file in issuers-chain-path that completed <see cref="Pem"/>, or null if none did.</summary>
     public string? ChainFile { get; init; }
 
-    /// <summary>The configuration names it. Releases started with cut chains and weak keys, so they pass.</summary>
+    /// <summary>
+    /// Whether the certificate was loaded from a file that the configuration names. Truncated chains and weak keys are
+    /// then accepted, because earlier releases started with them.
+    /// </summary>
     public bool IsFromFile { get; init; }
 
-    /// <summary>.issuer</summary>
+    /// <summary>The content of the .issuer file.</summary>
     public byte[]? Issuer { get; init; }
 
-    /// <summary>.ocsp: an answer of the issuer's about it, in DER; may be empty.</summary>
+    /// <summary>The content of the .ocsp file: an OCSP response in DER. It may be empty.</summary>
     public byte[]? Status { get; init; }
 
-    /// <summary>.sctl: proof that it is listed in public logs.</summary>
+    /// <summary>
+    /// The content of the .sctl file: proof that the certificate is listed in Certificate Transparency logs.
+    /// </summary>
     public byte[]? Timestamps { get; init; }
 }
 
 /// <summary>
-/// A server's certificate with its chain and key, as its files have them. It never changes: a new version is a new
-/// object, and contexts that use this one hold what they need of it.
+/// A server's certificate with its chain and key, as loaded from its files. It is immutable: a new version is a new
+/// object, and contexts that use this one hold their own references to what they need.
 /// </summary>
 public sealed unsafe class TlsCertificate : SafeHandle
 {
@@ -47,28 +52,30 @@ public sealed unsafe class TlsCertificate : SafeHandle
     /// <inheritdoc/>
     public override bool IsInvalid => handle == 0;
 
-    /// <summary>A client has asked for one of its names. Any thread sets it.</summary>
+    /// <summary>Whether a client has asked for one of its names. Any thread may set it.</summary>
     public bool WasRequested { get; internal set; }
 
-    /// <summary>A client that asked for no known name has got it. Any thread sets it.</summary>
+    /// <summary>Whether it was served to a client that asked for no known name. Any thread may set it.</summary>
     public bool WasDefault { get; internal set; }
 
-    /// <summary>What it was read from.</summary>
+    /// <summary>The texts that it was parsed from.</summary>
     public CertificateTexts Texts { get; }
 
-    /// <summary>What it says.</summary>
+    /// <summary>The certificate's parsed fields.</summary>
     public CertificateInfo Facts { get; private set; } = null!;
 
-    /// <summary>Its chain, from the one that signed it on.</summary>
+    /// <summary>The chain, starting with the certificate's issuer.</summary>
     public IReadOnlyList<CertificateInfo> Chain { get; private set; } = [];
 
-    /// <summary>Its issuer's certificate in <see cref="Chain"/>, and of several the one that ends last.</summary>
+    /// <summary>
+    /// The issuer's certificate in <see cref="Chain"/>. If there are several, it is the one that expires last.
+    /// </summary>
     public CertificateInfo? IssuerInChain =>
         field ??= Chain.Where(c => c.Subject.SequenceEqual(Facts.Issuer)).MaxBy(static c => c.NotAfter);
 
     /// <summary>
-    /// The earlier of its own end and its intermediate's. Certificates further up are left out: they can be
-    /// cross-signed roots, of which clients have their own copy.
+    /// The earlier of the certificate's own expiry and its intermediate's. Certificates further up are ignored: they
+    /// can be cross-signed roots, of which clients have their own copy.
     /// </summary>
     public DateTimeOffset End
     {
@@ -83,33 +90,36 @@ public sealed unsafe class TlsCertificate : SafeHandle
         }
     }
 
-    /// <summary>What its issuer says of it; null = nothing that could be read.</summary>
+    /// <summary>The certificate's OCSP response, or null if there is no usable one.</summary>
     public OcspResponse? Status { get; private set; }
 
-    /// <summary>RSA2048, EC256 …</summary>
+    /// <summary>The key's type and size, such as RSA2048 or EC256.</summary>
     public string KeyName { get; private set; } = "";
 
-    /// <summary>One context can have one certificate of each kind.</summary>
+    /// <summary>The key's type. One context can have one certificate of each type.</summary>
     public string KeyKind { get; private set; } = "";
 
     internal nint Pointer => handle;
 
-    /// <summary>The certificate that signed it; 0 = its files do not have it.</summary>
+    /// <summary>The issuer's certificate, or 0 if the files do not contain it.</summary>
     internal nint Issuer =>
         _chain.Append(_issuerBeside).FirstOrDefault(c => c != 0 && X509_check_issued(c, handle) == 0);
 
-    /// <summary>Own parameters for ephemeral Diffie-Hellman; 0 = none.</summary>
+    /// <summary>The certificate's own parameters for ephemeral Diffie-Hellman, or 0 if it has none.</summary>
     internal nint Parameters => _parameters;
 
-    /// <summary>A certificate after the first is damaged. The chain ends before it.</summary>
+    /// <summary>Whether a certificate after the first is damaged. The chain then ends before it.</summary>
     public bool IsChainCut { get; private set; }
 
-    /// <summary>A context's security level has refused its key, or a signature in its chain.</summary>
+    /// <summary>Whether a context's security level has rejected its key, or a signature in its chain.</summary>
     public bool IsTooWeak { get; private set; }
 
     internal int KeyBits => EVP_PKEY_get_bits(_key);
 
-    /// <summary>Reads one; null with the reason. Needs <see cref="TlsLibrary.Problem"/> to be null.</summary>
+    /// <summary>
+    /// Parses a certificate. On failure it returns null, and <paramref name="result"/> has the reason. Needs
+    /// <see cref="TlsLibrary.Problem"/> to be null.
+    /// </summary>
     public static TlsCertificate? Read(CertificateTexts texts, out CertificateResult result)
     {
         var made = new TlsCertificate(texts);
@@ -218,21 +228,26 @@ public sealed unsafe class TlsCertificate : SafeHandle
         return CertificateResult.Loaded;
     }
 
-    /// <summary>Where to look for the key: OpenSSL would try all its decoders on each certificate before it.</summary>
+    /// <summary>
+    /// Returns the offset of the private key. Starting earlier, OpenSSL would try all its decoders on each certificate
+    /// before the key.
+    /// </summary>
     private static int KeyOffset(ReadOnlySpan<byte> pem)
     {
         int label = pem.IndexOf("PRIVATE KEY-----"u8);
         return label < 0 ? pem.Length : pem[..label].LastIndexOf((byte)'\n') + 1;
     }
 
-    /// <summary>Its issuer says something newer.</summary>
+    /// <summary>Sets the OCSP response that is stapled from now on.</summary>
     internal void SetStatus(OcspResponse status)
     {
         Status = status;
         OcspResponse.Set(handle, status);
     }
 
-    /// <summary>Connections of a context show it, with its chain. False where OpenSSL refuses either.</summary>
+    /// <summary>
+    /// Installs the certificate, its key and its chain in a context. Returns false if OpenSSL rejects one of them.
+    /// </summary>
     internal bool ShowIn(nint context, bool skipRoots = false)
     {
         bool isTaken = OpenSslRecords.SSL_CTX_use_certificate(context, handle) == 1
@@ -243,14 +258,16 @@ public sealed unsafe class TlsCertificate : SafeHandle
             _ = OPENSSL_sk_push(chain, one);
         }
 
-        // It takes references of its own.
+        // The context takes its own references to the chain's certificates.
         isTaken = isTaken && (_chain.Count == 0 || OpenSsl.SSL_CTX_ctrl(context, OpenSsl.SetChain, 1, chain) == 1);
         OPENSSL_sk_free(chain);
         IsTooWeak |= !isTaken;
         return isTaken;
     }
 
-    /// <summary>Whose the first certificate in a text is, on one line; empty = there is none.</summary>
+    /// <summary>
+    /// Returns the subject of the first certificate in a text, on one line, or an empty string if there is none.
+    /// </summary>
     internal static string FirstSubject(byte[] pem)
     {
         fixed (byte* p = pem)
@@ -265,7 +282,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
         }
     }
 
-    /// <summary>Kind and length of the key of a certificate in DER: <c>RSA2048</c>.</summary>
+    /// <summary>Returns the type and size of the key of a certificate in DER, such as <c>RSA2048</c>.</summary>
     public static string KeyNameOf(byte[] der)
     {
         fixed (byte* p = der)
@@ -305,7 +322,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
         byte[] der = new byte[Math.Max(0, i2d_X509(certificate, null))];
         fixed (byte* p = der)
         {
-            // It moves the pointer that it is given.
+            // i2d_X509 advances the pointer that it is given.
             byte* into = p;
             _ = der.Length > 0 ? i2d_X509(certificate, &into) : 0;
         }

@@ -3,7 +3,7 @@ using Buoy.Linux;
 
 namespace Buoy.Tls;
 
-/// <summary>What became of a certificate that was to be loaded.</summary>
+/// <summary>The result of loading a certificate.</summary>
 public enum CertificateResult
 {
     Loaded,
@@ -11,13 +11,13 @@ public enum CertificateResult
     NoKey,
     WrongKey,
 
-    /// <summary>A certificate behind the first is cut off or damaged.</summary>
+    /// <summary>A certificate after the first is truncated or damaged.</summary>
     BrokenChain,
 }
 
 /// <summary>
-/// The settings of client sessions that are alike: whom they trust, what they show, which versions and ciphers they
-/// take. Made once when the configuration is read, while its files can be reached; any thread may open sessions with
+/// The settings that similar client sessions share: trusted CAs, client certificate, protocol versions and ciphers. It
+/// is created once when the configuration is read, while its files are accessible. Any thread may open sessions with
 /// it.
 /// </summary>
 public sealed unsafe class TlsClientContext : SafeHandle
@@ -30,7 +30,8 @@ public sealed unsafe class TlsClientContext : SafeHandle
     private const uint SubjectCounts = 1;
 
     /// <summary>
-    /// Parts of a message may be written, from another place than before; idle connections give their buffers back.
+    /// SSL_MODE_ENABLE_PARTIAL_WRITE, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER and SSL_MODE_RELEASE_BUFFERS. The last makes
+    /// idle connections give their buffers back.
     /// </summary>
     private const int Modes = 1 | 2 | 16;
 
@@ -51,7 +52,8 @@ public sealed unsafe class TlsClientContext : SafeHandle
     public override bool IsInvalid => handle == 0;
 
     /// <summary>
-    /// The server's certificate must lead to a trusted one; <see cref="TlsClientSession"/> may ask for a name, too.
+    /// Whether the server's certificate must chain to a trusted CA. <see cref="TlsClientSession"/> may require a name,
+    /// too.
     /// </summary>
     public bool Verifies { get; private set; }
 
@@ -62,7 +64,7 @@ public sealed unsafe class TlsClientContext : SafeHandle
         OpenSsl.SSL_CTX_set_verify(handle, VerifyPeer, (nint)(delegate* unmanaged<int, nint, int>)&OnVerify);
     }
 
-    /// <summary>Connections fill <see cref="TlsConnection.Secrets"/>.</summary>
+    /// <summary>Makes connections record their secrets in <see cref="TlsConnection.Secrets"/>.</summary>
     public void KeepSecrets() => OpenSslRecords.SSL_CTX_set_keylog_callback(
         handle, (nint)(delegate* unmanaged<nint, byte*, void>)&TlsConnection.OnSecret);
 
@@ -72,33 +74,38 @@ public sealed unsafe class TlsClientContext : SafeHandle
     /// <summary>Sets SSL_OP_NO_RENEGOTIATION: a server's request for another handshake is declined.</summary>
     public void RefuseRenegotiation() => _ = OpenSslRecords.SSL_CTX_set_options(handle, 1UL << 30);
 
-    /// <summary>Sets what servers are verified with.</summary>
+    /// <summary>Sets the CAs and CRLs that servers are verified with.</summary>
     public void Trust(TrustStore store) => store.UseIn(handle, sendsNames: false);
 
-    /// <summary>Shows a certificate to servers that ask for one.</summary>
+    /// <summary>Sets the client certificate for servers that ask for one.</summary>
     public void Show(TlsCertificate certificate)
     {
         _ = certificate.ShowIn(handle);
         OpenSsl.ERR_clear_error();
     }
 
-    /// <summary>Ciphers up to TLS 1.2, in OpenSSL's language; false where none of them is known.</summary>
+    /// <summary>Sets the ciphers up to TLS 1.2, in OpenSSL's syntax. Returns false if none of them is known.</summary>
     public bool SetCiphers(string list) => Done(OpenSsl.SSL_CTX_set_cipher_list(handle, list));
 
-    /// <summary>Cipher suites of TLS 1.3; false where one is unknown.</summary>
+    /// <summary>Sets the cipher suites of TLS 1.3. Returns false if one is unknown.</summary>
     public bool SetCipherSuites(string list) => Done(OpenSsl.SSL_CTX_set_ciphersuites(handle, list));
 
-    /// <summary>OpenSSL's level of what is too weak, 0 to 5.</summary>
+    /// <summary>Sets OpenSSL's security level, from 0 to 5.</summary>
     public void SetSecurityLevel(int level) => OpenSslRecords.SSL_CTX_set_security_level(handle, level);
 
-    /// <summary>Elliptic curves and other groups; false where one is unknown.</summary>
+    /// <summary>Sets the elliptic curves and other groups. Returns false if one is unknown.</summary>
     public bool SetCurves(string list) => Done((int)OpenSsl.SSL_CTX_ctrl(handle, OpenSsl.SetGroups, 0, list));
 
-    /// <summary>Signature algorithms of handshakes, or those for a certificate of ours; false as above.</summary>
+    /// <summary>
+    /// Sets the signature algorithms for the handshake or, with <paramref name="own"/>, for our client certificate.
+    /// Returns false if one is unknown.
+    /// </summary>
     public bool SetSignatures(string list, bool own) => Done((int)OpenSsl.SSL_CTX_ctrl(
         handle, own ? OpenSsl.SetClientSignatures : OpenSsl.SetSignatures, 0, list));
 
-    /// <summary>Bounds of the protocol version as the wire has them (0x0303 = TLS 1.2); 0 = OpenSSL's own.</summary>
+    /// <summary>
+    /// Sets the range of protocol versions, as wire values (0x0303 is TLS 1.2). 0 means OpenSSL's default.
+    /// </summary>
     public void SetVersions(int lowest, int highest)
     {
         _ = OpenSsl.SSL_CTX_ctrl(handle, OpenSsl.SetMinVersion, lowest, 0);
@@ -106,7 +113,8 @@ public sealed unsafe class TlsClientContext : SafeHandle
     }
 
     /// <summary>
-    /// A session that is about to say hello; the names and protocols as <see cref="TlsClientSession"/>'s.
+    /// Creates an SSL object that is ready to send its ClientHello. The parameters are those of
+    /// <see cref="TlsClientSession"/>.
     /// </summary>
     internal nint Begin(string? serverName, string? verifyName, ReadOnlySpan<byte> protocols)
     {
@@ -140,7 +148,10 @@ public sealed unsafe class TlsClientContext : SafeHandle
         return true;
     }
 
-    /// <summary>OpenSSL refuses <c>*.internal</c>, and labels with an underscore. HAProxy takes any label.</summary>
+    /// <summary>
+    /// Accepts wildcard matches that OpenSSL rejects: <c>*.internal</c>, and labels with an underscore. HAProxy accepts
+    /// any label.
+    /// </summary>
     [UnmanagedCallersOnly]
     private static int OnVerify(int good, nint verification)
     {

@@ -3,10 +3,10 @@ using Buoy.Linux;
 
 namespace Buoy.Tls;
 
-/// <summary>How far a handshake is.</summary>
+/// <summary>The progress of a handshake.</summary>
 public enum HandshakeState
 {
-    /// <summary>Records must come from the server.</summary>
+    /// <summary>More records from the peer are needed.</summary>
     Waiting,
     Done,
     Failed,
@@ -28,9 +28,13 @@ public sealed unsafe class TlsClientSession : IDisposable
 
     /// <summary>Begins a session.</summary>
     /// <param name="context">Its settings.</param>
-    /// <param name="serverName">SNI; null = none is sent.</param>
-    /// <param name="verifyName">What the certificate must be for, where the context verifies; null = any name.</param>
-    /// <param name="protocols">ALPN as the wire has it: each name behind its length. Empty = none is offered.</param>
+    /// <param name="serverName">The SNI name, or null to send none.</param>
+    /// <param name="verifyName">
+    /// The name that the certificate must match if the context verifies, or null to accept any name.
+    /// </param>
+    /// <param name="protocols">
+    /// The ALPN list in wire format, where each name is preceded by its length. If it is empty, none is offered.
+    /// </param>
     public TlsClientSession(
         TlsClientContext context, string? serverName, string? verifyName, ReadOnlySpan<byte> protocols)
     {
@@ -40,10 +44,10 @@ public sealed unsafe class TlsClientSession : IDisposable
         OpenSsl.SSL_set_bio(_ssl, _received, _toSend);
     }
 
-    /// <summary>The handshake failed because the certificate is for another name.</summary>
+    /// <summary>Whether the handshake failed because the certificate is for another name.</summary>
     public bool IsForAnotherName => OpenSsl.SSL_get_verify_result(_ssl) == OpenSsl.HostNameMismatch;
 
-    /// <summary>What both ends agreed to speak (ALPN); empty = they said nothing of it.</summary>
+    /// <summary>The protocol that was negotiated by ALPN, or an empty string if there is none.</summary>
     public string Protocol
     {
         get
@@ -55,7 +59,7 @@ public sealed unsafe class TlsClientSession : IDisposable
         }
     }
 
-    /// <summary>Gives it records that arrived.</summary>
+    /// <summary>Passes received records to the session.</summary>
     public void Put(ReadOnlySpan<byte> records)
     {
         fixed (byte* p = records)
@@ -64,7 +68,7 @@ public sealed unsafe class TlsClientSession : IDisposable
         }
     }
 
-    /// <summary>All that is to be sent.</summary>
+    /// <summary>Removes and returns all records that are waiting to be sent.</summary>
     public byte[] Take()
     {
         var records = new byte[(int)OpenSsl.BIO_ctrl_pending(_toSend)];
@@ -76,7 +80,7 @@ public sealed unsafe class TlsClientSession : IDisposable
         return records;
     }
 
-    /// <summary>Goes on with the handshake.</summary>
+    /// <summary>Continues the handshake.</summary>
     public HandshakeState Handshake()
     {
         int result = OpenSsl.SSL_do_handshake(_ssl);
@@ -94,7 +98,8 @@ public sealed unsafe class TlsClientSession : IDisposable
     }
 
     /// <summary>
-    /// Clear bytes; 0 = the server ended the session, -1 = more records are needed, -2 = an alert or a bad record.
+    /// Reads plaintext. Returns the number of bytes, 0 if the server closed the session, -1 if more records are needed,
+    /// or -2 after an alert or a bad record.
     /// </summary>
     public int Read(Span<byte> into)
     {
@@ -113,7 +118,7 @@ public sealed unsafe class TlsClientSession : IDisposable
         return Error(count) switch { OpenSsl.ErrorWantRead => -1, OpenSsl.ErrorZeroReturn => 0, _ => -2 };
     }
 
-    /// <summary>Encrypts; false = the session is broken.</summary>
+    /// <summary>Encrypts data. Returns false if the session is broken.</summary>
     public bool Write(ReadOnlySpan<byte> data)
     {
         fixed (byte* p = data)
@@ -140,7 +145,8 @@ public sealed unsafe class TlsClientSession : IDisposable
     }
 
     /// <summary>
-    /// What a call's result means. The queue of errors is the thread's: the next session must not find this one's.
+    /// Returns SSL_get_error for a result, and clears the error queue. The queue belongs to the thread, and the next
+    /// session must not find this one's errors.
     /// </summary>
     private int Error(int result)
     {

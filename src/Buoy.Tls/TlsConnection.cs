@@ -6,8 +6,8 @@ using static Buoy.Linux.OpenSslRecords;
 namespace Buoy.Tls;
 
 /// <summary>
-/// One TLS connection of a thread, of either side. It has no socket and no buffers: it reads the records that stand in
-/// the thread's tray, and writes its own into the other (<see cref="TlsShard"/>).
+/// One TLS connection, as client or server, that belongs to one thread. It has no socket and no buffers: it reads
+/// records from the thread's input buffer, and writes its own to the thread's output buffer (<see cref="TlsShard"/>).
 /// </summary>
 public sealed unsafe class TlsConnection : IDisposable
 {
@@ -23,7 +23,7 @@ public sealed unsafe class TlsConnection : IDisposable
         Begin(ssl);
     }
 
-    /// <summary>Nothing of the object's previous connection may remain.</summary>
+    /// <summary>Initializes the object for a connection. Nothing of its previous connection may remain.</summary>
     private void Begin(nint ssl)
     {
         Generation++;
@@ -40,28 +40,31 @@ public sealed unsafe class TlsConnection : IDisposable
     /// <summary>Changes when the object is reused. Whoever keeps it beyond its close must compare this.</summary>
     public int Generation { get; private set; }
 
-    /// <summary>We opened it.</summary>
+    /// <summary>Whether we are the client of this connection.</summary>
     public bool IsClient { get; }
 
-    /// <summary>Nothing is known of it any more.</summary>
+    /// <summary>Whether the connection has been disposed, so that its details can no longer be read.</summary>
     public bool IsClosed => _ssl == 0;
 
-    /// <summary>What OpenSSL said of the last failure, as its number; 0 = nothing failed.</summary>
+    /// <summary>OpenSSL's error code for the last failure, or 0 if nothing failed.</summary>
     public ulong Error { get; private set; }
 
-    /// <summary>For the error log. OpenSSL keeps only a certificate that it has accepted.</summary>
+    /// <summary>
+    /// The peer's certificate if it was rejected, for the error log. OpenSSL keeps only a certificate that it has
+    /// accepted.
+    /// </summary>
     internal nint RefusedCertificate { get; private set; }
 
-    /// <summary>The first error in the verification of the peer's certificate; 0 = none.</summary>
+    /// <summary>The first error in the verification of the peer's certificate, or 0 if there was none.</summary>
     public int CertificateError { get; private set; }
 
-    /// <summary>Likewise of those that signed it, and how far above it that was.</summary>
+    /// <summary>The first error in the verification of the CA certificates, and its depth in the chain.</summary>
     public int AuthorityError { get; private set; }
 
     /// <inheritdoc cref="AuthorityError"/>
     public int AuthorityDepth { get; private set; }
 
-    /// <summary>What both ends agreed to speak; null = nothing.</summary>
+    /// <summary>The protocol that was negotiated by ALPN, or null if there is none.</summary>
     public string? Protocol
     {
         get
@@ -82,19 +85,22 @@ public sealed unsafe class TlsConnection : IDisposable
         }
     }
 
-    /// <summary>The client's first message as its records had it; null = it is not kept.</summary>
+    /// <summary>The ClientHello with its record header, or null if it is not captured.</summary>
     public byte[]? Hello { get; private set; }
 
     /// <summary>
-    /// Lines of a key log, a label first and the secret last; none unless the settings say that they are kept.
+    /// The lines of the key log, each with a label first and the secret last. It is empty unless the settings enable
+    /// key logging.
     /// </summary>
     public IReadOnlyList<string> Secrets { get; internal set; } = [];
 
-    /// <summary>What the handshake that is under way on this thread has told.</summary>
+    /// <summary>The key log lines of the handshake that is in progress on this thread.</summary>
     [ThreadStatic]
     private static List<string>? _keyLogLines;
 
-    /// <summary>Keeps the first message out of records that are about to be read, as far as it is not whole.</summary>
+    /// <summary>
+    /// Captures the ClientHello from records that are about to be read, until its record is complete.
+    /// </summary>
     public void KeepHello(ReadOnlySpan<byte> records)
     {
         const int Head = 5;
@@ -111,10 +117,12 @@ public sealed unsafe class TlsConnection : IDisposable
     internal static void OnSecret(nint ssl, byte* line) =>
         _keyLogLines?.Add(Marshal.PtrToStringUTF8((nint)line) ?? "");
 
-    /// <summary>Was an OCSP response sent? Null: the client did not ask, or the certificate has none.</summary>
+    /// <summary>
+    /// Whether an OCSP response was sent. It is null if the client did not ask, or the certificate has none.
+    /// </summary>
     public bool? IsStapled { get; private set; }
 
-    /// <summary>For <see cref="TlsConnectionInfo"/>; the connection must live.</summary>
+    /// <summary>The SSL pointer, for <see cref="TlsConnectionInfo"/>. It throws if the connection is closed.</summary>
     internal nint Pointer
     {
         get
@@ -128,7 +136,9 @@ public sealed unsafe class TlsConnection : IDisposable
         }
     }
 
-    /// <summary>A client's connection.</summary>
+    /// <summary>
+    /// Starts the server side of a client's connection, reusing <paramref name="closed"/> if it is given.
+    /// </summary>
     internal static TlsConnection Accept(TlsServerContext context, TlsShard shard, TlsConnection? closed)
     {
         nint ssl = OpenSsl.SSL_new(context.Pointer);
@@ -138,13 +148,15 @@ public sealed unsafe class TlsConnection : IDisposable
         return closed ?? new TlsConnection(ssl, shard, isClient: false);
     }
 
-    /// <summary>A connection to a server.</summary>
+    /// <summary>Starts a connection to a server.</summary>
     /// <param name="context">Its settings.</param>
-    /// <param name="shard">The thread's trays.</param>
-    /// <param name="serverName">SNI; null = none is sent.</param>
-    /// <param name="verifyName">What the certificate must be for, where the context verifies; null = any name.</param>
-    /// <param name="protocols">ALPN as the wire has it; empty = none is offered.</param>
-    /// <param name="earlier">What a connection to the same server left behind, to go on with its keys.</param>
+    /// <param name="shard">The thread's record buffers.</param>
+    /// <param name="serverName">The SNI name, or null to send none.</param>
+    /// <param name="verifyName">
+    /// The name that the certificate must match if the context verifies, or null to accept any name.
+    /// </param>
+    /// <param name="protocols">The ALPN list in wire format. If it is empty, none is offered.</param>
+    /// <param name="earlier">The session of an earlier connection to the same server, to be resumed.</param>
     public static TlsConnection Connect(
         TlsClientContext context, TlsShard shard, string? serverName, string? verifyName,
         ReadOnlySpan<byte> protocols, TlsSession? earlier)
@@ -158,13 +170,15 @@ public sealed unsafe class TlsConnection : IDisposable
         return new TlsConnection(ssl, shard, isClient: true);
     }
 
-    /// <summary>What the next connection may go on with; null = nothing, or no ticket has come yet.</summary>
+    /// <summary>
+    /// A session that the next connection can resume, or null if there is none or no ticket has arrived yet.
+    /// </summary>
     public TlsSession? Session => TlsSession.CopyOf(SSL_get_session(Pointer));
 
-    /// <summary>The handshake failed because the certificate is for another name.</summary>
+    /// <summary>Whether the handshake failed because the certificate is for another name.</summary>
     public bool IsForAnotherName => OpenSsl.SSL_get_verify_result(Pointer) == OpenSsl.HostNameMismatch;
 
-    /// <summary>Goes on with the handshake.</summary>
+    /// <summary>Continues the handshake.</summary>
     public HandshakeState Handshake()
     {
         var notes = _shard.Notes;
@@ -172,7 +186,7 @@ public sealed unsafe class TlsConnection : IDisposable
         notes->AuthorityError = 0;
         notes->AuthorityDepth = 0;
 
-        // Only a thread that shakes hands here collects secrets, and none of an earlier call's.
+        // Only a thread that runs a handshake here collects secrets, and it must not keep those of an earlier call.
         (_keyLogLines ??= []).Clear();
         int result = OpenSsl.SSL_do_handshake(_ssl);
         IsStapled = OcspResponse.TakeResult() ?? IsStapled;
@@ -210,8 +224,8 @@ public sealed unsafe class TlsConnection : IDisposable
     }
 
     /// <summary>
-    /// Clear bytes; 0 = the peer ended the session, -1 = more records are needed, -2 = an alert, a bad record or
-    /// a flood.
+    /// Reads plaintext. Returns the number of bytes, 0 if the peer closed the session, -1 if more records are needed,
+    /// or -2 after an alert, a bad record or a flood of handshake messages.
     /// </summary>
     public int Read(byte* into, int length)
     {
@@ -226,13 +240,13 @@ public sealed unsafe class TlsConnection : IDisposable
         return _late.TakeBack(_shard.Notes) ? count : -2;
     }
 
-    /// <summary>A read has failed because the peer sent too many key updates or tickets.</summary>
+    /// <summary>Whether a read has failed because the peer sent too many key updates or tickets.</summary>
     public bool IsFlooded => _late.IsExceeded;
 
-    /// <summary>Makes records of all of it; false = the session is broken.</summary>
+    /// <summary>Encrypts all the data into records. Returns false if the session is broken.</summary>
     public bool Write(byte* data, int length)
     {
-        // What we say ourselves is no flood, whatever the connection before has left in the tray.
+        // Our own messages do not count as a flood, whatever budget the previous connection left in the shared buffers.
         _shard.Notes->MessagesLeft = int.MaxValue;
         while (length > 0)
         {
@@ -250,7 +264,7 @@ public sealed unsafe class TlsConnection : IDisposable
         return true;
     }
 
-    /// <summary>Tells the peer that nothing more comes.</summary>
+    /// <summary>Writes a close_notify alert.</summary>
     public void End()
     {
         _ = SSL_shutdown(_ssl);
@@ -272,14 +286,15 @@ public sealed unsafe class TlsConnection : IDisposable
     }
 
     /// <summary>
-    /// What a call's result means. The queue of errors is the thread's: the next connection must not find this one's.
+    /// Returns SSL_get_error for a result, and clears the error queue. The queue belongs to the thread, and the next
+    /// connection must not find this one's errors.
     /// </summary>
     private int Why(int result)
     {
         int meaning = OpenSsl.SSL_get_error(_ssl, result);
         if (meaning == OpenSsl.ErrorWantRead)
         {
-            // OpenSSL says so only where the queue is empty.
+            // OpenSSL returns this only if the error queue is empty, so there is nothing to clear.
             return meaning;
         }
 

@@ -6,7 +6,10 @@ using static Buoy.Linux.OpenSslRecords;
 
 namespace Buoy.Tls;
 
-/// <summary>What rules and logs ask of a connection. It is made when it is asked for; nothing is kept.</summary>
+/// <summary>
+/// The properties of a TLS connection that rules and logs use. Each is computed on demand, and nothing is stored in the
+/// connection.
+/// </summary>
 public static unsafe class TlsConnectionInfo
 {
     private const int RandomSize = 32, MaxSecret = 64, MaxFinished = 64;
@@ -15,14 +18,16 @@ public static unsafe class TlsConnectionInfo
 
     extension(TlsConnection tls)
     {
-        /// <summary>TLSv1.3</summary>
+        /// <summary>The protocol version, such as TLSv1.3.</summary>
         public string Version => SSL_version(tls.Pointer) switch
         {
             0x304 => "TLSv1.3", 0x303 => "TLSv1.2", 0x302 => "TLSv1.1", 0x301 => "TLSv1", 0x300 => "SSLv3",
             _ => "unknown",
         };
 
-        /// <summary>TLS_AES_256_GCM_SHA384; null before there is one.</summary>
+        /// <summary>
+        /// The cipher's name, such as TLS_AES_256_GCM_SHA384, or null if none has been negotiated yet.
+        /// </summary>
         public string? Cipher
         {
             get
@@ -37,7 +42,7 @@ public static unsafe class TlsConnectionInfo
             }
         }
 
-        /// <summary>OpenSSL's name for a cipher's number; null = it does not know it.</summary>
+        /// <summary>Returns OpenSSL's name for a cipher's number, or null if OpenSSL does not know it.</summary>
         public string? CipherName(ushort number)
         {
             byte* bytes = stackalloc byte[] { (byte)(number >> 8), (byte)number };
@@ -50,17 +55,17 @@ public static unsafe class TlsConnectionInfo
             return Marshal.PtrToStringUTF8((nint)SSL_CIPHER_get_name(cipher));
         }
 
-        /// <summary>It goes on with the keys of an earlier one.</summary>
+        /// <summary>Whether the connection resumes an earlier session.</summary>
         public bool IsResumed => SSL_session_reused(tls.Pointer) == 1;
 
-        /// <summary>The name that the client asked for; null = none.</summary>
+        /// <summary>The SNI name that the client asked for, or null if it sent none.</summary>
         public string? ServerName => Marshal.PtrToStringUTF8((nint)SSL_get_servername(tls.Pointer, 0));
 
-        /// <summary>The same in OpenSSL's own memory; empty = none.</summary>
+        /// <summary>The SNI name in OpenSSL's own memory. It is empty if the client sent none.</summary>
         public ReadOnlySpan<byte> ServerNameBytes =>
             MemoryMarshal.CreateReadOnlySpanFromNullTerminated(SSL_get_servername(tls.Pointer, 0));
 
-        /// <summary>Bits of the cipher's key, as the cipher has them.</summary>
+        /// <summary>The key size of the cipher's algorithm, in bits.</summary>
         public int AlgorithmBits
         {
             get
@@ -87,11 +92,15 @@ public static unsafe class TlsConnectionInfo
         }
 
         /// <summary>
-        /// OpenSSL's number for what is wrong with the peer's certificate; 0 = nothing, or it has none.
+        /// OpenSSL's verification result for the peer's certificate. It is 0 if the certificate is valid or the peer
+        /// has none.
         /// </summary>
         public long VerifyResult => OpenSsl.SSL_get_verify_result(tls.Pointer);
 
-        /// <summary>The peer's certificate; null = it has shown none, now or when the session was made.</summary>
+        /// <summary>
+        /// The peer's certificate, or null if it presented none, in this handshake or in the one that created the
+        /// session.
+        /// </summary>
         public CertificateInfo? PeerCertificate
         {
             get
@@ -115,7 +124,7 @@ public static unsafe class TlsConnectionInfo
             }
         }
 
-        /// <summary>The group of the key exchange: X25519; null before there is one.</summary>
+        /// <summary>The group of the key exchange, such as X25519, or null if none has been negotiated yet.</summary>
         public string? Curve
         {
             get
@@ -129,7 +138,9 @@ public static unsafe class TlsConnectionInfo
             }
         }
 
-        /// <summary>The authority at which this handshake's verification ended well; null = none did.</summary>
+        /// <summary>
+        /// The root CA of the peer's verified chain, or null if this handshake did not verify a chain successfully.
+        /// </summary>
         public CertificateInfo? PeerRoot
         {
             get
@@ -179,7 +190,7 @@ public static unsafe class TlsConnectionInfo
             }
         }
 
-        /// <summary>Kind and length of our own certificate's key: <c>RSA2048</c>.</summary>
+        /// <summary>The type and size of our own certificate's key, such as <c>RSA2048</c>.</summary>
         public string? OwnKeyName
         {
             get
@@ -194,7 +205,7 @@ public static unsafe class TlsConnectionInfo
         }
 
         /// <summary>
-        /// The certificates that the peer sent with its own, as they were sent, one behind the other.
+        /// The certificates that the peer sent with its own, concatenated in DER in the order in which they were sent.
         /// </summary>
         public byte[] PeerChain
         {
@@ -219,7 +230,7 @@ public static unsafe class TlsConnectionInfo
             SSL_get_server_random(tls.Pointer, (byte*)into, (nuint)size));
 
         /// <summary>
-        /// The first "finished" message: whoever binds something to the connection uses it (tls-unique).
+        /// The first Finished message of the handshake, which is used for channel binding (tls-unique).
         /// </summary>
         public byte[] Unique => Bytes(MaxFinished, (into, size) => tls.IsClient == tls.IsResumed
             ? SSL_get_peer_finished(tls.Pointer, (byte*)into, (nuint)size)
@@ -253,12 +264,12 @@ public static unsafe class TlsConnectionInfo
         }
 
         /// <summary>
-        /// What OpenSSL calls the last failure: <c>error:0A000102:SSL routines::unsupported protocol</c>.
+        /// OpenSSL's text for the last failure, such as <c>error:0A000102:SSL routines::unsupported protocol</c>.
         /// </summary>
         public string? ErrorText => tls.Error == 0 ? null : TextOf(tls.Error);
     }
 
-    /// <summary>OpenSSL's words for an error.</summary>
+    /// <summary>Returns OpenSSL's text for an error code.</summary>
     public static string TextOf(ulong error)
     {
         byte* text = stackalloc byte[256];

@@ -3,16 +3,22 @@ using Buoy.Linux;
 
 namespace Buoy.Tls;
 
-/// <summary>Is OpenSSL there? It is loaded when a configuration asks for TLS, not before.</summary>
+/// <summary>
+/// Loads OpenSSL and reports whether it is available. It is loaded when a configuration asks for TLS, not before.
+/// </summary>
 public static class TlsLibrary
 {
     private static readonly Lazy<string?> Found = new(
         () => Load(static () => OpenSsl.OPENSSL_init_ssl(OpenSsl.InitNoAtExit, 0)));
 
-    /// <summary>Why there is no TLS on this machine, with what helps; null = OpenSSL is loaded.</summary>
+    /// <summary>
+    /// The reason why TLS is not available on this machine, with advice, or null if OpenSSL is loaded.
+    /// </summary>
     public static string? Problem => Found.Value;
 
-    /// <summary>Its version, as <c>3.0.19</c>; null = there is none. It is loaded to tell.</summary>
+    /// <summary>
+    /// OpenSSL's version, such as <c>3.0.19</c>, or null if it is not available. Reading this loads OpenSSL.
+    /// </summary>
     public static unsafe string? Version
     {
         get
@@ -26,7 +32,9 @@ public static class TlsLibrary
         }
     }
 
-    /// <summary>Any digest that OpenSSL knows, into 64 bytes. Gives its length, or 0 after a failure.</summary>
+    /// <summary>
+    /// Computes any digest that OpenSSL knows, into a buffer of 64 bytes. Returns its length, or 0 after a failure.
+    /// </summary>
     public static int Digest(string name, ReadOnlySpan<byte> data, Span<byte> into)
     {
         if (Problem is null
@@ -40,8 +48,9 @@ public static class TlsLibrary
     }
 
     /// <summary>
-    /// Before SSL_read. The runtime's cryptography leaves its errors in the same queue, and OpenSSL would take one of
-    /// them for a failure of this connection (SSL_get_error(3)). Looking is cheaper than clearing.
+    /// Clears the thread's error queue; call it before SSL_read. The .NET runtime's cryptography leaves its errors in
+    /// the same queue, and OpenSSL would take one of them for a failure of this connection (SSL_get_error(3)). Peeking
+    /// first is cheaper than always clearing.
     /// </summary>
     internal static void ClearErrors()
     {

@@ -1,8 +1,8 @@
 namespace Buoy.Tls;
 
 /// <summary>
-/// A TLS connection of either side with buffers of its own, for the few links outside the data path. It has no socket:
-/// the owner gives it what arrives and sends <see cref="Records"/>.
+/// A TLS connection, as client or server, with its own buffers, for the few links outside the data path. It has no
+/// socket: the owner passes in the bytes that arrive, and sends <see cref="Records"/>.
 /// </summary>
 public sealed unsafe class TlsPipe : IDisposable
 {
@@ -17,13 +17,16 @@ public sealed unsafe class TlsPipe : IDisposable
         _ = Receive([], []);
     }
 
-    /// <summary>The handshake is complete.</summary>
+    /// <summary>Whether the handshake is complete.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>What is to be sent. The owner removes what it has sent.</summary>
+    /// <summary>The records that are waiting to be sent. The owner removes what it has sent.</summary>
     public List<byte> Records { get; } = [];
 
-    /// <summary>Takes up to <see cref="TlsShard.InSize"/> bytes; false = the session is closed or broken.</summary>
+    /// <summary>
+    /// Processes up to <see cref="TlsShard.InSize"/> received bytes, and appends the plaintext to
+    /// <paramref name="clear"/>. Returns false if the session is closed or broken.
+    /// </summary>
     public bool Receive(ReadOnlySpan<byte> records, List<byte> clear)
     {
         const int Size = 4096, NeedsMore = -1;
@@ -48,7 +51,7 @@ public sealed unsafe class TlsPipe : IDisposable
         return !_ended;
     }
 
-    /// <summary>Encrypts, once <see cref="IsOpen"/>; false = the session is broken.</summary>
+    /// <summary>Encrypts data, once <see cref="IsOpen"/> is true. Returns false if the session is broken.</summary>
     public bool Send(ReadOnlySpan<byte> clear)
     {
         fixed (byte* p = clear)

@@ -9,7 +9,8 @@ public static unsafe class TlsProviders
 {
     public static bool Load(string name)
     {
-        // This loads "default" unless openssl.cnf names others. HAProxy has it by now too, despite its manual.
+        // This loads "default" unless openssl.cnf names others. HAProxy has loaded it at this point too, despite its
+        // manual.
         _ = Names();
         return Cleared(OSSL_PROVIDER_load(0, name) != 0);
     }

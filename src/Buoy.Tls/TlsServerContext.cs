@@ -7,27 +7,31 @@ using static Buoy.Linux.OpenSslRecords;
 
 namespace Buoy.Tls;
 
-/// <summary>What of a server's settings OpenSSL does not take.</summary>
+/// <summary>The part of a listener's TLS settings that OpenSSL has rejected.</summary>
 public enum ServerProblem
 {
     None, Ciphers, CipherSuites, Curves, Signatures, ClientSignatures, Authorities, Revocations, WeakCertificate,
 }
 
 /// <summary>
-/// Settings and certificates (one per kind of key: OpenSSL picks what the client can) as OpenSSL wants them. Shared by
-/// all threads; connections hold what they use, so it may go while they live.
+/// An OpenSSL server context with its settings and certificates (one per key type; OpenSSL picks one that the client
+/// supports). All threads share it. Connections hold references to what they use, so it may be disposed while they are
+/// open.
 /// </summary>
 public sealed unsafe class TlsServerContext : SafeHandle
 {
     private const int VerifyPeer = 1, FailWithout = 2, VerifyOnce = 4;
 
     /// <summary>
-    /// Parts of a message may be written, from another place than before; idle connections give their buffers back; the
-    /// chain is given, and not looked for at each handshake.
+    /// SSL_MODE_ENABLE_PARTIAL_WRITE, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER, SSL_MODE_NO_AUTO_CHAIN (the chain is given,
+    /// and is not built at each handshake) and SSL_MODE_RELEASE_BUFFERS (idle connections give their buffers back).
     /// </summary>
     private const int Modes = 1 | 2 | 8 | 16;
 
-    /// <summary>SSL_OP_…: the server's order of ciphers, but ChaCha for clients that want it first.</summary>
+    /// <summary>
+    /// SSL_OP_CIPHER_SERVER_PREFERENCE and SSL_OP_PRIORITIZE_CHACHA: the server's cipher order applies, but clients
+    /// that prefer ChaCha get it.
+    /// </summary>
     private const ulong ServerOrder = (1UL << 22) | (1UL << 21);
     private const ulong NoTicket = 1UL << 14, NoCompression = 1UL << 17, NoRenegotiation = 1UL << 30;
 
@@ -49,7 +53,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
 
     internal nint Pointer => handle;
 
-    /// <summary>What clients are verified with; null = they are not.</summary>
+    /// <summary>The CAs and CRLs that clients are verified with, or null if clients are not verified.</summary>
     internal TrustStore? Trust { get; private init; }
 
     private TlsCertificate[] Certificates { get; init; } = [];
@@ -64,10 +68,12 @@ public sealed unsafe class TlsServerContext : SafeHandle
     private ulong Options => NoCompression | NoRenegotiation | (Settings.ClientChooses ? 0 : ServerOrder)
         | (Settings.NoTickets ? NoTicket : 0);
 
-    /// <summary>Makes one; null with what is wrong.</summary>
-    /// <param name="certificates">At most one of each kind of key.</param>
-    /// <param name="tickets">What session tickets are sealed with; null = keys that OpenSSL makes.</param>
-    /// <param name="store">Has the CA and CRL files.</param>
+    /// <summary>
+    /// Creates a context. Returns null and sets <paramref name="problem"/> if OpenSSL rejects something.
+    /// </summary>
+    /// <param name="certificates">At most one certificate for each key type.</param>
+    /// <param name="tickets">The keys that protect session tickets, or null for keys that OpenSSL generates.</param>
+    /// <param name="store">The store that holds the CA and CRL files.</param>
     public static TlsServerContext? Make(
         TlsServerSettings settings, IEnumerable<TlsCertificate> certificates, TicketKeys? tickets,
         CertificateStore store, out ServerProblem problem)
@@ -82,7 +88,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
         problem = made.Apply();
         foreach (var certificate in made.Certificates)
         {
-            // Its status may come later.
+            // Stapling is always enabled, because the OCSP response may arrive later.
             OcspResponse.Offer(made.handle);
             if (!certificate.ShowIn(made.handle, settings.SkipsRoots) && !certificate.Texts.IsFromFile)
             {
@@ -102,7 +108,10 @@ public sealed unsafe class TlsServerContext : SafeHandle
         return made;
     }
 
-    /// <summary>A client gets this context. Each flag is written once, since all threads read its cache line.</summary>
+    /// <summary>
+    /// Records that a client gets this context's certificates. Each flag is written only once, since all threads read
+    /// its cache line.
+    /// </summary>
     internal void NoteUse(bool byName)
     {
         foreach (var certificate in Certificates)
@@ -118,7 +127,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
         }
     }
 
-    /// <summary>A connection that began with another context goes on with this one.</summary>
+    /// <summary>Switches a connection that began with another context to this one.</summary>
     internal void TakeOver(nint ssl, TlsServerContext before)
     {
         _ = SSL_set_SSL_CTX(ssl, handle);
@@ -148,7 +157,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
     /// <inheritdoc/>
     protected override bool ReleaseHandle()
     {
-        // The list of protocols stays: connections that live on may still shake hands with it.
+        // The ALPN list is not freed, because open connections may still use it in a handshake.
         OpenSsl.SSL_CTX_free(handle);
         return true;
     }
@@ -217,7 +226,8 @@ public sealed unsafe class TlsServerContext : SafeHandle
         OpenSsl.SSL_CTX_set_verify(handle, VerifyMode, OnVerifyPointer);
         Trust.UseIn(handle, !Settings.NoCaNames);
 
-        // Ticket keys outlive a reload, so a session counts only while the files hold what it was verified with.
+        // Ticket keys outlive a reload, so a session can be resumed only while the CA and CRL files have the content
+        // that it was verified with.
         if (Trust.Problem != ServerProblem.None)
         {
             return Trust.Problem;
@@ -246,8 +256,8 @@ public sealed unsafe class TlsServerContext : SafeHandle
         list is null || OpenSsl.SSL_CTX_ctrl(handle, command, 0, list) == 1;
 
     /// <summary>
-    /// A session that was made where less was asked of clients must not be taken up where more is: tickets count only
-    /// where the same is asked.
+    /// Derives the session id context from the verification settings. A session that was created under weaker
+    /// requirements must not be resumed under stricter ones, so tickets are valid only for the same settings.
     /// </summary>
     private ServerProblem SetSessionContext(string asked)
     {
@@ -276,11 +286,16 @@ public sealed unsafe class TlsServerContext : SafeHandle
 
     private static nint OnVerifyPointer => (nint)(delegate* unmanaged<int, nint, int>)&OnVerify;
 
-    /// <summary>That there is one makes OpenSSL tell clients that their name was understood, and remember it.</summary>
+    /// <summary>
+    /// This callback does nothing. Its presence makes OpenSSL acknowledge the client's SNI name, and remember it.
+    /// </summary>
     [UnmanagedCallersOnly]
     private static int OnServerName(nint ssl, int* alert, nint argument) => 0;
 
-    /// <summary>A step of a client's certificate's verification went wrong: it is noted, and may be let pass.</summary>
+    /// <summary>
+    /// OpenSSL's verify callback for client certificates. It records the first errors, and accepts those that the
+    /// settings ignore.
+    /// </summary>
     [UnmanagedCallersOnly]
     private static int OnVerify(int good, nint verification)
     {

@@ -5,21 +5,23 @@ public enum ClientVerification
 {
     None,
 
-    /// <summary>Who shows one must show a good one.</summary>
+    /// <summary>A client need not present a certificate, but one that it presents must be valid.</summary>
     Optional,
     Required,
 }
 
-/// <summary>What clients of a server's certificate are offered and asked for. Equal settings share contexts.</summary>
+/// <summary>The TLS settings for the clients of a certificate. Equal settings share contexts.</summary>
 public sealed record TlsServerSettings
 {
-    /// <summary>Bounds of the protocol version as the wire has them (0x0303 = TLS 1.2); 0 = OpenSSL's own.</summary>
+    /// <summary>
+    /// A bound of the protocol version, as a wire value (0x0303 is TLS 1.2). 0 means OpenSSL's default.
+    /// </summary>
     public int Lowest { get; init; }
 
     /// <inheritdoc cref="Lowest"/>
     public int Highest { get; init; }
 
-    /// <summary>Ciphers up to TLS 1.2, in OpenSSL's language; null = its own.</summary>
+    /// <summary>The ciphers up to TLS 1.2, in OpenSSL's syntax, or null for its default.</summary>
     public string? Ciphers { get; init; }
 
     /// <summary>Cipher suites of TLS 1.3.</summary>
@@ -28,31 +30,35 @@ public sealed record TlsServerSettings
     /// <summary>Elliptic curves and other groups.</summary>
     public string? Curves { get; init; }
 
-    /// <summary>Signature algorithms of the handshake; null = OpenSSL's own.</summary>
+    /// <summary>The signature algorithms of the handshake, or null for OpenSSL's default.</summary>
     public string? Signatures { get; init; }
 
-    /// <summary>Likewise those that clients' certificates may be used with.</summary>
+    /// <summary>The signature algorithms for client certificates, or null for OpenSSL's default.</summary>
     public string? ClientSignatures { get; init; }
 
-    /// <summary>The client's order of ciphers counts, not ours.</summary>
+    /// <summary>Whether the client's cipher order applies instead of ours.</summary>
     public bool ClientChooses { get; init; }
 
-    /// <summary>OpenSSL's level of what is too weak, 0 to 5; null = its own.</summary>
+    /// <summary>OpenSSL's security level, from 0 to 5, or null for its default.</summary>
     public int? SecurityLevel { get; init; }
 
-    /// <summary>Connections remember the secrets that somebody needs who is to read them from outside.</summary>
+    /// <summary>Whether connections keep their key log, with which their traffic can be decrypted externally.</summary>
     public bool KeepsSecrets { get; init; }
 
-    /// <summary>DH parameters in PEM, for certificates without their own; null = none.</summary>
+    /// <summary>The DH parameters in PEM for certificates without their own, or null if there are none.</summary>
     public string? DhParameters { get; init; }
 
-    /// <summary>Without DH parameters: the largest standard group to use, in bits; 0 = no DHE.</summary>
+    /// <summary>
+    /// The size in bits of the largest standard group to use if there are no DH parameters. 0 disables DHE.
+    /// </summary>
     public int DhBits { get; init; }
 
-    /// <summary>How long a session can be resumed, in seconds; 0 = OpenSSL's default.</summary>
+    /// <summary>How long a session can be resumed, in seconds. 0 means OpenSSL's default.</summary>
     public int SessionLifetime { get; init; }
 
-    /// <summary>Sessions in the cache at most; 0 = no cache, null = OpenSSL's default.</summary>
+    /// <summary>
+    /// The maximum number of cached sessions. 0 disables the cache, and null means OpenSSL's default.
+    /// </summary>
     public int? CachedSessions { get; init; }
 
     /// <summary>Root certificates in a chain are not sent.</summary>
@@ -61,29 +67,31 @@ public sealed record TlsServerSettings
     /// <summary>The handshake travels in QUIC packets (<see cref="QuicHandshake"/>).</summary>
     public bool IsQuic { get; init; }
 
-    /// <summary>No session tickets.</summary>
+    /// <summary>Whether session tickets are disabled.</summary>
     public bool NoTickets { get; init; }
 
-    /// <summary>ALPN: the protocols that are offered, best first, separated by commas; null = none.</summary>
+    /// <summary>The ALPN protocols in order of preference, separated by commas, or null for none.</summary>
     public string? Protocols { get; init; }
 
     public ClientVerification Verification { get; init; }
 
-    /// <summary>File of the authorities that clients' certificates lead to, and whose names clients are told.</summary>
+    /// <summary>
+    /// The file of the CAs that verify client certificates, and whose names are sent to clients (ca-file).
+    /// </summary>
     public string? Authorities { get; init; }
 
-    /// <summary>File of more of them, whose names are not told.</summary>
+    /// <summary>A file of further CAs, whose names are not sent to clients (ca-verify-file).</summary>
     public string? UntoldAuthorities { get; init; }
 
-    /// <summary>No names of authorities are told.</summary>
+    /// <summary>Whether no CA names are sent to clients.</summary>
     public bool NoCaNames { get; init; }
 
-    /// <summary>File of revoked certificates.</summary>
+    /// <summary>The CRL file.</summary>
     public string? Revocations { get; init; }
 
     /// <summary>
-    /// Errors of the verification that are let pass, of a client's certificate and of those above it: numbers of
-    /// OpenSSL's between commas, or <c>all</c>.
+    /// The verification errors to ignore, as comma-separated OpenSSL error numbers or <c>all</c>. One property is for
+    /// the client's certificate, and the other for its CAs.
     /// </summary>
     public string? IgnoredErrors { get; init; }
 

@@ -3,7 +3,7 @@ using Buoy.Linux;
 
 namespace Buoy.Tls;
 
-/// <summary>The keys that a connection to a server agreed on, for the next one.</summary>
+/// <summary>The TLS session of a connection to a server, which the next connection can resume.</summary>
 public sealed class TlsSession : SafeHandle
 {
     private TlsSession(nint session)
@@ -14,10 +14,12 @@ public sealed class TlsSession : SafeHandle
 
     internal nint Pointer => handle;
 
-    /// <summary>One for another connection. OpenSSL changes a session that is in use, so threads share none.</summary>
+    /// <summary>
+    /// Returns a copy for another connection. OpenSSL modifies a session that is in use, so threads must not share one.
+    /// </summary>
     public TlsSession? Copy() => CopyOf(handle);
 
-    /// <summary>Null where it cannot be resumed.</summary>
+    /// <summary>Returns a copy of an OpenSSL session, or null if it cannot be resumed.</summary>
     internal static TlsSession? CopyOf(nint session)
     {
         if (session != 0 && OpenSslRecords.SSL_SESSION_is_resumable(session) == 1

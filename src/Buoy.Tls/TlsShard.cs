@@ -5,13 +5,13 @@ using static Buoy.Linux.OpenSslRecords;
 namespace Buoy.Tls;
 
 /// <summary>
-/// What OpenSSL reads records from and writes them to: two trays that all connections of a thread share, one after the
-/// other. So no connection has buffers of its own while nothing moves, what came at once is decrypted at once, and many
-/// records leave in one send.
+/// The input and output buffers from which OpenSSL reads records and to which it writes them. All connections of a
+/// thread use them in turn. So an idle connection has no buffers of its own, data that arrived together is decrypted
+/// together, and many records go out in one send.
 /// </summary>
 public sealed unsafe class TlsShard : IDisposable
 {
-    /// <summary>Bytes that are received at once at most.</summary>
+    /// <summary>The maximum number of bytes that are received at once.</summary>
     public const int InSize = 65536;
 
     /// <summary>The longest record on the wire (RFC 8446, 5.2), with room to spare.</summary>
@@ -42,7 +42,9 @@ public sealed unsafe class TlsShard : IDisposable
         BIO_set_init(_bio, 1);
     }
 
-    /// <summary>Records that came, and what was noted of the connection that is being worked for.</summary>
+    /// <summary>
+    /// The record buffers, and what the callbacks have recorded about the connection that is currently using them.
+    /// </summary>
     internal struct RecordBuffers
     {
         public byte* In;
@@ -52,7 +54,9 @@ public sealed unsafe class TlsShard : IDisposable
         public int OutLength;
         public int OutSize;
 
-        /// <summary>The first errors of the verification: of the certificate, of those above it, and where.</summary>
+        /// <summary>
+        /// The first verification errors: that of the certificate, that of its CAs, and the depth of the latter.
+        /// </summary>
         public int CertificateError;
         public int AuthorityError;
         public int AuthorityDepth;
@@ -64,10 +68,10 @@ public sealed unsafe class TlsShard : IDisposable
         public int MessagesLeft;
     }
 
-    /// <summary>Where records are to be received; as much as <see cref="InSize"/> and a record.</summary>
+    /// <summary>The input buffer. It holds <see cref="InSize"/> bytes plus one record.</summary>
     public byte* In => _trays->In;
 
-    /// <summary>Records that nobody read yet.</summary>
+    /// <summary>The records that OpenSSL has not read yet.</summary>
     public ReadOnlySpan<byte> Unread => new(_trays->In + _trays->InAt, _trays->InEnd - _trays->InAt);
 
     /// <summary>Records that are to be sent.</summary>
@@ -77,14 +81,16 @@ public sealed unsafe class TlsShard : IDisposable
 
     internal RecordBuffers* Notes => _trays;
 
-    /// <summary>So many bytes stand in <see cref="In"/>.</summary>
+    /// <summary>Declares that <see cref="In"/> holds this many bytes.</summary>
     public void Fill(int length)
     {
         _trays->InAt = 0;
         _trays->InEnd = length;
     }
 
-    /// <summary>Empties <see cref="In"/>. The records that nobody read stay valid until it is filled again.</summary>
+    /// <summary>
+    /// Empties <see cref="In"/> and returns the unread records. They stay valid until it is filled again.
+    /// </summary>
     public ReadOnlySpan<byte> TakeUnread()
     {
         var unread = Unread;
@@ -92,10 +98,10 @@ public sealed unsafe class TlsShard : IDisposable
         return unread;
     }
 
-    /// <summary>What was to be sent is sent, or kept elsewhere.</summary>
+    /// <summary>Empties the output buffer, after its content has been sent or copied elsewhere.</summary>
     public void Clear() => _trays->OutLength = 0;
 
-    /// <summary>All connections of the thread are closed.</summary>
+    /// <summary>Frees the buffers. All connections of the thread must be closed before.</summary>
     public void Dispose()
     {
         _ = OpenSsl.BIO_free(_bio);

@@ -5,17 +5,23 @@ namespace Buoy.Tls;
 /// <summary>When a CA's certificate or its revocation list is valid.</summary>
 public sealed record TrustPeriod(string Authority, DateTimeOffset Start, DateTimeOffset End);
 
-/// <summary>Says until when a <see cref="TrustStore"/> can verify clients.</summary>
+/// <summary>
+/// The validity periods of the CAs and CRLs of a <see cref="TrustStore"/>, which limit how long it can verify clients.
+/// </summary>
 public sealed unsafe class TrustPeriods
 {
-    /// <summary>By the CA's name. A renewed certificate or list often stands beside the previous one.</summary>
+    /// <summary>
+    /// The periods by the CA's name. A file often has a renewed certificate or list next to the previous one.
+    /// </summary>
     private readonly Dictionary<string, TrustPeriod> _authorities = [], _lists = [];
 
-    /// <summary>The CA that ends last, of those that have begun.</summary>
+    /// <summary>Returns the CA that expires last, among those whose validity has begun.</summary>
     public TrustPeriod? LastAuthority(DateTimeOffset now) =>
         _authorities.Values.Where(a => a.Start <= now).MaxBy(static a => a.End);
 
-    /// <summary>The list that ends first. Nobody renews that of an expired CA, so it is left out.</summary>
+    /// <summary>
+    /// Returns the CRL that expires first. Nobody renews the CRL of an expired CA, so such a list is ignored.
+    /// </summary>
     public TrustPeriod? FirstList(DateTimeOffset now) => _lists.Values
         .Where(l => !_authorities.TryGetValue(l.Authority, out var issuer) || issuer.End > now)
         .MinBy(static l => l.End);
@@ -43,7 +49,9 @@ public sealed unsafe class TrustPeriods
         }
     }
 
-    /// <summary>One that was installed ahead of its time continues the present one.</summary>
+    /// <summary>
+    /// Keeps the period that ends later. If that one has not begun yet, it counts as an extension of the current one.
+    /// </summary>
     private static void KeepLater(Dictionary<string, TrustPeriod> all, TrustPeriod period)
     {
         var known = all.GetValueOrDefault(period.Authority, period);

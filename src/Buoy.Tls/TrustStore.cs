@@ -15,15 +15,15 @@ public sealed unsafe class TrustStore : SafeHandle
     /// <summary>X509_V_FLAG_CRL_CHECK and X509_V_FLAG_CRL_CHECK_ALL.</summary>
     private const uint CheckRevocations = 4 | 8;
 
-    /// <summary>About how many bytes OpenSSL takes for a byte of PEM.</summary>
+    /// <summary>Roughly how many bytes of memory OpenSSL uses for each byte of PEM.</summary>
     private const int Growth = 6;
 
     private readonly List<nint> _names = [];
     private readonly long _size = 1;
 
-    /// <param name="authorities">The texts of <c>ca-file</c>; null = no such file is named.</param>
-    /// <param name="untold">Those of <c>ca-verify-file</c>, whose names clients do not get.</param>
-    /// <param name="revocations">Those of <c>crl-file</c>.</param>
+    /// <param name="authorities">The texts of <c>ca-file</c>, or null if no such file is named.</param>
+    /// <param name="untold">The texts of <c>ca-verify-file</c>, whose names are not sent to clients.</param>
+    /// <param name="revocations">The texts of <c>crl-file</c>.</param>
     public TrustStore(
         IReadOnlyList<byte[]>? authorities, IReadOnlyList<byte[]>? untold = null,
         IReadOnlyList<byte[]>? revocations = null)
@@ -37,7 +37,7 @@ public sealed unsafe class TrustStore : SafeHandle
             : lacksList ? ServerProblem.Revocations : ServerProblem.None;
         if (revocations is not null)
         {
-            // A root's list often stands beside its certificate.
+            // A root's CRL is often in the same file as its certificate.
             _ = (authorities ?? []).Concat(untold ?? []).Sum(AddLists);
             _ = OpenSsl.X509_STORE_set_flags(handle, CheckRevocations);
         }
@@ -51,7 +51,8 @@ public sealed unsafe class TrustStore : SafeHandle
 
         Digests = digests.ToString();
 
-        // Requests cause no collection, so nothing else would free the stores that commits have replaced.
+        // Requests trigger no garbage collection, so nothing else would free the stores that runtime API commits have
+        // replaced.
         GC.AddMemoryPressure(_size);
     }
 
@@ -60,13 +61,13 @@ public sealed unsafe class TrustStore : SafeHandle
 
     internal TrustPeriods Periods { get; } = new();
 
-    /// <summary>Which file holds nothing of its kind.</summary>
+    /// <summary>Reports a CA file without a certificate, or a CRL file without a list.</summary>
     internal ServerProblem Problem { get; }
 
-    /// <summary>OpenSSL has stopped before the end of a text.</summary>
+    /// <summary>Whether OpenSSL stopped parsing before the end of a text.</summary>
     internal bool IsCut { get; private set; }
 
-    /// <summary>Identifies the content.</summary>
+    /// <summary>The SHA-256 digests of the texts, which identify the store's content.</summary>
     internal string Digests { get; }
 
     /// <summary>Does a text hold a certificate or a list, and none that is cut off or damaged?</summary>
@@ -75,7 +76,7 @@ public sealed unsafe class TrustStore : SafeHandle
         + Each(pem, OpenSsl.PEM_read_bio_X509_CRL, OpenSsl.X509_CRL_free, out bool hasBadList) > 0
         && !hasBadCertificate && !hasBadList;
 
-    /// <summary>The context takes a reference of its own.</summary>
+    /// <summary>Installs the store in a context, which takes its own reference.</summary>
     internal void UseIn(nint context, bool sendsNames)
     {
         OpenSsl.SSL_CTX_set1_cert_store(context, handle);
@@ -126,7 +127,7 @@ public sealed unsafe class TrustStore : SafeHandle
 
     private static int Each(byte[] pem, Func<nint, nint, nint, nint, nint> read, Action<nint> take, out bool isDamaged)
     {
-        // PEM_R_NO_START_LINE is the orderly end.
+        // PEM_R_NO_START_LINE is the normal error at the end of the text.
         const ulong ReasonBits = 0xfff, NoMore = 108;
         int count = 0;
         OpenSsl.ERR_clear_error();

@@ -7,7 +7,7 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>crm resource.</summary>
+/// <summary>The <c>crm resource</c> level.</summary>
 internal sealed class ResourceLevel(Crm crm) : Level(crm)
 {
     public override string Name => "resource";
@@ -110,7 +110,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         }
     }
 
-    /// <summary>The agents' own switch: with trace_ra set they write down each step.</summary>
+    /// <summary>Sets or removes <c>trace_ra</c>, which makes a resource agent log each step.</summary>
     /// <remarks>It is set on operations, because a changed parameter of the resource would restart it.</remarks>
     private bool Trace(string command, IReadOnlyList<string> a) => Each([a[0]], rsc =>
     {
@@ -185,7 +185,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         return Role(rsc, command == "promote" ? "Promoted" : "Unpromoted");
     }
 
-    /// <summary>Each node says what became of it; nothing is stopped.</summary>
+    /// <summary>Reloads the resource without stopping it, and prints each node's result.</summary>
     private bool Reload(string rsc)
     {
         try

@@ -2,7 +2,7 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>The top of the shell.</summary>
+/// <summary>The top level of the crm shell.</summary>
 internal sealed class RootLevel(Crm crm) : Level(crm)
 {
     private static readonly string[] SubLevels = ["configure", "resource", "node", "cluster", "corosync", "ra",

@@ -35,7 +35,9 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
         _ => Refuse(command, $"expected no arguments, found '{a[0]}'"),
     };
 
-    /// <summary>Tells what keeps the cluster from counting on watchdogs; true where nothing does.</summary>
+    /// <summary>
+    /// Prints a warning for each problem that prevents fencing by watchdog. Returns true if there is none.
+    /// </summary>
     public bool Check()
     {
         List<string> problems = [.. Problems(Crm.Source.Query(), Read())];
@@ -169,7 +171,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
 
     private bool Purge()
     {
-        // Nobody may count on the watchdog any more when it goes.
+        // The cluster must stop relying on the watchdog before the watchdog is removed.
         var edits = new CibEdits(Crm.Source, "crm_attribute");
         foreach (string name in ClusterProperties.Names(Wait))
         {

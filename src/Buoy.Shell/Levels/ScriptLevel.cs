@@ -6,7 +6,7 @@ using Buoy.Shell.Recipes;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>crm script: whole services from a few values.</summary>
+/// <summary>crm script: configures a whole service from a few parameters.</summary>
 internal sealed class ScriptLevel(Crm crm) : Level(crm)
 {
     public override string Name => "script";
@@ -77,7 +77,7 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
         return faults.Count == 0;
     }
 
-    /// <summary>Puts the filled recipe into the configuration and hands it over.</summary>
+    /// <summary>Loads the recipe, with the values filled in, into the configuration and commits it.</summary>
     private bool Carry(Recipe recipe, Dictionary<string, string> values)
     {
         var session = new ConfigureSession(Crm.Source, Crm.Services, Crm.Messages) { Force = Crm.Force };
@@ -107,8 +107,10 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
         }
     }
 
-    /// <summary>For programs: ["list"], ["show",NAME], ["verify"|"run",NAME,{VALUES}]; an object a line, then
-    /// "end".</summary>
+    /// <summary>
+    /// The interface for programs. It takes ["list"], ["show",NAME] or ["verify"|"run",NAME,{VALUES}], and prints one
+    /// JSON object per line, followed by "end".
+    /// </summary>
     private bool Json(string text)
     {
         JsonArray? call = null;
@@ -118,7 +120,7 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
         }
         catch (JsonException)
         {
-            // Told below.
+            // The error is reported below.
         }
 
         string? command = Text(call?.ElementAtOrDefault(0)), name = Text(call?.ElementAtOrDefault(1));

@@ -4,7 +4,7 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>crm maintenance.</summary>
+/// <summary>The <c>crm maintenance</c> level.</summary>
 internal sealed class MaintenanceLevel(Crm crm) : Level(crm)
 {
     public override string Name => "maintenance";
@@ -48,7 +48,7 @@ internal sealed class MaintenanceLevel(Crm crm) : Level(crm)
     }
 }
 
-/// <summary>crm options: how this shell behaves. They are kept in a file of the user's.</summary>
+/// <summary>crm options: the preferences of this shell. They are saved in the user's configuration directory.</summary>
 internal sealed class OptionsLevel(Crm crm) : Level(crm)
 {
     private static readonly Dictionary<string, string> Standard = new()
@@ -98,7 +98,7 @@ internal sealed class OptionsLevel(Crm crm) : Level(crm)
         }
     }
 
-    /// <summary>Takes the options that were saved.</summary>
+    /// <summary>Loads the saved options.</summary>
     public void Load()
     {
         foreach (string[] line in System.IO.File.Exists(File)
@@ -192,7 +192,7 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
         }
     }
 
-    /// <summary>A CIB from a file (also one that the scheduler kept) becomes a copy to work on.</summary>
+    /// <summary>Creates a shadow CIB from a file, which may be a saved scheduler input, and switches to it.</summary>
     private bool Import(string file, string? name)
     {
         name ??= Path.GetFileNameWithoutExtension(file);
@@ -224,7 +224,9 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
         return true;
     }
 
-    /// <summary>crm_shadow does it; only its complaints are told.</summary>
+    /// <summary>
+    /// Runs crm_shadow. Its errors are always shown, its output only if <paramref name="active"/> names a shadow CIB.
+    /// </summary>
     private bool Shadow(string? active, params string[] arguments)
     {
         ShellServices s = Crm.Services;

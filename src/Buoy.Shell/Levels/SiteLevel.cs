@@ -4,7 +4,7 @@ using Buoy.Shell.Tools;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>crm site: this cluster among several.</summary>
+/// <summary>crm site: manages the tickets of a cluster that is one of several sites.</summary>
 internal sealed class SiteLevel(Crm crm) : Level(crm)
 {
     private static readonly Dictionary<string, string[]> Options = new()
@@ -57,9 +57,11 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
     }
 }
 
-/// <summary>crm assist: configurations that take several commands.</summary>
-/// <param name="outer">The session of configure that it was entered from; null: it has its own, committed at the
-/// end.</param>
+/// <summary>crm assist: makes configuration changes that would otherwise take several commands.</summary>
+/// <param name="outer">
+/// The <c>configure</c> session from which this level was entered. If it is null, the level opens its own session and
+/// commits it at the end.
+/// </param>
 internal sealed class AssistLevel(Crm crm, ConfigureSession? outer) : Level(crm)
 {
     private ConfigureSession Session =>

@@ -6,10 +6,10 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>crm status.</summary>
+/// <summary>The <c>crm status</c> command.</summary>
 internal static class StatusCommand
 {
-    /// <summary>What the command takes.</summary>
+    /// <summary>The options that the command accepts.</summary>
     public static readonly string[] Options =
         ["bynode", "inactive", "ops", "timing", "failcounts", "verbose", "quiet", "xml", "simple", "tickets",
             "noheaders", "detail", "brief", "full"];
@@ -103,7 +103,7 @@ internal static class StatusCommand
         }
         else
         {
-            // Grouped by node only full tells what does not run.
+            // When the output is grouped by node, inactive resources are listed only with "full".
             StatusReport.Print(
                 crm.Output, cib, view, options with { Inactive = !options.GroupByNode || full }, now);
             DrainingSection.Print(crm.Output, crm.Source, crm.Connection);

@@ -5,11 +5,12 @@ using Buoy.Shell.Recipes;
 namespace Buoy.Shell.Levels;
 
 /// <summary>
-/// crm template: a configuration is a file of the user's with the names of templates and, behind <c>%%</c>, their
-/// parameters to be filled in; it is applied when it is whole.
+/// crm template. A configuration is a file in the user's directory that names templates and, after <c>%%</c>, the
+/// parameters to fill in. It can be applied once it is complete.
 /// </summary>
 /// <param name="outer">
-/// The session of configure that it was entered from; null: it has its own, committed at the end.
+/// The <c>configure</c> session from which this level was entered. If it is null, the level opens its own session and
+/// commits it at the end.
 /// </param>
 internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(crm)
 {
@@ -113,7 +114,10 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
         }
     }
 
-    /// <summary>The configuration that is named or loaded; null after an error, which has been told.</summary>
+    /// <summary>
+    /// Returns the name of the given configuration, or else of the loaded one. Prints an error and returns null if
+    /// there is no such configuration.
+    /// </summary>
     private string? Chosen(IReadOnlyList<string> a)
     {
         string? name = a.Count > 0 ? a[0] : _loaded;
@@ -181,7 +185,8 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
     }
 
     /// <summary>
-    /// The crm lines of a configuration; null where something is missing, which has been told with its line.
+    /// Returns the crm lines of a configuration. If the file has errors, prints them with their line numbers and
+    /// returns null.
     /// </summary>
     private string? Text(string config)
     {

@@ -7,13 +7,13 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>crm cluster witness: a third machine decides which of two nodes goes on alone.</summary>
+/// <summary>crm cluster witness: a third machine decides which of two nodes continues when they lose contact.</summary>
 internal sealed class WitnessCommand(Crm crm)
 {
     private const string Host = "quorum-witness", Key = "quorum-witness-password", Authority = "quorum-witness-ca";
     private const int KeyBytes = 32;
 
-    /// <summary>Runs it. False after an error, which has been told.</summary>
+    /// <summary>Runs the command. Returns false after printing an error.</summary>
     public bool Run(IReadOnlyList<string> a)
     {
         CibDocument cib = crm.Source.Query();
@@ -70,7 +70,7 @@ internal sealed class WitnessCommand(Crm crm)
 
     private bool AddLease(CibDocument cib, string secret, string[] servers)
     {
-        // Many clusters have the name that their package gave them.
+        // The node names are added because many clusters keep the default name from their package.
         var nodes = cib.Root.Elements("configuration").Elements("nodes").Elements("node")
             .Select(static n => n.NodeName).Order(StringComparer.Ordinal);
         var floating = new CibResources(cib.Root).Primitives.SelectMany(static p => p.Addresses);
@@ -99,7 +99,7 @@ internal sealed class WitnessCommand(Crm crm)
             return false;
         }
 
-        // A key that another witness has is not given to the next.
+        // Enrolling generates a new key, so that a key known to one witness is never given to another.
         string key = code is null ? KeyOf(cib)! : Fresh();
         if (code is not null && crm.Services.EnrolAtWitness(host, code, Name(cib), Convert.FromBase64String(key)) is
             { } problem)

@@ -8,7 +8,8 @@ using Buoy.Service.Verdicts;
 namespace Buoy.Shell.Metrics;
 
 /// <summary>
-/// The cluster's metrics as one node sees them. Nodes that see the same tell the same, so any of them may be asked.
+/// The cluster's metrics as one node sees them. Nodes with the same view of the cluster export the same values, so any
+/// of them can be scraped.
 /// </summary>
 public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMetricSource
 {
@@ -116,7 +117,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
     /// <summary>The statistics of this node's balancer, as the status has them.</summary>
     public IReadOnlyList<ServerRow> Rows { get; init; } = [];
 
-    /// <summary>What is told where no daemon answers.</summary>
+    /// <summary>The metrics text that is served when the daemon does not respond: <c>buoy_up</c> is 0.</summary>
     public static string Down
     {
         get
@@ -362,7 +363,10 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         }
     }
 
-    /// <summary>A counter of the daemon; an older one may not have it.</summary>
+    /// <summary>
+    /// Exports a counter of the daemon, multiplied by <paramref name="unit"/>. An older daemon may not have the
+    /// counter.
+    /// </summary>
     private void Add(MetricText to, Metric metric, string counter, double unit)
     {
         if (facts.Membership.Counters.TryGetValue(counter, out long value))

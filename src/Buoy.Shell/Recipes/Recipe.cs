@@ -4,17 +4,22 @@ using Buoy.Shell.Language;
 namespace Buoy.Shell.Recipes;
 
 /// <summary>A value that a recipe asks for.</summary>
-/// <param name="Default">What it is where none is given; null: there is none.</param>
+/// <param name="Default">The default value, or null if there is none.</param>
 internal sealed record RecipeParameter(string Name, bool Required, string? Default, string About);
 
-/// <summary>A configuration with gaps: crm lines that a few values make whole.</summary>
-/// <param name="Lines">The lines: <c>{name}</c> is a value, <c>[…{name}…]</c> is left out where it has none.</param>
+/// <summary>A configuration template: crm lines with placeholders for a few parameters.</summary>
+/// <param name="Lines">
+/// The crm lines. <c>{name}</c> stands for a parameter's value, and <c>[…{name}…]</c> is left out if that parameter has
+/// no value.
+/// </param>
 internal sealed partial record Recipe(
     string Name, string Category, string About, IReadOnlyList<RecipeParameter> Parameters, IReadOnlyList<string> Lines)
 {
-    /// <summary>Reads recipes: a line at the margin is <c>NAME|CATEGORY|ABOUT</c>, indented ones are parameters
-    /// (<c>NAME[!][=DEFAULT]|ABOUT</c>, ! for required), those with &gt; the configuration. Throws <see
-    /// cref="FormatException"/> with the line.</summary>
+    /// <summary>
+    /// Parses recipes. An unindented line <c>NAME|CATEGORY|ABOUT</c> starts a recipe. Indented lines are its parameters
+    /// (<c>NAME[!][=DEFAULT]|ABOUT</c>, where ! means required) or, if they start with &gt;, its configuration. Throws
+    /// <see cref="FormatException"/> with the line number.
+    /// </summary>
     public static IReadOnlyList<Recipe> Read(string text)
     {
         var recipes = new List<Recipe>();
@@ -54,7 +59,7 @@ internal sealed partial record Recipe(
         return recipes;
     }
 
-    /// <summary>What is wrong with given values; empty when the recipe can be filled with them.</summary>
+    /// <summary>Returns an error message for each unknown parameter and each missing required one.</summary>
     public IReadOnlyList<string> Faults(IReadOnlyDictionary<string, string> values) =>
     [
         .. values.Keys.Where(v => Parameters.All(p => p.Name != v))
@@ -63,7 +68,7 @@ internal sealed partial record Recipe(
             .Select(p => $"required parameter {p.Name} not set"),
     ];
 
-    /// <summary>The crm lines with these values in them.</summary>
+    /// <summary>Returns the crm lines with the values filled in.</summary>
     public string Fill(IReadOnlyDictionary<string, string> values)
     {
         string? Value(string name)

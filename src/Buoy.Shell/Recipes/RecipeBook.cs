@@ -1,7 +1,9 @@
 namespace Buoy.Shell.Recipes;
 
-/// <summary>The recipes that there are: those below, and a user's own in files of the folder buoy/recipes beside the
-/// other settings.</summary>
+/// <summary>
+/// The available recipes: the built-in ones below, and the user's own from the files in buoy/recipes in the user's
+/// configuration directory.
+/// </summary>
 internal static class RecipeBook
 {
     private const string Text =
@@ -83,7 +85,7 @@ internal static class RecipeBook
 
     private static readonly IReadOnlyList<Recipe> BuiltIn = Recipe.Read(Text);
 
-    /// <summary>All recipes; a user's own come before others of the same name.</summary>
+    /// <summary>Returns all recipes. A user's recipe overrides a built-in one of the same name.</summary>
     public static IReadOnlyList<Recipe> All(Crm crm)
     {
         string directory = DirectoryPath(crm, "recipes");
@@ -104,7 +106,7 @@ internal static class RecipeBook
         return [.. own.Concat(BuiltIn).DistinctBy(r => r.Name)];
     }
 
-    /// <summary>A folder of the user's settings.</summary>
+    /// <summary>Returns the path of a subdirectory of the user's Buoy configuration directory.</summary>
     public static string DirectoryPath(Crm crm, string name) => Path.Combine(crm.Services.Variable("XDG_CONFIG_HOME")
         ?? Path.Combine(crm.Services.Variable("HOME") ?? "/root", ".config"), "buoy", name);
 }

@@ -3,10 +3,13 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>Real clients that fail, although every resource may be started. Printed only while that is so.</summary>
+/// <summary>
+/// Reports that real clients are failing, which can happen even when every resource is started. It is printed only
+/// while they fail.
+/// </summary>
 public static class ClientSection
 {
-    /// <summary>The section below the status of a running cluster.</summary>
+    /// <summary>Prints the section below the status of a running cluster.</summary>
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
     {
         var findings = new ClientFindings(ProtectionSection.Ask(source, connection)?.Traffic ?? []);

@@ -4,7 +4,10 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>Changes that lost when the nodes met again. Printed until they are dismissed.</summary>
+/// <summary>
+/// Lists configuration changes that lost a conflict when separated nodes rejoined. They are printed until they are
+/// dismissed.
+/// </summary>
 public static class ConflictSection
 {
     private const int MaxLines = 10;

@@ -6,12 +6,12 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Shell.Status;
 
 /// <summary>
-/// What the originals know nothing of: addresses that have moved while their old connections go on where they were.
-/// Printed only while there are any.
+/// Lists floating IPs that have moved while their existing connections still drain on the previous node. Pacemaker has
+/// no such section. It is printed only while there are such addresses.
 /// </summary>
 public static class DrainingSection
 {
-    /// <summary>The section below the status of a running cluster.</summary>
+    /// <summary>Prints the section below the status of a running cluster.</summary>
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
     {
         if (!source.IsLive || Read(connection.CallIfKnown(ControlCommand.Drain) ?? "[]") is not { Count: > 0 } drains)
@@ -26,11 +26,11 @@ public static class DrainingSection
         }
     }
 
-    /// <summary>The daemon's list.</summary>
+    /// <summary>Parses the daemon's JSON list of draining addresses.</summary>
     public static List<DrainReport> Read(string json) =>
         JsonSerializer.Deserialize(json, ControlJson.Default.ListDrainReport) ?? [];
 
-    /// <summary>One address, for people.</summary>
+    /// <summary>Formats one draining address as a line of the status.</summary>
     public static string Line(DrainReport d)
     {
         string left = TimeSpan.FromMilliseconds(d.LeftMs).ToString(d.LeftMs >= 3_600_000 ? @"h\:mm\:ss" : @"m\:ss",

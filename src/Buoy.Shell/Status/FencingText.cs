@@ -10,10 +10,10 @@ namespace Buoy.Shell.Status;
 public static class FencingText
 {
     /// <summary>
-    /// What <c>crm_mon</c> shows behind the resources: headings and their lines. Level 1: the last failed and the
-    /// pending ones; 2 and 3: all (crm_mon(8), --fence-history).
+    /// Returns the headings and lines that <c>crm_mon</c> shows after the resources. Level 1 shows the latest failed
+    /// and the pending actions; levels 2 and 3 show all (crm_mon(8), --fence-history).
     /// </summary>
-    /// <param name="reports">Newest first.</param>
+    /// <param name="reports">The fencing actions, newest first.</param>
     public static IEnumerable<(string Heading, IReadOnlyList<string> Lines)> Sections(
         IReadOnlyList<FencingReport> reports, int level)
     {
@@ -22,7 +22,7 @@ public static class FencingText
             yield break;
         }
 
-        // The short form tells only the newest of each kind and node.
+        // The short form shows only the newest entry for each node, action and state.
         bool all = level > 1;
         var shown = all ? reports : [.. reports.DistinctBy(r => (r.Target, r.Action, r.State))];
         foreach (var (state, heading) in new[] { ("failed", "Failed Fencing Actions"), ("pending",
@@ -37,16 +37,18 @@ public static class FencingText
         }
     }
 
-    /// <summary>What a running cluster knows of fencings, newest first; nothing of a file.</summary>
+    /// <summary>
+    /// Returns the fencing history of a running cluster, newest first. It is empty if the CIB is a file.
+    /// </summary>
     public static IReadOnlyList<FencingReport> Of(ICibSource source, ControlConnection connection) =>
         source.IsLive && connection.CallIfKnown(FencingCommand.History) is { } json
             ? JsonSerializer.Deserialize(json, FencingJson.Default.ListFencingReport) ?? [] : [];
 
-    /// <summary>turning off, unfencing, reboot.</summary>
+    /// <summary>Returns Pacemaker's wording of the action: "turning off", "unfencing" or "reboot".</summary>
     public static string Action(FencingReport r) => r.Action switch { "off" => "turning off", "on" => "unfencing", _ =>
         r.Action };
 
-    /// <summary>An element <c>fence_event</c>.</summary>
+    /// <summary>Builds the <c>fence_event</c> element of a fencing action.</summary>
     public static XElement Event(FencingReport r) => new(
         "fence_event",
         new XAttribute("action", r.Action), new XAttribute("target", r.Target), new XAttribute("client", r.Client),
@@ -55,7 +57,7 @@ public static class FencingText
         r.Delegate is null ? null : new XAttribute("delegate", r.Delegate),
         r.State == "pending" ? null : new XAttribute("completed", Stamp(r.At)));
 
-    /// <summary>Local time with its offset, Z for none.</summary>
+    /// <summary>Formats a Unix time as local time with its UTC offset, or with Z if the offset is zero.</summary>
     public static string Stamp(long seconds)
     {
         var t = DateTimeOffset.FromUnixTimeSeconds(seconds).ToLocalTime();

@@ -4,7 +4,7 @@ using Buoy.Service;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>Other processes on a balancer's ports. Printed only while there are some.</summary>
+/// <summary>Lists other processes that listen on a balancer's ports. It is printed only while there are some.</summary>
 public static class ListenerSection
 {
     public static void Print(TextWriter o, CibDocument cib)

@@ -5,14 +5,15 @@ using Buoy.Service;
 namespace Buoy.Shell.Status;
 
 /// <summary>
-/// Turns crm_mon's XML of Pacemaker 2.1 (API 2.25) into that of 3.0. It is asked for and not the default: scripts match
-/// the older lines by their text, and the newer ones have attributes in between and other words for results.
+/// Converts crm_mon's XML from the format of Pacemaker 2.1 (API 2.25) to that of 3.0. The newer format is used only on
+/// request: scripts match the older lines by their text, and the newer lines have extra attributes in between and
+/// different names for results.
 /// </summary>
 internal static class NewerStatusXml
 {
     public const string ApiVersion = "2.42";
 
-    /// <summary>Makes it valid for the schemas before 2.42.</summary>
+    /// <summary>Removes the attributes that the schemas before 2.42 do not allow.</summary>
     public static void RemoveLatest(XElement root) => root.Descendants().Attributes()
         .Where(static a => a.Name.LocalName is "fencing-enabled" or "fencing-timeout-ms" or "removed").Remove();
 
@@ -46,7 +47,7 @@ internal static class NewerStatusXml
                         .Select(name => new XAttribute(name, (string?)e.Attribute(name) ?? "")).ToArray());
                     break;
                 case "node" when (string?)e.Attribute("online") == "true":
-                    // Nodes tell their feature set since that one.
+                    // Nodes report their feature set only from 3.15.1 on.
                     Insert(e, "health", "feature_set", "<3.15.1");
                     break;
                 case "resource":
@@ -78,7 +79,10 @@ internal static class NewerStatusXml
         }
     }
 
-    /// <summary>The older schema has no place for it, and pcs refuses what the schema does not have.</summary>
+    /// <summary>
+    /// Reads the maintenance flag from the element's annotation. The older schema has no attribute for it, and pcs
+    /// rejects attributes that the schema does not have.
+    /// </summary>
     private static string Maintenance(XElement e) =>
         e.Annotation<ResourceView>() is { Maintenance: true } ? "true" : "false";
 

@@ -6,12 +6,12 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Shell.Status;
 
 /// <summary>
-/// Which share of a floating IP's open connections would go on if its node were lost now, and why the others would
-/// not. Printed only while there are connections, or a node could not continue them.
+/// Shows how many of a floating IP's open connections would survive if its node were lost now, and why the others would
+/// not. It is printed only while there are connections, or while a node could not continue them.
 /// </summary>
 public static class ProtectionSection
 {
-    /// <summary>The section below the status of a running cluster.</summary>
+    /// <summary>Prints the section below the status of a running cluster.</summary>
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
     {
         if (Ask(source, connection) is not { } ring
@@ -36,7 +36,10 @@ public static class ProtectionSection
         }
     }
 
-    /// <summary>Null: the CIB is a file, or the daemon does not know the request.</summary>
+    /// <summary>
+    /// Requests the daemon's membership report. Returns null if the CIB is a file, or if the daemon does not know the
+    /// request.
+    /// </summary>
     public static MembershipReport? Ask(ICibSource source, ControlConnection connection)
     {
         if (source.IsLive && connection.CallIfKnown(ControlCommand.Membership) is { } json)
@@ -47,16 +50,16 @@ public static class ProtectionSection
         return null;
     }
 
-    /// <summary>Why the rest of a floating IP's connections is not protected.</summary>
+    /// <summary>Returns the reasons why the remaining connections of a floating IP are not protected.</summary>
     public static IEnumerable<UnprotectedReport> Reasons(MembershipReport ring, ProtectionReport p) =>
         (ring.ProtectionDetails?.Reasons ?? []).Where(r => r.Address == p.Address && r.Node == p.Node);
 
-    /// <summary>One address, for people.</summary>
+    /// <summary>Formats the numbers of protected and open connections of one address.</summary>
     public static string Line(ProtectionReport p) => $"{p.Address}\t(on {p.Node}):\t {p.Protected} of {p.Open}";
 
-    /// <summary>One reason.</summary>
+    /// <summary>Formats one reason why connections are unprotected.</summary>
     public static string Line(UnprotectedReport r) => $"{r.Connections} unprotected: {r.Text}";
 
-    /// <summary>One node.</summary>
+    /// <summary>Formats the reason why a node cannot continue connections.</summary>
     public static string Line(ProtectionGapReport l) => $"{l.Node} cannot continue connections: {l.Lack}";
 }

@@ -5,10 +5,12 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>Why a partition without quorum starts nothing, and the command that ends the wait.</summary>
+/// <summary>
+/// Explains why a partition without quorum starts nothing, and shows the command that lets it go ahead.
+/// </summary>
 internal static class QuorumSection
 {
-    /// <summary>Prints nothing where quorum is there or ignored, or where a witness decides.</summary>
+    /// <summary>Prints nothing if the partition has quorum, if quorum is ignored, or if a witness decides.</summary>
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection, CibDocument cib)
     {
         if (!source.IsLive || CibBoolean.IsTrue((string?)cib.Root.Attribute("have-quorum"))

@@ -6,10 +6,13 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>What nodes lack for serving, known before a failover needs them. Printed only while one does.</summary>
+/// <summary>
+/// Lists the impairments that would keep a node from serving, so that they are known before a failover. It is printed
+/// only while a node is impaired.
+/// </summary>
 public static class ReadinessSection
 {
-    /// <summary>The section below the status.</summary>
+    /// <summary>Prints the section below the status.</summary>
     public static void Print(TextWriter o, CibDocument cib, IStatusView view)
     {
         var lines = Lines(cib, view).ToList();
@@ -22,7 +25,10 @@ public static class ReadinessSection
         lines.ForEach(l => o.Write($"  * {l}\n"));
     }
 
-    /// <summary>NODE cannot run RESOURCE: the reason. Floating IPs that lack the same share a line.</summary>
+    /// <summary>
+    /// Returns lines of the form "NODE cannot run RESOURCE: reason". Floating IPs with the same impairment share a
+    /// line.
+    /// </summary>
     public static IEnumerable<string> Lines(CibDocument cib, IStatusView? view = null, string? node = null) =>
         ImpairmentText.Grouped(LocalFacts.ModelOf(cib)).Where(g => node is null || g.First.Node == node)
             .Select(g => $"{g.Title}: {g.First.Reason}"
@@ -31,7 +37,10 @@ public static class ReadinessSection
                 && new CibResources(cib.Root).Find(n.Resource)?.IsFloatingIp != true
                 ? "; the one that runs there has its previous configuration" : ""));
 
-    /// <summary>A move is not refused, though the floating IP stays off a node that serves nobody.</summary>
+    /// <summary>
+    /// Warns of the impairments of a move's target node. The move is not refused, although a floating IP stays off a
+    /// node that cannot serve clients.
+    /// </summary>
     public static void WarnOfMove(CibDocument cib, string node, Action<string> warn) =>
         Lines(cib, node: node).ToList().ForEach(line => warn($"WARNING: {line}"));
 }

@@ -5,10 +5,13 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>Where another node would not serve what the active one does. Printed only while that is so.</summary>
+/// <summary>
+/// Lists the files and state in which another node differs from the active node, so that it would not serve the same.
+/// It is printed only while there are differences.
+/// </summary>
 public static class SharingSection
 {
-    /// <summary>The section below the status of a running cluster.</summary>
+    /// <summary>Prints the section below the status of a running cluster.</summary>
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection, IStatusView view)
     {
         if (Lines(ProtectionSection.Ask(source, connection), view) is [_, ..] lines)

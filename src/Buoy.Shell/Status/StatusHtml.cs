@@ -5,7 +5,7 @@ using Buoy.Service;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>A status report as a page (crm_mon --output-as=html).</summary>
+/// <summary>Renders a status report as an HTML page (crm_mon --output-as=html).</summary>
 public static class StatusHtml
 {
     private const string Style =
@@ -25,8 +25,8 @@ public static class StatusHtml
         .warning { color: red; font-weight: bold }
         """;
 
-    /// <summary>The whole page.</summary>
-    /// <param name="refresh">Seconds after which a browser asks again; null: never.</param>
+    /// <summary>Returns the complete HTML page.</summary>
+    /// <param name="refresh">The seconds after which the browser reloads the page, or null for no reload.</param>
     public static string Page(
         IEnumerable<StatusSection> sections, IStatusView view, StatusOptions options, string? title = null,
         string? styleSheet = null, int? refresh = null)
@@ -56,7 +56,10 @@ public static class StatusHtml
         return b.Append('\n').ToString();
     }
 
-    /// <summary>What stands before the colon is bold, and so are the words in capitals.</summary>
+    /// <summary>
+    /// Renders a line of the cluster summary. The label before the colon is bold; in a line without a label, the word
+    /// DISABLED is.
+    /// </summary>
     private static XElement Summary(string line)
     {
         string text = line[2..];
@@ -88,7 +91,9 @@ public static class StatusHtml
 
     private static XElement Span(string style, string text) => new("span", new XAttribute("class", style), text);
 
-    /// <summary>Lines as nested lists by their indentation; a line with others below it is a heading.</summary>
+    /// <summary>
+    /// Turns indented lines into nested lists. A line that is followed by deeper lines becomes a heading.
+    /// </summary>
     private static XElement List(List<string> lines)
     {
         var list = new XElement("ul");
@@ -112,7 +117,7 @@ public static class StatusHtml
 
     private static int Depth(string line) => line.Length - line.TrimStart().Length;
 
-    /// <summary>How a resource's line is coloured; null for lines that are not about one.</summary>
+    /// <summary>Returns the CSS class for a resource's line, or null if the line is not about a resource.</summary>
     private static string? Class(string text)
     {
         int at = text.IndexOf("):\t ", StringComparison.Ordinal);
@@ -145,7 +150,10 @@ public static class StatusHtml
         return "rsc-ok";
     }
 
-    /// <summary>What has one thing inside stands on one line; else blocks have lines of their own.</summary>
+    /// <summary>
+    /// Writes an element as HTML. An element with one child stays on one line; otherwise its blocks get lines of their
+    /// own.
+    /// </summary>
     private static void Write(StringBuilder b, XElement e)
     {
         string name = e.Name.LocalName;

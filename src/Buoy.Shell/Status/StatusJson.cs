@@ -4,10 +4,10 @@ using Buoy.Service;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>The state for programs (crm --json status).</summary>
+/// <summary>The cluster status as JSON (crm --json status).</summary>
 public static class StatusJson
 {
-    /// <summary>One object with nodes, resources and failures, and a line feed.</summary>
+    /// <summary>Writes one object with the nodes, resources and failures, followed by a line feed.</summary>
     public static void Write(TextWriter output, IStatusView view)
     {
         using var stream = new MemoryStream();

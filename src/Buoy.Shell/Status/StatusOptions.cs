@@ -26,14 +26,14 @@ public enum StatusParts
     /// <summary>The header.</summary>
     Summary = Stack | Dc | Times | Counts | Maintenance,
 
-    /// <summary>What is told unless something else is asked for.</summary>
+    /// <summary>The parts that are shown by default.</summary>
     Default = Summary | Nodes | Resources | Failures | Fencing,
 
-    /// <summary>Everything but the options, which are told only by name.</summary>
+    /// <summary>All parts except the options, which are shown only when requested by name.</summary>
     All = Default | Attributes | FailCounts | Operations | Tickets | Bans,
 }
 
-/// <summary>What of the state is shown, and how (crm_mon(8)'s display options).</summary>
+/// <summary>Selects which parts of the status are shown, and how (crm_mon(8)'s display options).</summary>
 public sealed record StatusOptions
 {
     public StatusParts Parts { get; init; } = StatusParts.Default;
@@ -42,31 +42,35 @@ public sealed record StatusOptions
 
     public bool GroupByNode { get; init; }
 
-    /// <summary>Operations with their times.</summary>
+    /// <summary>Whether operations are shown with their timing.</summary>
     public bool Timing { get; init; }
 
-    /// <summary>Whether there is a daemon whose state is told.</summary>
+    /// <summary>Whether the status comes from a running daemon.</summary>
     public bool Live { get; init; } = true;
 
-    /// <summary>Counts by agent and node instead of a list.</summary>
+    /// <summary>Whether resources are counted by agent and node instead of being listed.</summary>
     public bool Brief { get; init; }
 
-    /// <summary>Ids of nodes, each instance, each failure in full.</summary>
+    /// <summary>Whether node ids, every clone instance and the full details of each failure are shown.</summary>
     public bool Detail { get; init; }
 
-    /// <summary>Only what is about this node.</summary>
+    /// <summary>If set, the status is limited to this node.</summary>
     public string? Node { get; init; }
 
-    /// <summary>Only what is about this resource.</summary>
+    /// <summary>If set, the status is limited to this resource.</summary>
     public string? Resource { get; init; }
 
-    /// <summary>Only bans whose ids begin so.</summary>
+    /// <summary>Only bans whose id starts with this prefix are shown.</summary>
     public string BanPrefix { get; init; } = "";
 
-    /// <summary>Fencings, newest first: of a running cluster only, the CIB does not keep them.</summary>
+    /// <summary>
+    /// The fencing actions, newest first. Only a running cluster has them, because the CIB does not store them.
+    /// </summary>
     public IReadOnlyList<FencingReport> Fencings { get; init; } = [];
 
-    /// <summary>--fence-history: 0 none, 1 failed and pending, 2 and 3 all.</summary>
+    /// <summary>
+    /// The level of --fence-history: 0 shows nothing, 1 shows failed and pending actions, 2 and 3 show all.
+    /// </summary>
     public int FencingLevel { get; init; } = 1;
 
     public bool Has(StatusParts part) => (Parts & part) != 0;

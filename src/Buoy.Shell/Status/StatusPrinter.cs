@@ -6,11 +6,12 @@ using Buoy.Service;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>Words and lines that crm_mon and crm_resource print; <see cref="StatusReport"/> puts them
-/// together.</summary>
+/// <summary>
+/// Formats the terms and lines that crm_mon and crm_resource print. <see cref="StatusReport"/> assembles them.
+/// </summary>
 public static class StatusPrinter
 {
-    /// <summary>All resources as crm_resource lists them: without the nodes of primitives.</summary>
+    /// <summary>Prints all resources as crm_resource lists them, without the node names of primitives.</summary>
     public static void Resources(TextWriter o, IStatusView view)
     {
         if (view.Resources.Count == 0)
@@ -25,7 +26,7 @@ public static class StatusPrinter
         }
     }
 
-    /// <summary>A primitive's line without the name of its node; other lines as they are.</summary>
+    /// <summary>Removes the node name from a primitive's line. Other lines are returned unchanged.</summary>
     private static string WithoutNode(string line)
     {
         int at = line.LastIndexOf(":\t ", StringComparison.Ordinal);
@@ -75,7 +76,9 @@ public static class StatusPrinter
         }
     }
 
-    /// <summary>What an operation under way does to its resource; null for an operation that has no word.</summary>
+    /// <summary>
+    /// Returns the label of a pending operation, such as "Starting", or null if the operation has none.
+    /// </summary>
     public static string? PendingLabel(string task) => task switch
     {
         "start" => "Starting",
@@ -87,7 +90,7 @@ public static class StatusPrinter
         _ => null,
     };
 
-    /// <summary>What happened in an operation that failed, as one line.</summary>
+    /// <summary>Describes a failed operation in one line.</summary>
     public static string Failure(OperationView f)
     {
         string interval = f.Interval > 0 ? $"{Duration(f.Interval)}-interval " : "";
@@ -115,7 +118,9 @@ public static class StatusPrinter
         5 => "Hard error", 6 => "Fatal error", 7 => "Not installed", 8 => "Not connected", _ => "unknown",
     };
 
-    /// <summary>Days, hours, minutes and seconds; milliseconds only where there are some.</summary>
+    /// <summary>
+    /// Formats a duration in days, hours, minutes and seconds, with milliseconds only if they are not zero.
+    /// </summary>
     private static string Duration(long ms)
     {
         if (ms < 1000)
@@ -158,8 +163,10 @@ public static class StatusPrinter
     /// <summary>A monitor that runs once is a probe.</summary>
     internal static string Task(OperationView x) => x is { Task: "monitor", Interval: 0 } ? "probe" : x.Task;
 
-    /// <summary>The id of a history's resource; instances that do not differ go by the name of their
-    /// resource.</summary>
+    /// <summary>
+    /// Returns the id to show for a resource in the operation history. An instance of an anonymous clone is shown
+    /// without its instance number.
+    /// </summary>
     internal static string ConfiguredId(IStatusView view, string name)
     {
         int colon = name.LastIndexOf(':');
@@ -171,17 +178,22 @@ public static class StatusPrinter
         return name;
     }
 
-    /// <summary>Probes that found what was expected are not told.</summary>
+    /// <summary>
+    /// Returns false for notify, meta-data and pending operations, and for probes that found the resource stopped as
+    /// expected.
+    /// </summary>
     internal static bool IsShown(OperationView x) =>
         x.Task is not ("notify" or "meta-data") && x.OpStatus != -1
         && !(x is { Task: "monitor", Interval: 0, Rc: 7, TargetRc: 7 });
 
-    /// <summary>The fail count of a resource on a node, 0 where none, and the last failure.</summary>
+    /// <summary>
+    /// Returns the fail count of a resource on a node ("0" if it has not failed) and the time of its last failure.
+    /// </summary>
     public static (string Count, DateTimeOffset? Last) FailCount(CibDocument cib, string node, string resource)
     {
         XElement? state = cib.Root.Element("status")?.Elements("node_state").FirstOrDefault(s =>
             s.NodeName == node);
-        // Before 3.0.13 counts stood for whole resources; newer ones name the operation after a #.
+        // Before feature set 3.0.13, fail counts were per resource. Newer ones name the operation after a #.
         bool perOperation = !System.Version.TryParse((string?)cib.Root.Attribute("crm_feature_set"), out var set)
             || set >= new System.Version(3, 0, 13);
         long sum = 0;

@@ -7,10 +7,10 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>A part of a report: a title and lines, each with its bullet and two blanks per level before it.</summary>
+/// <summary>A section of a report. Each line starts with two spaces per nesting level and its bullet.</summary>
 public sealed record StatusSection(string Title, IReadOnlyList<string> Lines);
 
-/// <summary>The status as crm_mon(8) tells it, in sections that are printed as text or as HTML.</summary>
+/// <summary>The status as crm_mon(8) shows it, in sections that are printed as text or as HTML.</summary>
 public sealed class StatusReport
 {
     private readonly CibDocument _cib;
@@ -30,7 +30,7 @@ public sealed class StatusReport
 
     private bool InLines => !_options.GroupByNode;
 
-    /// <summary>The report as text.</summary>
+    /// <summary>Prints the report as text.</summary>
     public static void Print(
         TextWriter o, CibDocument cib, IStatusView view, StatusOptions options, DateTimeOffset now)
     {
@@ -53,7 +53,7 @@ public sealed class StatusReport
         }
     }
 
-    /// <summary>What is to be told, in order.</summary>
+    /// <summary>Returns the sections to show, in order.</summary>
     public IEnumerable<StatusSection> Sections()
     {
         (StatusParts Part, string Title, Func<IReadOnlyList<string>?> Lines)[] all =
@@ -73,7 +73,7 @@ public sealed class StatusReport
         ];
         foreach ((StatusParts part, string title, Func<IReadOnlyList<string>?> lines) in all)
         {
-            // The history's titles stand also where it has nothing to tell.
+            // The titles of the operation history and of the fail counts are shown even if they have no lines.
             bool always = part is StatusParts.Operations or StatusParts.FailCounts;
             if (_options.Has(part) && title != "-" && lines() is { } found && (always || found.Count > 0))
             {
@@ -99,7 +99,7 @@ public sealed class StatusReport
             .Select(l => (l.Id ?? "", l.ResourceRef ?? "",
                 (string)l.Attribute("node")!, l.Role is "Promoted" or "Master"));
 
-    /// <summary>A name, or the names that a tag of this name stands for.</summary>
+    /// <summary>Returns the members of the tag with this name, or the name itself if there is no such tag.</summary>
     private static HashSet<string> Tagged(CibDocument cib, string name)
     {
         XElement? tag = cib.Section("tags")?.Elements("tag").FirstOrDefault(t => t.Id == name);
@@ -230,7 +230,9 @@ public sealed class StatusReport
     private bool IsAsked(ResourceView r) => _only is null || _only.Contains(r.Id)
         || _only.Contains(ResourceQueries.Outermost(_cib, r.Id));
 
-    /// <summary>What is active on a node, in the order of its history.</summary>
+    /// <summary>
+    /// Returns the primitives that are active on a node, in the order of the node's operation history.
+    /// </summary>
     private IEnumerable<ResourceView> ActiveOn(NodeView node)
     {
         return _view.Resources.SelectMany(r => r.Primitives()).Where(p => p.On.Any(x => x.Node == node))
@@ -277,7 +279,7 @@ public sealed class StatusReport
         return lines.Count == 0 ? ["* No inactive resources"] : lines;
     }
 
-    /// <summary>The lines of each top-level resource.</summary>
+    /// <summary>Splits the lines into one block per top-level resource.</summary>
     private static IEnumerable<List<string>> Blocks(IReadOnlyList<string> lines)
     {
         List<string> block = [];
@@ -295,7 +297,10 @@ public sealed class StatusReport
         yield return block;
     }
 
-    /// <summary>Single resources counted by agent and node, then the others with what is in groups counted.</summary>
+    /// <summary>
+    /// Returns the brief resource list: first the top-level primitives, counted by agent and node, then the other
+    /// resources. The members of groups are counted in the same way.
+    /// </summary>
     private List<string> Brief(ResourceSelection selection)
     {
         List<string> lines = [.. Counted([.. _view.Resources.Where(r => r.Kind == "primitive" && IsAsked(r))], "")];
@@ -356,7 +361,8 @@ public sealed class StatusReport
     }
 
     /// <summary>
-    /// Attributes that a user set or an agent measured, with the value that the agent of the latter expects.
+    /// Returns the node attributes that a user or an agent has set. An attribute of the ping agent comes with its
+    /// expected value.
     /// </summary>
     public IEnumerable<(string Name, string Value, int? Expected)> Shown(NodeView n)
     {
@@ -369,7 +375,10 @@ public sealed class StatusReport
             && !a.Name.StartsWith("last-failure-", StringComparison.Ordinal);
     }
 
-    /// <summary>What a resource of agent ping would set the attribute to with all hosts reached.</summary>
+    /// <summary>
+    /// Returns the value that a ping resource gives the attribute when all its hosts are reachable, or null if no ping
+    /// resource sets it.
+    /// </summary>
     private int? Connectivity(string name)
     {
         foreach (XElement p in (_cib.Section("resources")?.Descendants("primitive") ?? [])
@@ -419,7 +428,7 @@ public sealed class StatusReport
         return lines;
     }
 
-    /// <summary>Whether a resource of the history is asked for.</summary>
+    /// <summary>Returns whether a resource in the operation history passes the resource filter.</summary>
     internal bool IsAsked(string id) => _only is null
         || _view.Resources.SelectMany(r => r.Primitives()).FirstOrDefault(p => p.Id == id) is { } r && IsAsked(r);
 
@@ -447,7 +456,7 @@ public sealed class StatusReport
         return lines;
     }
 
-    /// <summary>Failures of the node and resource that are asked for.</summary>
+    /// <summary>Returns the failures that pass the node and resource filters.</summary>
     public IEnumerable<OperationView> ShownFailures() => _view.Failures.Where(f =>
         (_options.Node is null || ShownNodes().Any(n => n.Name == f.Node)) && (_only is null || IsAsked(f.Resource)));
 

@@ -8,7 +8,7 @@ namespace Buoy.Shell.Status;
 /// <summary>The state as <c>crm_mon --output-as=xml</c> prints it.</summary>
 public static class StatusXml
 {
-    /// <summary>The elements below the outermost one.</summary>
+    /// <summary>Returns the children of the XML output's root element.</summary>
     public static IEnumerable<XElement> Parts(
         CibDocument cib, IStatusView view, StatusOptions options, DateTimeOffset now)
     {
@@ -102,7 +102,9 @@ public static class StatusXml
         }
     }
 
-    /// <summary>All resources that are asked for, with all that is below them.</summary>
+    /// <summary>
+    /// Builds the <c>resources</c> element from the resources that pass the filters, with their children.
+    /// </summary>
     public static XElement Resources(IStatusView view, StatusOptions? options = null)
     {
         return new XElement("resources", view.Resources.Select(r => Below(r)).OfType<XElement>());
@@ -189,7 +191,7 @@ public static class StatusXml
             o.Node == n)).ToString(CultureInfo.InvariantCulture)),
         ("type", "member"));
 
-    /// <summary>One resource with all that is below it.</summary>
+    /// <summary>Builds the element of one resource, with its children.</summary>
     public static XElement Resource(ResourceView r)
     {
         if (r.Kind != "primitive")
@@ -266,7 +268,6 @@ public static class StatusXml
 
     private static string N(int n) => n.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>An attribute that is written only where it is true.</summary>
     private static string B(bool b) => b ? "true" : "false";
 
     private static XElement E(string name, params (string Name, string? Value)[] attributes)

@@ -6,7 +6,7 @@ namespace Buoy.Shell.Status;
 /// <summary>Floating IPs whose standby would take over later than the configuration allows, and why.</summary>
 public static class TakeoverSection
 {
-    /// <summary>The section below the status of a running cluster. Nothing is printed while all is well.</summary>
+    /// <summary>Prints the section below the status of a running cluster, unless no takeover is delayed.</summary>
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
     {
         if (SlowTakeovers.Delayed(ProtectionSection.Ask(source, connection)) is not { Count: > 0 } delayed)

@@ -7,11 +7,12 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Shell.Status;
 
 /// <summary>
-/// Whether the witness is reached, and what the loss of a node would mean now. Printed only where one is configured.
+/// Shows whether the witness is reachable, and what would happen if a node were lost now. It is printed only if a
+/// witness is configured.
 /// </summary>
 public static class WitnessSection
 {
-    /// <summary>The section below the status of a running cluster.</summary>
+    /// <summary>Prints the section below the status of a running cluster.</summary>
     public static void Print(TextWriter o, ICibSource source, ControlConnection connection, CibDocument cib)
     {
         if (source.IsLive && cib.Property("quorum-witness") is { Length: > 0 }

@@ -2,22 +2,22 @@ using System.Text;
 
 namespace Buoy.Shell.Terminal;
 
-/// <summary>One way to go on with a line.</summary>
-/// <param name="Text">What would stand there.</param>
-/// <param name="Note">A few words about it, for the list of several.</param>
-/// <param name="Open">Whether more belongs to the same word (NAME=), so that no blank follows.</param>
+/// <summary>A candidate for tab completion.</summary>
+/// <param name="Text">The completed word.</param>
+/// <param name="Note">A short description, shown when several candidates are listed.</param>
+/// <param name="Open">Whether the word continues (as after NAME=), so that no space is appended.</param>
 public sealed record Candidate(string Text, string Note = "", bool Open = false);
 
 /// <summary>
-/// Edits a line on a terminal with the keys that readline(3) has in its emacs mode: arrows, Home, End, Ctrl-A E B F D
-/// K U W Y L T, Alt-B F D, history with the arrows and Ctrl-R, completion with Tab. A line longer than the terminal is
-/// wide moves sideways.
+/// Edits a line on a terminal with the keys that readline(3) has in its emacs mode: arrows, Home, End, Ctrl-A E B F D K
+/// U W Y L T, Alt-B F D, history with the arrows and Ctrl-R, completion with Tab. A line that is wider than the
+/// terminal scrolls horizontally.
 /// </summary>
 public sealed class LineEditor(
     Func<ConsoleKeyInfo> read, TextWriter output, Func<int> width, LineHistory history,
     Func<string, IReadOnlyList<Candidate>> complete)
 {
-    /// <summary>More than so many candidates are counted, not listed.</summary>
+    /// <summary>If there are more candidates than this, only their number is shown.</summary>
     private const int MaxListed = 100;
 
     private readonly StringBuilder _line = new();
@@ -28,7 +28,7 @@ public sealed class LineEditor(
     private int _back;
     private bool _tabbed;
 
-    /// <summary>The next line; null at the end of the input (Ctrl-D on an empty line).</summary>
+    /// <summary>Returns the next line, or null at the end of the input (Ctrl-D on an empty line).</summary>
     public string? ReadLine(string prompt)
     {
         _prompt = prompt;
@@ -46,7 +46,7 @@ public sealed class LineEditor(
                 case Outcome.Line:
                     if (_prompt.Length + _line.Length >= width())
                     {
-                        // Only a part was to be seen: the whole stays on the screen.
+                        // Only a part of the line was visible, so print all of it to leave it on the screen.
                         output.Write($"\r{_prompt}{_line}\x1b[K");
                     }
 
@@ -229,7 +229,9 @@ public sealed class LineEditor(
         }
     }
 
-    /// <summary>Walks through older lines; what was typed last stands at the end.</summary>
+    /// <summary>
+    /// Moves through the history. The line that was being typed is kept, and comes after the newest entry.
+    /// </summary>
     private void Recall(int step)
     {
         if (_back == 0)
@@ -253,7 +255,10 @@ public sealed class LineEditor(
         _at = text.Length;
     }
 
-    /// <summary>Ctrl-R: the newest line with the letters typed; again: the next older one.</summary>
+    /// <summary>
+    /// Handles Ctrl-R: finds the newest line that contains the typed text. Each further Ctrl-R finds the next older
+    /// one.
+    /// </summary>
     private Outcome Search()
     {
         string wanted = "", found = _line.ToString();
@@ -293,7 +298,7 @@ public sealed class LineEditor(
         }
     }
 
-    /// <summary>Adds what all candidates have in common; a second Tab lists them.</summary>
+    /// <summary>Inserts the common prefix of all candidates. A second Tab lists them.</summary>
     private void Complete()
     {
         string before = _line.ToString(0, _at);

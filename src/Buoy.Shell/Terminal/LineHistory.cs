@@ -1,6 +1,6 @@
 namespace Buoy.Shell.Terminal;
 
-/// <summary>Lines that were entered, the oldest first; kept in a file where one is given.</summary>
+/// <summary>The lines that were entered, oldest first. They are saved in a file if one is given.</summary>
 public sealed class LineHistory
 {
     private const int Limit = 1000;
@@ -20,16 +20,16 @@ public sealed class LineHistory
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A history that cannot be read is none.
+            // If the file cannot be read, the history starts empty.
         }
     }
 
     public int Count => _lines.Count;
 
-    /// <summary>The n-th line from the end, 1 the last one.</summary>
+    /// <summary>Returns the n-th line from the end, where 1 is the last line.</summary>
     public string Back(int n) => _lines[^n];
 
-    /// <summary>Keeps a line; not an empty one, nor the same twice in a row, nor one that may hold a secret.</summary>
+    /// <summary>Adds a line, unless it is empty, repeats the previous line, or may contain a password.</summary>
     public void Add(string line)
     {
         if (line.Trim().Length == 0 || (_lines.Count > 0 && _lines[^1] == line)
@@ -51,12 +51,14 @@ public sealed class LineHistory
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The line is known until the shell ends.
+            // The line is still kept in memory until the shell exits.
         }
     }
 
-    /// <summary>The newest line that has the text, after skipping so many; null, and nothing more skipped, where there
-    /// is none.</summary>
+    /// <summary>
+    /// Returns the newest line that contains the text, after skipping <paramref name="skip"/> matches. If there is
+    /// none, returns null and reduces <paramref name="skip"/> by one.
+    /// </summary>
     public string? Find(string text, ref int skip)
     {
         int left = skip;

@@ -8,8 +8,10 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>attrd_updater(8): transient attributes through the attribute manager, with dampening, counting and
-/// privacy.</summary>
+/// <summary>
+/// attrd_updater(8): reads and sets transient attributes through the attribute manager. It supports dampening,
+/// increments and private attributes.
+/// </summary>
 internal sealed class AttrdUpdater(ShellServices services)
 {
     private const string Updater = "attrd_updater";
@@ -106,14 +108,14 @@ internal sealed class AttrdUpdater(ShellServices services)
             Add("set", o.Value("set"));
             Add("private", o.Has("private") ? "1" : null);
             Add("keep", o.Has("update-delay") ? "1" : null);
-            // With --update alone the dampening counts only for a new attribute.
+            // With --update alone, the dampening delay applies only to a new attribute.
             Add(delayed ? "delay" : "first-delay", delay?.ToString(CultureInfo.InvariantCulture));
             connection.Call(AttributeCommand.Update, null, [.. arguments]);
             return 0;
         });
     }
 
-    /// <summary>The value of this node, of the one that is named, or of all.</summary>
+    /// <summary>Prints the attribute's value on this node, on the named node, or on all nodes.</summary>
     private static int Query(
         ICibSource source, ControlConnection connection, OptionReader o, string name, TextWriter output,
             TextWriter error)
@@ -176,7 +178,7 @@ internal sealed class AttrdUpdater(ShellServices services)
             .Select(static a => a.Value).Distinct().Where(name => PosixRegex.Match(pattern, [name]) is [not null]),
     ];
 
-    /// <summary>On a CIB file there is nobody to wait for further changes.</summary>
+    /// <summary>Updates the attribute in a CIB file at once, because no daemon is there to apply dampening.</summary>
     private static void UpdateFile(ICibSource source, ControlConnection connection, OptionReader o, string name,
         string? update)
     {

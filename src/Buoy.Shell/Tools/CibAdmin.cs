@@ -122,7 +122,7 @@ internal sealed class CibAdmin(ShellServices services)
         return cib.ToXml();
     }
 
-    /// <summary>The element of -X, -x or -p; null where none is given.</summary>
+    /// <summary>Parses the XML given with -X, -x or -p. Returns null if none of these options is given.</summary>
     private static XElement? Given(GivenOptions o, TextReader input)
     {
         string? file = o.Value("xml-file");
@@ -139,7 +139,7 @@ internal sealed class CibAdmin(ShellServices services)
         }
     }
 
-    /// <summary>A failure in the tool's words; gives the exit status.</summary>
+    /// <summary>Prints an error in cibadmin's wording and returns the exit status.</summary>
     private static int ReportError(CibException e, GivenOptions o, TextWriter output, TextWriter error)
     {
         switch (e.Status)
@@ -175,7 +175,7 @@ internal sealed class CibAdmin(ShellServices services)
         return e.Status;
     }
 
-    /// <summary>What could not be created, as an element.</summary>
+    /// <summary>Prints a <c>failed</c> element with the XML that could not be created.</summary>
     private static void Refused(GivenOptions o, string reason, TextWriter output)
     {
         if (o.Value("xml-text") is { } text)
@@ -226,7 +226,9 @@ internal sealed class CibAdmin(ShellServices services)
         return ExitCode.Ok;
     }
 
-    /// <summary>Elements that an XPath selects; for an attribute, its element.</summary>
+    /// <summary>
+    /// Returns the elements that an XPath selects. If it selects an attribute, returns that attribute's element.
+    /// </summary>
     private static IReadOnlyList<XElement> Select(CibDocument cib, string xpath)
     {
         int attribute = xpath.LastIndexOf("/@", StringComparison.Ordinal);
@@ -293,7 +295,7 @@ internal sealed class CibAdmin(ShellServices services)
                 operations = [new CibOperation(CibOperationKind.Replace, scope, xpath, text)];
                 break;
             case "delete" when xpath is not null:
-                // Only the first one: by the path that leads to it alone.
+                // Delete only the first match, by an XPath that selects nothing else.
                 IReadOnlyList<XElement> found = Select(source.Query(user), xpath);
                 operations = found.Count == 0 ? []
                     : [new CibOperation(CibOperationKind.Delete, scope, $"({xpath})[1]")];
@@ -311,7 +313,7 @@ internal sealed class CibAdmin(ShellServices services)
         return ExitCode.Ok;
     }
 
-    /// <summary>The patch is for the present CIB, whatever others change at the same time.</summary>
+    /// <summary>Applies a patch to the current CIB, and retries if a concurrent change interferes.</summary>
     private static int Patch(ICibSource source, XElement patch, string? user)
     {
         const int MaxCount = 100;

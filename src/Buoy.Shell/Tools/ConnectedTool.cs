@@ -4,7 +4,7 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>What the tools that need a cluster have in common.</summary>
+/// <summary>Shared code of the tools that need a running cluster.</summary>
 internal static class ConnectedTool
 {
     /// <summary>Runs a tool with a connection to the daemon; without one it prints <paramref name="absent"/>.</summary>

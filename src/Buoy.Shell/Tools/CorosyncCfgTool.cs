@@ -27,7 +27,7 @@ internal sealed class CorosyncCfgTool(ShellServices services)
         ['H'] = "H",
     };
 
-    /// <summary>corosync-cfgtool(8). As in the original -i changes nothing where every link is shown.</summary>
+    /// <summary>Runs corosync-cfgtool(8). As in Corosync, -i has no effect where every link is shown.</summary>
     public int Run(string[] args, TextReader input, TextWriter output, TextWriter error)
     {
         var options = new OptionReader(args, s_options, "ika", [], ["force"]);
@@ -115,7 +115,7 @@ internal sealed class CorosyncCfgTool(ShellServices services)
         });
     }
 
-    /// <summary>What cfgtool -s prints.</summary>
+    /// <summary>Prints the link status, as <c>corosync-cfgtool -s</c> does.</summary>
     public static void PrintLinks(MembershipReport m, TextWriter o, bool brief = false)
     {
         o.Write($"Local node ID {m.NodeId}, transport {m.Transport}\n");
@@ -124,7 +124,7 @@ internal sealed class CorosyncCfgTool(ShellServices services)
             o.Write($"LINK ID {l.LinkId} {l.Transport}\n\taddr\t= {l.Address}\n");
             if (brief)
             {
-                // 1 = enabled, 2 = connected, n = this node.
+                // The digit is a sum of 1 (enabled) and 2 (connected); n marks this node.
                 o.Write("\tstatus\t= " + string.Concat(l.Peers.OrderBy(p => p.NodeId).Select(p =>
                     p.State switch { "localhost" => "n", "connected" => "3", _ => "1" })) + "\n");
                 continue;

@@ -123,7 +123,7 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
         });
     }
 
-    /// <summary>Tells changes until a q, or the end of the input.</summary>
+    /// <summary>Prints changes of the keys until the user types q or the input ends.</summary>
     private int Track(MapTool tool, OptionReader options, TextReader input, TextWriter output)
     {
         string? socket = services.ControlSocket is { } s
@@ -165,12 +165,12 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
         return 0;
     }
 
-    /// <summary>One call of corosync-cmapctl: the connection, and how values are shown.</summary>
+    /// <summary>The operations of one corosync-cmapctl run, with its connection and its display options.</summary>
     private sealed class MapTool(
         ControlConnection connection, string map, bool binary, bool quiet, TextReader input, TextWriter output,
         TextWriter error)
     {
-        /// <summary>All keys, or those with these prefixes; 1 where one of them has none.</summary>
+        /// <summary>Prints all keys, or the keys with these prefixes. Returns 1 if a prefix matches no key.</summary>
         public int List(List<string> prefixes)
         {
             int status = 0;
@@ -281,7 +281,10 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
             }
         }
 
-        /// <summary>A file of settings: a missing one is told, and is no error, as in the original.</summary>
+        /// <summary>
+        /// Applies a file of settings. As in Corosync, a file that cannot be opened is reported, but the exit status is
+        /// 0.
+        /// </summary>
         public int Load(string file)
         {
             string[] lines;

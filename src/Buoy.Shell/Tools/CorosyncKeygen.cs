@@ -13,7 +13,8 @@ internal static class CorosyncKeygen
     };
 
     /// <summary>
-    /// corosync-keygen(8): 256 random bytes, readable by the owner alone. 1 wrong options, 2 no file.
+    /// Runs corosync-keygen(8): writes a random key (256 bytes by default) that only its owner can read. Returns 1 for
+    /// invalid options, and 2 if the file cannot be created.
     /// </summary>
     public static int Run(string[] args, TextReader input, TextWriter output, TextWriter error)
     {
@@ -60,7 +61,8 @@ internal static class CorosyncKeygen
 
             if (!options.Has("key-file"))
             {
-                // Corosync's package brings this folder; where Buoy came without a package nobody else makes it.
+                // Corosync's package creates this directory. If Buoy was installed without a package, nothing else
+                // does.
                 Directory.CreateDirectory(Path.GetDirectoryName(file)!);
             }
 

@@ -29,7 +29,10 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
         ['i'] = "i", ['o'] = "o", ['f'] = "f", ['h'] = "h", ['V'] = "V",
     };
 
-    /// <summary>corosync-quorumtool(8): of -s 0 quorate and 2 not; 1 an error.</summary>
+    /// <summary>
+    /// Runs corosync-quorumtool(8). With -s it returns 0 if the cluster is quorate and 2 if not. It returns 1 on an
+    /// error.
+    /// </summary>
     public int Run(string[] args, TextReader input, TextWriter output, TextWriter error)
     {
         var options = new OptionReader(args, s_options, "vneo", []);
@@ -99,7 +102,8 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
 
             if (options.Has("f"))
             {
-                // No device is registered by us: nothing to undo, and the original is silent then too.
+                // Buoy registers no quorum device, so there is nothing to unregister. Corosync prints nothing in that
+                // case either.
                 return 0;
             }
 
@@ -114,7 +118,9 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
         });
     }
 
-    /// <summary>-m: the status now and at every change, until it is stopped or the daemon ends.</summary>
+    /// <summary>
+    /// Implements -m: prints the status now and at every change, until the tool is stopped or the daemon exits.
+    /// </summary>
     private int Monitor(Cluster.ControlConnection connection, OptionReader options, TextWriter output, TextWriter error)
     {
         using var client = ServiceClient.TryConnect(services.ControlSocket is { } s
@@ -143,7 +149,7 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
         m, output, services.Now(), status, options.Has("H"), options.Has("i"), options.Has("a"), options.Has("p"),
         options.Value("o") ?? "a");
 
-    /// <summary>What -s or -l prints.</summary>
+    /// <summary>Prints the output of -s, or that of -l if <paramref name="status"/> is false.</summary>
     public static void PrintQuorum(MembershipReport m, TextWriter o, DateTimeOffset now, bool status, bool hex = false,
         bool addresses = false, bool all = false, bool parsable = false, string order = "a")
     {

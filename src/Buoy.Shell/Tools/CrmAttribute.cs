@@ -8,7 +8,7 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_attribute(8), and crm_master(8), crm_standby(8) and crm_failcount(8), which are short for it.</summary>
+/// <summary>crm_attribute(8), and its shortcuts crm_master(8), crm_standby(8) and crm_failcount(8).</summary>
 internal sealed class CrmAttribute(ShellServices services)
 {
     private const string Reboot = "status";
@@ -79,12 +79,15 @@ internal sealed class CrmAttribute(ShellServices services)
         """,
         "uname=node");
 
-    /// <summary>What is meant: where it stands, its name, and what is to be done.</summary>
+    /// <summary>The attribute that a command refers to: its CIB section, its node and its name.</summary>
     private sealed record Target(string Type, string? Node, string? Name)
     {
         public bool Utilization { get; init; }
 
-        /// <summary>crm_standby: nodes that have none are not in standby.</summary>
+        /// <summary>
+        /// The value to print if the attribute is not set. crm_standby uses "off", because a node without the attribute
+        /// is not in standby.
+        /// </summary>
         public string? Standard { get; init; }
     }
 
@@ -94,7 +97,7 @@ internal sealed class CrmAttribute(ShellServices services)
     public int Standby(string[] args, TextReader input, TextWriter output, TextWriter error) =>
         ToolCall.Run("crm_standby", Options, services, args, (input, output, error), c => Dispatch(c, "standby"));
 
-    /// <summary>crm_attribute --promotion of the resource whose agent calls it.</summary>
+    /// <summary>Runs crm_master, which is crm_attribute --promotion for the resource whose agent calls it.</summary>
     public int Master(string[] args, TextReader input, TextWriter output, TextWriter error) =>
         ToolCall.Run("crm_master", Options, services, args, (input, output, error), c =>
         {
@@ -149,7 +152,7 @@ internal sealed class CrmAttribute(ShellServices services)
 
         if (o.Value("pattern") is { } pattern && PosixRegex.Problem(pattern) is { } problem)
         {
-            // For Pacemaker it matches nothing.
+            // In Pacemaker an invalid pattern matches nothing, hence this exit status.
             c.Out.Error($"{c.Tool}: {problem}");
             return ExitCode.NoSuch;
         }
@@ -171,7 +174,9 @@ internal sealed class CrmAttribute(ShellServices services)
         };
     }
 
-    /// <summary>The section that is meant; null for a word that names none.</summary>
+    /// <summary>
+    /// Returns the CIB section that the options select, or null if the value of --lifetime or --type is unknown.
+    /// </summary>
     private static string? TypeOf(GivenOptions o, string? fixedName)
     {
         string? word = o.Value("lifetime") ?? o.Value("type");
@@ -187,7 +192,7 @@ internal sealed class CrmAttribute(ShellServices services)
         };
     }
 
-    /// <summary>The pairs that are meant.</summary>
+    /// <summary>Returns the nvpair elements that match the target and the options.</summary>
     private static List<XElement> Pairs(ToolCall c, Target t)
     {
         IEnumerable<XElement> sets;
@@ -217,7 +222,7 @@ internal sealed class CrmAttribute(ShellServices services)
         List<XElement> pairs = Pairs(c, t);
         if (pairs.Count == 0 && t.Standard is not null && t.Type == "nodes")
         {
-            // Not set for good: perhaps until the node's next start.
+            // The attribute is not set permanently, but it may be set until the node's next reboot.
             t = t with { Type = Reboot };
             pairs = Pairs(c, t);
         }

@@ -4,7 +4,7 @@ using Buoy.Cib;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_diff(8): the difference of two CIBs as a patch, and the application of one.</summary>
+/// <summary>crm_diff(8): prints the difference between two CIBs as a patch, or applies a patch.</summary>
 internal sealed class CrmDiff(ShellServices services)
 {
     private static readonly OptionText Options = new(

@@ -4,12 +4,12 @@ using System.Xml.Linq;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_error(8): what a number means that a tool or library gave.</summary>
+/// <summary>crm_error(8): explains an exit status of a tool or a return code of Pacemaker's library.</summary>
 internal sealed class CrmError(ShellServices services)
 {
     private const int LastSystemError = 129;
 
-    /// <summary>Numbers that Linux has, but no library of Pacemaker gives.</summary>
+    /// <summary>Values of errno that Pacemaker's libraries never return.</summary>
     private static readonly int[] Unused = [41, 48, 50, 55, 58, 59, 68, 69, 73, 109, 118, 119];
 
     private static readonly OptionText Options = new(
@@ -60,7 +60,7 @@ internal sealed class CrmError(ShellServices services)
         ("unpack_error", "Unable to parse CIB XML"), ("duplicate_id", "Two or more XML elements have the same ID"),
     ];
 
-    /// <summary>Numbers of older functions, with the places of their texts.</summary>
+    /// <summary>The legacy pcmk_err_* codes, each with the index of its text in <see cref="Codes"/>.</summary>
     private static readonly (int Code, int Own)[] Older =
     [
         (201, 0), (202, 16), (203, 15), (204, 13), (205, 12), (206, 11), (207, 10), (208, 9), (209, 8), (210, 7),
@@ -149,7 +149,9 @@ internal sealed class CrmError(ShellServices services)
         return Marshal.GetPInvokeErrorMessage(n);
     }
 
-    /// <summary>The names that scripts meet most; others go by their number.</summary>
+    /// <summary>
+    /// Returns the name of the errno values that scripts meet most often. Others are shown by number.
+    /// </summary>
     private static string SystemName(int n) => n switch
     {
         1 => "EPERM", 2 => "ENOENT", 4 => "EINTR", 5 => "EIO", 6 => "ENXIO", 11 => "EAGAIN", 12 => "ENOMEM",

@@ -80,7 +80,10 @@ internal sealed class CrmMon(ShellServices services)
     private string XmlVersion => services.Variable("BUOY_MON_XML")
         ?? (ValidatesWith("2.29") ? NewerStatusXml.ApiVersion : ToolOutput.ApiVersion);
 
-    /// <summary>pcs validates against the installed schema. It passes on neither PATH nor our settings.</summary>
+    /// <summary>
+    /// Returns whether the caller appears to be pcs and this schema version is installed. pcs validates the output
+    /// against the installed schema, and passes neither PATH nor Buoy's variables to the tool.
+    /// </summary>
     private bool ValidatesWith(string version) =>
         services.Variable("PATH") is null && File.Exists($"/usr/share/pacemaker/api/api-result-{version}.rng");
 
@@ -173,7 +176,9 @@ internal sealed class CrmMon(ShellServices services)
         return DefaultInterval;
     }
 
-    /// <summary>The sections to tell, by the options in their order; null where one is not known.</summary>
+    /// <summary>
+    /// Returns the sections to show, applying the options in their order. Returns null if a section name is unknown.
+    /// </summary>
     private static StatusParts? Chosen(GivenOptions o, string form)
     {
         StatusParts parts = form is "xml" or "old-xml" ? StatusParts.All : StatusParts.Default;

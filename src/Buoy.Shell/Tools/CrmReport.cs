@@ -10,11 +10,14 @@ using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_report(8): what a helper needs to see, of this node, in one archive. Secrets are masked.</summary>
-/// <param name="more">Further texts, with the names of their files.</param>
+/// <summary>
+/// crm_report(8): collects this node's configuration, state and logs in one archive for a support request. Secrets are
+/// masked.
+/// </summary>
+/// <param name="more">Additional texts to include, each with its file name.</param>
 public sealed partial class CrmReport(ShellServices services, IEnumerable<(string File, string Text)>? more = null)
 {
-    /// <summary>Most that is taken of one log file, in bytes, from its end.</summary>
+    /// <summary>The maximum number of bytes that are read from the end of one log file.</summary>
     private const int MaxLog = 32 << 20;
 
     private static readonly OptionText Options = new(
@@ -51,7 +54,7 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
         ["/etc/corosync/corosync.conf", "/etc/haproxy/haproxy.cfg", "/etc/os-release", "/proc/loadavg", "/proc/meminfo",
             "/proc/net/dev", "/proc/mounts"];
 
-    /// <summary>Returns a tool's output. Null: the tools run in this process.</summary>
+    /// <summary>Runs a tool and returns its output. If it is null, the tools run in this process.</summary>
     public Func<string[], string>? RunTool { get; init; }
 
     public int Run(string[] args, TextReader input, TextWriter output, TextWriter error) =>
@@ -111,7 +114,10 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
         return full + ".tar.gz";
     }
 
-    /// <summary>A new file, since an earlier one would keep its mode and its owner.</summary>
+    /// <summary>
+    /// Creates a file that only its owner can access. An existing file is deleted first, because it would keep its mode
+    /// and its owner.
+    /// </summary>
     private static FileStream CreatePrivate(string path)
     {
         File.Delete(path);
@@ -141,7 +147,7 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                // The bug that is to be reported may be the tool's too.
+                // The bug that is being reported may affect this tool too.
                 said.Write(e is CibException ? e.Message : e.ToString());
             }
 
@@ -165,14 +171,17 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
             Write(log, OrReason(() => string.Concat(Within(log, from, to).Select(static line => line + "\n"))));
         }
 
-        // It has the commit after a plus.
+        // The informational version has the commit after a plus sign.
         string? version = typeof(CrmReport).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
             ?.InformationalVersion;
         File.WriteAllText(Path.Combine(directory, "report.txt"), $"node {HostName.Full}\nfrom {from:u}\nto {to:u}\n"
             + $"buoy {version}\nsystem {Environment.OSVersion}\nprocesses\n{Processes()}");
     }
 
-    /// <summary>A text, or why it cannot be had. A report with a gap is better than none.</summary>
+    /// <summary>
+    /// Returns the text that <paramref name="read"/> produces, or the reason why it failed. An incomplete report is
+    /// better than none.
+    /// </summary>
     public static string OrReason(Func<string> read)
     {
         try
@@ -193,7 +202,9 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
             || p.ProcessName.StartsWith("pacemaker", StringComparison.Ordinal))
         .Select(p => $"  {p.Id} {p.ProcessName} {p.WorkingSet64 >> 20} MB"));
 
-    /// <summary>Lines between two times; a line without a time goes with the one before it.</summary>
+    /// <summary>
+    /// Returns the log lines between two times. A line without a timestamp belongs to the line before it.
+    /// </summary>
     private static IEnumerable<string> Within(string file, DateTimeOffset from, DateTimeOffset to)
     {
         using var stream = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);

@@ -6,7 +6,7 @@ using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_rule(8): whether a rule with a date is in effect.</summary>
+/// <summary>crm_rule(8): checks whether a rule with a date expression is in effect.</summary>
 internal sealed class CrmRule(ShellServices services)
 {
     private static readonly OptionText Options = new(
@@ -123,7 +123,10 @@ internal sealed class CrmRule(ShellServices services)
         }
     }
 
-    /// <summary>Whether what does not hold now was before, and not what is still to come.</summary>
+    /// <summary>
+    /// For a date expression that is not in effect, returns true if it lies in the past and false if it lies in the
+    /// future.
+    /// </summary>
     private static bool IsPast(XElement when, DateTimeOffset now)
     {
         if ((string?)when.Element("date_spec")?.Attribute("years") is { } years)

@@ -6,8 +6,10 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_shadow(8): copies of the configuration to try things on. A copy is the file <c>shadow.NAME</c> in
-/// CIB_shadow_dir; all tools work on it while CIB_shadow names it.</summary>
+/// <summary>
+/// crm_shadow(8): shadow copies of the configuration for trying out changes. A copy is the file <c>shadow.NAME</c> in
+/// CIB_shadow_dir. All tools work on it while CIB_shadow names it.
+/// </summary>
 internal sealed class CrmShadow(ShellServices services)
 {
     private const string Dangerous = "The supplied command is considered dangerous.  To prevent accidental "
@@ -82,7 +84,9 @@ internal sealed class CrmShadow(ShellServices services)
         }
     }
 
-    /// <summary>The cluster, or the file that stands for it, whatever copy is in use.</summary>
+    /// <summary>
+    /// Returns the cluster's real CIB (or CIB_file, if it is set), regardless of the active shadow copy.
+    /// </summary>
     private ICibSource Original(ControlConnection connection)
     {
         if (services.Variable("CIB_file") is { } file)
@@ -232,7 +236,10 @@ internal sealed class CrmShadow(ShellServices services)
         return ExitCode.Ok;
     }
 
-    /// <summary>A new shell that works on the copy, or what to do without one.</summary>
+    /// <summary>
+    /// Starts a shell that works on the copy. In batch mode or without a terminal, prints how to select the copy
+    /// instead.
+    /// </summary>
     private int Enter(GivenOptions o, string name, string command, TextWriter output)
     {
         output.Write(command == "switch" ? "Switching to the named shadow instance\n" : "Setting up shadow instance\n");

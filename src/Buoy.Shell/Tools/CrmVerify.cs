@@ -4,7 +4,7 @@ using Buoy.Shell.Configure;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_verify(8): 0 valid, 78 not.</summary>
+/// <summary>crm_verify(8). It exits with 0 if the configuration is valid, and with 78 if it is not.</summary>
 internal sealed class CrmVerify(ShellServices services)
 {
     private static readonly OptionText Options = new(

@@ -4,7 +4,10 @@ using Buoy.Shell.Agents;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>What shells ask Pacemaker's daemons for: <c>pacemaker-controld metadata</c> and <c>version</c>.</summary>
+/// <summary>
+/// Implements the commands that cluster shells run on Pacemaker's daemons, such as <c>pacemaker-controld metadata</c>
+/// and <c>version</c>.
+/// </summary>
 internal static class DaemonMetadata
 {
     /// <summary>Names of the daemons that have options.</summary>
@@ -35,7 +38,7 @@ internal static class DaemonMetadata
             Describe(daemon, $"Options that {daemon} reads", $"{daemon} options", Options(source)));
     }
 
-    /// <summary>Options in the form of an agent's meta-data.</summary>
+    /// <summary>Describes options in the format of a resource agent's meta-data.</summary>
     public static XElement Describe(string name, string about, string title, IEnumerable<ClusterOption> options) => new(
         "resource-agent", new XAttribute("name", name), new XAttribute("version", "2.1.5"),
         new XElement("version", "1.1"), Text("longdesc", about), Text("shortdesc", title),

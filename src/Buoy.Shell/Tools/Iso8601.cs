@@ -4,7 +4,7 @@ using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>iso8601(8): dates, periods and durations read and printed.</summary>
+/// <summary>iso8601(8): parses and prints dates, periods and durations.</summary>
 internal sealed class Iso8601(ShellServices services)
 {
     private static readonly OptionText Options = new(

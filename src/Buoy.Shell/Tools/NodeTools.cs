@@ -62,7 +62,7 @@ internal sealed class NodeTools(ShellServices services)
     public int CrmNode(string[] args, TextReader input, TextWriter output, TextWriter error) =>
         ToolCall.Run("crm_node", NodeOptions, services, args, (input, output, error), c =>
         {
-            // Several questions at once (-l -p): the last one counts.
+            // If several commands are given (-l -p), the last one wins.
             string? command = c.Options.LastOf("name", "cluster-id", "list", "partition", "quorum", "name-for-id",
                 "remove");
             if (command is null)

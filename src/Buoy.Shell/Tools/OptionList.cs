@@ -9,7 +9,7 @@ namespace Buoy.Shell.Tools;
 /// </summary>
 internal static class OptionList
 {
-    /// <param name="allowed">The lists that this tool tells.</param>
+    /// <param name="allowed">The values of --list-options that the calling tool accepts.</param>
     public static int Run(ToolCall c, params string[] allowed)
     {
         string which = c.Options.Value("list-options")!;

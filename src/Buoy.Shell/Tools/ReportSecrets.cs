@@ -15,15 +15,18 @@ internal static partial class ReportSecrets
     /// <summary>A word with its quotes and escapes, or the rest of the line after a quote that is not closed.</summary>
     private const string Word = """(?>("(\\.|[^"\\\n])*"?|'[^'\n]*'?|\\.|[^\s"'])+)""";
 
-    /// <summary>A name that holds one of these names a secret.</summary>
+    /// <summary>A parameter whose name contains one of these words is treated as a secret.</summary>
     private const string Hint = @"(passw|passphrase|secret|credential|community|authorization|signature|apikey"
         + @"|(access|auth|api|private|license|signing)(key|token)|origin.verify"
         + @"|(?<![a-z])((pass|pwd?|psk|key|token|salt)(?![a-z])|(jwt|auth)(?![\w-])))";
 
-    /// <summary>A user's mask matches a whole name, or its end after a dash or a dot.</summary>
+    /// <summary>
+    /// Turns a mask given with --mask into a pattern that matches a whole name, or the end of a name after a dash or a
+    /// dot.
+    /// </summary>
     public static string PatternOf(string mask) => $"(^|[-.])({mask})$";
 
-    /// <param name="masks">Further names of parameters, from <see cref="PatternOf"/>.</param>
+    /// <param name="masks">Patterns from <see cref="PatternOf"/> for further parameter names to mask.</param>
     public static string Mask(string text, IEnumerable<string> masks)
     {
         string[] names = [.. Parameter().Matches(text).Select(static m => m.Groups["name"].Value).Distinct()];
@@ -51,7 +54,10 @@ internal static partial class ReportSecrets
         return masked.Append(text.AsSpan(at)).ToString();
     }
 
-    /// <summary>Each program has its own option for a password, so only the program's name stays.</summary>
+    /// <summary>
+    /// Finds the arguments of configured commands. They are all masked, because each program has its own option for a
+    /// password; only the program's name stays.
+    /// </summary>
     private static IEnumerable<Match> CommandArguments(string text) =>
         from parameter in Parameter().Matches(text)
         where CommandName().IsMatch(parameter.Groups["name"].Value)
@@ -69,11 +75,16 @@ internal static partial class ReportSecrets
     [GeneratedRegex(Hint, Lines)]
     private static partial Regex SecretName();
 
-    /// <summary>The CIB's status has these, and a report is of little use without them.</summary>
+    /// <summary>
+    /// Names in the CIB's status that only look like secrets. A report is of little use without their values.
+    /// </summary>
     [GeneratedRegex("^(transition-key|(operation|op)_key)$")]
     private static partial Regex PublicName();
 
-    /// <summary>An nvpair, a member of JSON, and NAME=VALUE. Values are only looked at: they may hold more.</summary>
+    /// <summary>
+    /// Matches an nvpair, a JSON member, or NAME=VALUE. Values are mostly captured by lookahead, because they may
+    /// contain further parameters.
+    /// </summary>
     [GeneratedRegex("""\bname="(?<name>[^"]+)"(?=[^<>]*?\svalue="(?<s>[^"]*))"""
         + """|\bvalue="(?=(?<s>[^"]*)"[^<>]*?\sname="(?<name>[^"]+))"""
         + """|"(?<name>[\w.-]+)"(?=: *"(?<s>(\\.|[^"\\\n])*))"""
@@ -92,7 +103,10 @@ internal static partial class ReportSecrets
         + @"|(^[ \t#]*key|\btotem\.key|passw\w*|secret)[ \t]*(\(\w+\) =|:)[ \t]*(?<s>.+)", Lines)]
     private static partial Regex Setting();
 
-    /// <summary>Rules that set or compare a header, a variable or a cookie with a secret's name, and keys.</summary>
+    /// <summary>
+    /// Matches HAProxy rules that set or compare a header, variable or cookie with a secret's name, and keys that are
+    /// given as arguments.
+    /// </summary>
     [GeneratedRegex($@"\b((set|add|replace)-(header|value)|set-var(-fmt)?|set-param|hdr|acl)[ \t]+\S*?({Hint}|cookie)"
         + @"\S*[ \t]+(?<s>.+)"
         + $@"|\b(set-var|var|f?hdr|cook|urlp|url_param)[\w-]*\([^()\s]*?{Hint}[^()\s]*\)(?<s>[^}}\n].*)"
@@ -102,7 +116,10 @@ internal static partial class ReportSecrets
         + $@"|\boption[ \t]+httpchk\b.*?({Hint}|cookie):(?<s>.+)", Lines)]
     private static partial Regex Rule();
 
-    /// <summary>What is a secret by its form: in a URL, in an HTTP header, a JWT, a webhook, a private key.</summary>
+    /// <summary>
+    /// Matches secrets that are recognizable by their form: credentials in a URL or an HTTP header, a JWT, a webhook, a
+    /// private key.
+    /// </summary>
     [GeneratedRegex("""://[^\s/:@]*:(?<s>[^\s/"]+)@|\b(Basic|Bearer)\\? +(?<s>[\w+/=.~-]{4,})"""
         + """|\b(authorization|cookie|[\w]+-(key|token)):[ \t]*(?<s>[^"\n]+)|\b(?<s>eyJ[\w-]+\.[\w-]+\.[\w-]*)"""
         + """|(://hooks\.[\w.]+/|/webhook\w*/|/bot(?=\d+:))(?<s>[^\s"']+)"""

@@ -8,8 +8,8 @@ using Buoy.Shell.Status;
 namespace Buoy.Shell.Tools;
 
 /// <summary>
-/// crm_mon that goes on: on a terminal, into a file, or as a daemon that tells a program of each operation (the
-/// environment of ocf:pacemaker:ClusterMon's agents, CRM_notify_*).
+/// The continuous mode of crm_mon. It refreshes a terminal or a file, or runs as a daemon that calls an external agent
+/// for each operation (with the CRM_notify_* environment that ocf:pacemaker:ClusterMon's agents expect).
 /// </summary>
 internal sealed class StatusWatch(ShellServices services, GivenOptions options, int interval)
 {
@@ -17,7 +17,7 @@ internal sealed class StatusWatch(ShellServices services, GivenOptions options, 
 
     private readonly HashSet<string> _reported = [];
 
-    /// <param name="once">Tells the state to a writer.</param>
+    /// <param name="once">Prints the status once to a writer.</param>
     public int Run(string[] args, Func<TextWriter, int> once, TextWriter output, TextWriter error)
     {
         if (options.Has("daemonize") && services.Variable("BUOY_CRM_MON") is null)
@@ -70,11 +70,12 @@ internal sealed class StatusWatch(ShellServices services, GivenOptions options, 
         return ExitCode.Ok;
     }
 
-    /// <summary>The same program again, without a terminal and not waited for.</summary>
+    /// <summary>Starts the same program again in the background, detached from the terminal.</summary>
     private static int Detach(string[] args, TextWriter error)
     {
         string program = Environment.ProcessPath ?? "";
-        // Who reads our output waits until everybody has closed it, so the one in the background must not hold it.
+        // The reader of our output waits until every process has closed it, so the background process must not inherit
+        // it.
         var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false };
         foreach (string a in
             (string[])["-c", "exec setsid -f \"$@\" </dev/null >/dev/null 2>&1", "sh", program, "crm_mon",

@@ -10,8 +10,10 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>stonith_admin(8): fencing by hand, its history, and the devices. Devices themselves are configured in the
-/// CIB.</summary>
+/// <summary>
+/// stonith_admin(8): manual fencing, the fencing history, and queries of fence devices. The devices themselves are
+/// configured in the CIB.
+/// </summary>
 internal sealed class StonithAdmin(ShellServices services)
 {
     private const string Name = "stonith_admin";
@@ -81,7 +83,9 @@ internal sealed class StonithAdmin(ShellServices services)
         return status;
     }
 
-    /// <summary>What needs no cluster; null: it was something else.</summary>
+    /// <summary>
+    /// Runs the commands that need no cluster and returns the exit status. Returns null for any other command.
+    /// </summary>
     private static int? Agents(OptionReader o, StonithOutput reply)
     {
         if (o.Has("list-installed"))
@@ -314,7 +318,10 @@ internal sealed class StonithAdmin(ShellServices services)
         return 0;
     }
 
-    /// <summary>A device's agent, called with the parameters of the CIB; null: there is none of that name.</summary>
+    /// <summary>
+    /// Runs a fence device's agent with the parameters from the CIB. Returns null if the device or its agent does not
+    /// exist.
+    /// </summary>
     private (int Status, string Output, string Errors)? Device(string id, string action, ControlConnection connection)
     {
         var device = services.Source(connection).Query().Root.Descendants("primitive").FirstOrDefault(p =>
@@ -352,7 +359,7 @@ internal sealed class StonithAdmin(ShellServices services)
         }
         catch (IOException)
         {
-            // It ended without reading: its status tells.
+            // The agent exited without reading its input. Its exit status shows the result.
         }
 
         string output = p.StandardOutput.ReadToEnd();
@@ -362,7 +369,7 @@ internal sealed class StonithAdmin(ShellServices services)
 
     private static DateTimeOffset Local(long seconds) => DateTimeOffset.FromUnixTimeSeconds(seconds).ToLocalTime();
 
-    /// <summary>The answer as text or as XML.</summary>
+    /// <summary>Collects the tool's output and writes it as text or as XML.</summary>
     private sealed class StonithOutput(bool xml, string request)
     {
         private readonly StringBuilder _text = new();

@@ -1,9 +1,12 @@
 namespace Buoy.Shell.Tools;
 
-/// <summary>The tools by the names they are started under.</summary>
+/// <summary>The command-line tools, by the program names under which they are invoked.</summary>
 public static class ToolTable
 {
-    /// <summary>Name → entry. A tool takes its arguments without its own name and gives its exit status.</summary>
+    /// <summary>
+    /// Maps each tool's name to its entry point, which takes the arguments without the program name and returns the
+    /// exit status.
+    /// </summary>
     public static IReadOnlyDictionary<string, ToolMain> Create(ShellServices services)
     {
         var attribute = new CrmAttribute(services);

@@ -8,20 +8,25 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Top;
 
-/// <summary>The balancer of this node, asked over the stats socket that its configuration names (runtime API, "show
-/// stat").</summary>
+/// <summary>
+/// Queries this node's balancer through the stats socket that its configuration names (runtime API, "show stat").
+/// </summary>
 public static class BalancerState
 {
     private const int LimitMs = 300;
 
-    /// <summary>Servers; empty where no balancer runs here or it has no socket.</summary>
+    /// <summary>
+    /// Returns the statistics rows of the servers. The list is empty if no balancer runs here or it has no socket.
+    /// </summary>
     public static IReadOnlyList<ServerRow> Ask(CibDocument cib) => [.. AskAll(cib).Where(r => r.IsServer)];
 
-    /// <summary>The same with frontends and backends.</summary>
+    /// <summary>Returns all statistics rows, including frontends and backends.</summary>
     public static IReadOnlyList<ServerRow> AskAll(CibDocument cib) =>
         StatCsv.Rows(Run(cib, "show stat") ?? "");
 
-    /// <summary>The response to a command that reads. Null: no balancer responds.</summary>
+    /// <summary>
+    /// Runs a read-only runtime API command and returns the response, or null if no balancer responds.
+    /// </summary>
     public static string? Run(CibDocument cib, string command) =>
         Sockets(cib).Select(socket => Call(socket, command)).FirstOrDefault(static text => text is not null);
 
@@ -30,7 +35,10 @@ public static class BalancerState
         [.. primitives.Where(static r => r.Agent.EndsWith(":haproxy", StringComparison.Ordinal))
             .SelectMany(static r => r.On).Select(static o => o.Node.Name)];
 
-    /// <summary>The verdict needs the statistics only if a backend is down, or clients are not counted.</summary>
+    /// <summary>
+    /// Returns the statistics rows if the health verdict needs them, which is only when a backend is down or clients
+    /// are not counted. Otherwise returns an empty list.
+    /// </summary>
     public static IReadOnlyList<ServerRow> ForVerdict(ClusterFacts facts)
     {
         var traffic = facts.Membership.Traffic ?? [];
@@ -38,7 +46,9 @@ public static class BalancerState
         return needsRows ? AskAll(facts.Cib) : [];
     }
 
-    /// <summary>Sets a server's state: ready, drain or maint. Null: done; else why not.</summary>
+    /// <summary>
+    /// Sets a server's state: ready, drain or maint. Returns null on success, or else the error message.
+    /// </summary>
     public static string? SetState(CibDocument cib, ServerRow server, string state)
     {
         string problem = "the balancer does not respond";
@@ -65,7 +75,7 @@ public static class BalancerState
                 yield return socket;
             }
 
-            // The socket that the daemon gives each of its balancers is for root alone.
+            // The daemon also gives each of its balancers a socket, which only root can use.
             yield return Path.Combine(Control.ControlPaths.RunDirectory, $"balancer-{p.Id}.sock");
         }
     }
@@ -83,7 +93,9 @@ public static class BalancerState
         }
     }
 
-    /// <summary>Null: no balancer responds on that socket.</summary>
+    /// <summary>
+    /// Sends a command to a stats socket and returns the response, or null if no balancer responds there.
+    /// </summary>
     public static string? Call(string path, string command, int limitMs = LimitMs)
     {
         using var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

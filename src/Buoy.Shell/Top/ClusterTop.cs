@@ -21,17 +21,19 @@ public sealed partial class ClusterTop(ShellServices services)
 
     private readonly TrafficMeter _meter = new();
 
-    /// <summary>What one screen shows.</summary>
-    /// <param name="Summary">Null: the CIB is a file, so there is no verdict.</param>
+    /// <summary>The data for one screen.</summary>
+    /// <param name="Summary">The health verdict, or null if the CIB is a file.</param>
     public sealed record Reading(CibDocument Cib, IReadOnlyList<ServerRow> Rows, ServiceSummary? Summary = null)
     {
-        /// <summary>This node's balancer has clients, and responds.</summary>
+        /// <summary>Whether this node's balancer is the one that serves clients, and it responds.</summary>
         public bool IsActive { get; init; }
 
         public TrafficRates? Rates { get; init; }
     }
 
-    /// <summary>Without a terminal one screen is printed, without colours.</summary>
+    /// <summary>
+    /// Refreshes the screen until the user quits. Without a terminal it prints one screen, without colours.
+    /// </summary>
     public int Run(bool once, TextWriter output, TextWriter error)
     {
         once |= !services.IsTerminal() || !services.HasColour();
@@ -80,7 +82,7 @@ public sealed partial class ClusterTop(ShellServices services)
     }
 
     /// <summary>Cuts a screen off at the terminal's last row, so that its first line does not scroll away.</summary>
-    /// <param name="height">0: unknown.</param>
+    /// <param name="height">The terminal's number of rows, or 0 if it is unknown.</param>
     public static string Fit(string screen, int width, int height)
     {
         string[] lines = [.. screen.TrimEnd('\n').Split('\n').SelectMany(line => Wrap(line, width))];
@@ -140,7 +142,7 @@ public sealed partial class ClusterTop(ShellServices services)
         };
     }
 
-    /// <summary>A rate needs two readings.</summary>
+    /// <summary>Waits for one interval and reads again, because a rate needs two readings.</summary>
     private Reading ReadAgain(ICibSource source, ControlConnection connection)
     {
         Thread.Sleep(IntervalMs);
@@ -164,7 +166,7 @@ public sealed partial class ClusterTop(ShellServices services)
         return false;
     }
 
-    /// <summary>One screen.</summary>
+    /// <summary>Renders one screen.</summary>
     public string Screen(Reading reading, bool colour)
     {
         var cib = reading.Cib;

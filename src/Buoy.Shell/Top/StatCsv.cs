@@ -6,7 +6,7 @@ namespace Buoy.Shell.Top;
 /// <summary>Reads the CSV of the runtime API's <c>show stat</c>.</summary>
 public static class StatCsv
 {
-    /// <summary>Frontends, servers and backends.</summary>
+    /// <summary>Returns the rows of frontends, servers and backends.</summary>
     public static IReadOnlyList<ServerRow> Rows(string csv)
     {
         string[] lines = csv.Split('\n', StringSplitOptions.RemoveEmptyEntries);
@@ -48,7 +48,7 @@ public static class StatCsv
         long? Number(string name) => long.TryParse(Text(name), out long number) ? number : null;
     }
 
-    /// <summary>The text of a check's result is quoted if it has a comma.</summary>
+    /// <summary>Splits a CSV line into fields. The text of a check's result is quoted if it contains a comma.</summary>
     private static List<string> Fields(string line)
     {
         if (!line.Contains('"'))

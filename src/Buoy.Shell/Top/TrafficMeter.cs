@@ -2,29 +2,36 @@ using Buoy.Service.Verdicts;
 
 namespace Buoy.Shell.Top;
 
-/// <summary>What all frontends together had in a second, as the mean between two readings.</summary>
+/// <summary>The per-second rates of all frontends together, averaged between two readings.</summary>
 /// <param name="Requests">HTTP requests, and the connections of frontends in <c>mode tcp</c>.</param>
 /// <param name="Errors">Responses with 5xx, and TCP connections that found no server or that a server broke off.
 /// </param>
 public sealed record TrafficRates(double Requests, double Errors)
 {
-    /// <summary>A rare error must not be rounded away.</summary>
+    /// <summary>Formats a rate. Below 10 it keeps one decimal, so that a rare error is not rounded away.</summary>
     public static string Text(double rate) => rate < 10 ? $"{rate:0.#}" : $"{rate:0}";
 }
 
-/// <summary>Makes rates from the totals of successive statistics, since those have no rate of errors.</summary>
+/// <summary>
+/// Computes rates from the totals of successive statistics, because the statistics have no error rate.
+/// </summary>
 public sealed class TrafficMeter
 {
-    /// <summary>The mean of a longer time would not be the present rate.</summary>
+    /// <summary>
+    /// The longest time between two readings that yields a rate. An average over a longer time would not be the current
+    /// rate.
+    /// </summary>
     public const int MaxGapMs = 5000;
 
     private Totals? _last;
 
     private sealed record Totals(long At, long Requests, long FrontendErrors, long BackendErrors, long TcpErrors);
 
-    /// <param name="rows">Empty: this node's balancer has no clients, or did not respond.</param>
-    /// <param name="now">Milliseconds.</param>
-    /// <returns>Null: there is no earlier reading to compare with.</returns>
+    /// <param name="rows">
+    /// The statistics rows. They are empty if this node's balancer has no clients or did not respond.
+    /// </param>
+    /// <param name="now">The current time in milliseconds.</param>
+    /// <returns>The rates, or null if there is no earlier reading to compare with.</returns>
     public TrafficRates? Read(IReadOnlyList<ServerRow> rows, long now)
     {
         var before = _last;

@@ -10,7 +10,7 @@ public unsafe struct PacketKeys
     public nint Aead, Mask;
     public fixed byte Iv[PacketCipher.IvLength];
 
-    /// <summary>Unless ngtcp2 has taken them.</summary>
+    /// <summary>Frees the contexts. Do not call it once ngtcp2 has taken them.</summary>
     public readonly void Free()
     {
         PacketCipher.Free(Aead);
@@ -23,10 +23,10 @@ public sealed unsafe class PacketCipher
 {
     public const int IvLength = 12, TagLength = 16;
 
-    /// <summary>What ngtcp2 hands back to <see cref="Mask"/>.</summary>
+    /// <summary>The kinds of header protection. ngtcp2 passes the value back to <see cref="Mask"/>.</summary>
     public const nint AesMask = 1, ChaChaMask = 2;
 
-    /// <summary>By their number in TLS, from 0x1301. AES-CCM is left out.</summary>
+    /// <summary>The cipher suites in the order of their TLS numbers, from 0x1301. AES-CCM is left out.</summary>
     private static readonly PacketCipher[] Suites =
     [
         new("AES-128-GCM", "AES-128-ECB", 16, HashAlgorithmName.SHA256),
@@ -62,7 +62,9 @@ public sealed unsafe class PacketCipher
 
     internal static PacketCipher? Of(int suite) => Suites.ElementAtOrDefault(suite - 0x1301);
 
-    /// <summary>The keys of Initial packets, from the ID that the client sent its first one to.</summary>
+    /// <summary>
+    /// Derives the keys of Initial packets from the destination connection ID of the client's first packet.
+    /// </summary>
     public static PacketKeys InitialKeys(ReadOnlySpan<byte> id, bool sending)
     {
         Span<byte> secret = stackalloc byte[32];
@@ -90,7 +92,7 @@ public sealed unsafe class PacketCipher
         return DeriveAead(secret, sending) with { Mask = Keyed(_mask, key, true) };
     }
 
-    /// <param name="ofRecords">For TLS records instead of packets.</param>
+    /// <param name="ofRecords">True to derive the keys for TLS records instead of QUIC packets.</param>
     internal PacketKeys DeriveAead(ReadOnlySpan<byte> secret, bool sending, bool ofRecords = false)
     {
         Span<byte> key = stackalloc byte[_keyLength];
@@ -128,7 +130,7 @@ public sealed unsafe class PacketCipher
             && EVP_CIPHER_CTX_ctrl(aead, GetTag, TagLength, into + length) == 1;
     }
 
-    /// <summary>The length includes the tag.</summary>
+    /// <summary>Decrypts data and verifies its tag. The length includes the tag.</summary>
     public static bool Decrypt(nint aead, byte* into, byte* data, int length, byte* nonce, byte* head, int headLength)
     {
         int written;

@@ -7,15 +7,18 @@ using static Buoy.Tls.PacketCipher;
 namespace Buoy.Tls;
 
 /// <summary>
-/// RFC 9001 on an OpenSSL that knows nothing of QUIC. It runs an ordinary TLS 1.3 handshake. The key log gives the
-/// secrets, the message callback gives what it sends, and what the client sends is wrapped into records for it.
+/// Implements RFC 9001 on an OpenSSL without QUIC support, by running an ordinary TLS 1.3 handshake. The key log
+/// provides the secrets, the message callback provides what OpenSSL sends, and the client's messages are wrapped into
+/// TLS records for OpenSSL.
 /// </summary>
 /// <param name="quic">The connection in ngtcp2.</param>
-/// <param name="keepsHello">For rules and logs.</param>
+/// <param name="keepsHello">Whether the ClientHello is captured for rules and logs.</param>
 public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance, TlsShard trays, bool keepsHello)
     : IDisposable
 {
-    /// <summary>What a client can make us keep before its address is proved. It also fits one record.</summary>
+    /// <summary>
+    /// The most that a client can make us buffer before its address is validated. It also fits into one record.
+    /// </summary>
     private const int MaxHello = 16384;
 
     private const int InitialLevel = 0, HandshakeLevel = 1, ApplicationLevel = 2;
@@ -35,18 +38,23 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
     private int _records, _helloLength;
     private bool _hasParameters;
 
-    /// <summary>Null until a packet could be decrypted.</summary>
+    /// <summary>The TLS connection. It is null until a packet could be decrypted.</summary>
     public TlsConnection? Tls { get; private set; }
 
     public bool IsDone { get; private set; }
 
-    /// <summary>The client has used keys from our first flight, so it receives at its address.</summary>
+    /// <summary>
+    /// Whether the client has used keys from our first flight, which proves that it receives packets at its address.
+    /// </summary>
     public bool ProvesAddress => _records > 0;
 
-    /// <summary>The TLS alert that ends the connection; 0 = none.</summary>
+    /// <summary>The TLS alert that closes the connection, or 0 if there is none.</summary>
     public int Alert { get; private set; }
 
-    /// <summary>Every context of a QUIC bind needs this, since SNI changes the context.</summary>
+    /// <summary>
+    /// Installs the QUIC callbacks in a context. Every context of a QUIC bind needs them, since SNI changes the
+    /// context.
+    /// </summary>
     internal static void Prepare(nint context, bool keepsSecrets)
     {
         const uint TransportParameters = 57, InHelloAndEncryptedExtensions = 0x80 | 0x400, MiddleboxMode = 1 << 20;
@@ -76,7 +84,7 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
         return false;
     }
 
-    /// <summary>Takes the bytes of CRYPTO frames. False if the handshake has failed.</summary>
+    /// <summary>Processes the bytes of CRYPTO frames. Returns false if the handshake has failed.</summary>
     public bool Read(int level, ReadOnlySpan<byte> data)
     {
         Tls ??= entrance.Open(trays);
@@ -140,7 +148,7 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
         }
     }
 
-    /// <summary>Writes a record into the tray (RFC 8446, 5). Returns its length.</summary>
+    /// <summary>Writes a record into the shard's input buffer (RFC 8446, 5). Returns its length.</summary>
     private int Wrap(ReadOnlySpan<byte> piece, bool encrypts)
     {
         int length = piece.Length + (encrypts ? 1 + TagLength : 0);
@@ -154,7 +162,7 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
             *(int*)(keys.Iv + IvLength - sizeof(int)) ^= System.Net.IPAddress.HostToNetworkOrder(_records++);
             body[piece.Length] = HandshakeRecord;
 
-            // After a failure OpenSSL refuses the record.
+            // The result can be ignored: if the encryption fails, OpenSSL rejects the record.
             _ = Encrypt(keys.Aead, body, body, piece.Length + 1, keys.Iv, head, RecordHead);
         }
 
@@ -183,12 +191,15 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
         }
         catch (Exception)
         {
-            // It must not reach OpenSSL's frames.
+            // An exception must not unwind through OpenSSL's stack frames.
             Fail(InternalError);
         }
     }
 
-    /// <summary>The hello is read. Keys without the client's parameters would fail an assertion of ngtcp2.</summary>
+    /// <summary>
+    /// Selects the packet cipher once the ClientHello has been read, and returns false if the handshake has failed.
+    /// Installing keys without the client's transport parameters would fail an assertion in ngtcp2.
+    /// </summary>
     private bool ChooseCipher()
     {
         if (_cipher is null)
@@ -269,7 +280,7 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
     [UnmanagedCallersOnly]
     private static int ReadParameters(nint ssl, uint type, uint message, byte* data, nint length)
     {
-        // After a HelloRetryRequest they come a second time.
+        // After a HelloRetryRequest the parameters arrive a second time.
         var me = _current!;
         me._hasParameters = me._hasParameters
             || ngtcp2_conn_decode_and_set_remote_transport_params(me.Quic, data, length) == 0;
@@ -278,7 +289,9 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
         return 1;
     }
 
-    /// <summary>QUIC has an error code of its own for this failure.</summary>
+    /// <summary>
+    /// Whether the client's transport parameters were invalid. QUIC has its own error code for this failure.
+    /// </summary>
     public bool HasBadParameters { get; private set; }
 
     /// <inheritdoc/>

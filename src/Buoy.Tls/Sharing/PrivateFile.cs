@@ -2,7 +2,7 @@ using Buoy.Linux;
 
 namespace Buoy.Tls.Sharing;
 
-/// <summary>Files with keys: for their owner only, and whole or not there.</summary>
+/// <summary>Writes files that contain keys: atomically, and readable only by their owner.</summary>
 public static class PrivateFile
 {
     public static void Write(string path, string text) =>

@@ -4,23 +4,23 @@ using Buoy.Linux;
 namespace Buoy.Tls.Sharing;
 
 /// <summary>
-/// One side's connections between a node's daemon and its balancers. Each side tells all that it has, then its news.
-/// Neither ever waits for the other.
+/// One side's connections between a node's daemon and its balancers. Each side first sends all the secrets that it has,
+/// and then each new one. Neither side ever blocks on the other.
 /// </summary>
-/// <param name="came">Gets what the other side tells.</param>
+/// <param name="came">Receives each secret that the other side sends.</param>
 public sealed class SecretLinks(EventLoop loop, Action<SharedSecret> came) : IDisposable
 {
     private const int MaxLine = 1 << 18;
     private readonly Dictionary<int, (List<byte> In, List<byte> Out)> _links = [];
 
-    /// <summary>Takes a connection over.</summary>
+    /// <summary>Takes over a connection, and queues the known secrets for it.</summary>
     public void Add(int fd, IEnumerable<SharedSecret> known)
     {
         _links[fd] = ([], [.. known.SelectMany(static s => Encoding.ASCII.GetBytes(s.Line))]);
         loop.Add(fd, PollEvents.Readable | PollEvents.Writable, _ => OnReady(fd));
     }
 
-    /// <summary>Tells all.</summary>
+    /// <summary>Sends a secret on all connections.</summary>
     public void Broadcast(SharedSecret secret)
     {
         foreach (var (fd, link) in _links)
@@ -33,7 +33,10 @@ public sealed class SecretLinks(EventLoop loop, Action<SharedSecret> came) : IDi
     /// <inheritdoc/>
     public void Dispose() => _links.Keys.ToList().ForEach(Close);
 
-    /// <summary>A failure shows when it is read, behind the other side's last words.</summary>
+    /// <summary>
+    /// Sends as much as the socket accepts. A failure is ignored here: it shows up when reading, after the other side's
+    /// last messages.
+    /// </summary>
     private void Send(int fd, List<byte> waiting)
     {
         waiting.RemoveRange(0, waiting.Count == 0 ? 0 : Math.Max(0, ControlSocket.Send(fd, [.. waiting])));
@@ -58,7 +61,7 @@ public sealed class SecretLinks(EventLoop loop, Action<SharedSecret> came) : IDi
             var secret = SharedSecret.Read(Encoding.ASCII.GetString([.. text[..end]]));
             text.RemoveRange(0, end + 1);
 
-            // Else it is of a later release.
+            // A line that cannot be parsed comes from a later release, and is skipped.
             if (secret is not null)
             {
                 came(secret);

@@ -3,17 +3,19 @@ using System.Text;
 
 namespace Buoy.Tls.Sharing;
 
-/// <summary>An account's key, a challenge or a certificate that the balancers of a cluster have in common.</summary>
-/// <param name="Name">One word.</param>
-/// <param name="Version">Of two with one name the higher counts.</param>
-/// <param name="Until">Then it is forgotten; seconds since 1970.</param>
-/// <param name="Text">Only balancers read it.</param>
+/// <summary>An ACME account key, challenge or certificate that the balancers of a cluster share.</summary>
+/// <param name="Name">The secret's name, which contains no spaces.</param>
+/// <param name="Version">Of two secrets with the same name, the one with the higher version wins.</param>
+/// <param name="Until">When the secret expires, in seconds since 1970.</param>
+/// <param name="Text">The content, which only balancers interpret.</param>
 public sealed record SharedSecret(string Name, long Version, long Until, string Text)
 {
-    /// <summary>As files, sockets and the ring have it; the first word is the number of this format.</summary>
+    /// <summary>
+    /// The secret as a line for files, sockets and the ring. The first field is the version of this format.
+    /// </summary>
     public string Line => $"1 {Name} {Version} {Until} {Convert.ToBase64String(Encoding.UTF8.GetBytes(Text))}\n";
 
-    /// <summary>Null where the line is none.</summary>
+    /// <summary>Parses a line. Returns null if it is not in this format.</summary>
     public static SharedSecret? Read(string line)
     {
         if (line.Split(' ') is ["1", var name, var a, var b, var text]
@@ -25,17 +27,19 @@ public sealed record SharedSecret(string Name, long Version, long Until, string 
         return null;
     }
 
-    /// <summary>Without the secret.</summary>
+    /// <summary>Returns only the name, so that the secret is never printed.</summary>
     public override string ToString() => Name;
 }
 
 /// <summary>
-/// The newest secret of each name. Whoever has taken the same ones holds the same, in whatever order they came: so
-/// parts of a cluster that meet again only tell each other what they have.
+/// The newest secret of each name. The result does not depend on the order in which secrets arrive, so partitions of a
+/// cluster that rejoin only have to send each other what they have.
 /// </summary>
 public sealed class SharedSecrets
 {
-    /// <summary>In the daemon's run folder: what the node knows, and how the sockets of balancers end.</summary>
+    /// <summary>
+    /// Names in the daemon's run directory: the file with the node's secrets, and the suffix of the balancers' sockets.
+    /// </summary>
     public const string FileName = "acme", SocketEnd = ".acme";
 
     private readonly Dictionary<string, SharedSecret> _known = new(StringComparer.Ordinal);
@@ -44,7 +48,7 @@ public sealed class SharedSecrets
 
     public SharedSecret? this[string name] => _known.GetValueOrDefault(name);
 
-    /// <summary>False where it is no news.</summary>
+    /// <summary>Stores a secret. Returns false if it has expired, or is not newer than the stored one.</summary>
     public bool Take(SharedSecret secret, DateTimeOffset now)
     {
         long second = now.ToUnixTimeSeconds();
@@ -62,7 +66,9 @@ public sealed class SharedSecrets
         return true;
     }
 
-    /// <summary>Takes those of a file, if it is there. What is wrong with it; null = nothing.</summary>
+    /// <summary>
+    /// Loads the secrets of a file, if it exists. Returns the error message, or null if there is no error.
+    /// </summary>
     public string? Load(string path, DateTimeOffset now)
     {
         try

@@ -1,6 +1,6 @@
 namespace Buoy.Shell.Tools;
 
-/// <summary>The exit statuses of Pacemaker's tools, with their names and words (crm_error(8)).</summary>
+/// <summary>The exit statuses of Pacemaker's tools, with their names and descriptions (crm_error(8)).</summary>
 internal static class ExitCode
 {
     public const int Ok = 0;
@@ -23,7 +23,7 @@ internal static class ExitCode
     public const int NotYet = 111;
     public const int Timeout = 124;
 
-    /// <summary>All of them, by number.</summary>
+    /// <summary>All exit statuses, in numerical order.</summary>
     public static IReadOnlyList<(int Code, string Name, string Text)> All { get; } =
     [
         (0, "OK", "OK"),
@@ -71,7 +71,7 @@ internal static class ExitCode
         (193, "NONE", "No exit status available"),
     ];
 
-    /// <summary>The words for a status.</summary>
+    /// <summary>Returns the description of an exit status.</summary>
     public static string Text(int code) =>
         All.FirstOrDefault(e => e.Code == code).Text ?? "Unknown exit status";
 }

@@ -1,7 +1,9 @@
 namespace Buoy.Shell.Tools;
 
-/// <summary>Options as getopt_long(3) takes them: -abc, -oVALUE, -o VALUE, --name=VALUE, --name VALUE, unambiguous
-/// beginnings of long names.</summary>
+/// <summary>
+/// Parses options as getopt_long(3) does: -abc, -oVALUE, -o VALUE, --name=VALUE, --name VALUE, and unambiguous prefixes
+/// of long names.
+/// </summary>
 internal sealed class OptionReader
 {
     private readonly List<(string Name, string? Value)> _options = [];
@@ -67,10 +69,10 @@ internal sealed class OptionReader
         }
     }
 
-    /// <summary>What was wrong, in getopt's words; null where nothing was.</summary>
+    /// <summary>The error message in getopt's wording, or null if the options are valid.</summary>
     public string? Problem { get; }
 
-    /// <summary>Words that are no options.</summary>
+    /// <summary>The arguments that are not options.</summary>
     public List<string> Rest { get; } = [];
 
     public bool Has(string name) => _options.Any(o => o.Name == name);

@@ -1,8 +1,8 @@
 namespace Buoy.Shell.Tools;
 
 /// <summary>
-/// A tool's options, read from the very text that its --help prints: each line <c>-g, --get-parameter=NAME  …</c> is
-/// one. <c>=NAME</c> needs a value, <c>[=NAME]</c> may have one.
+/// A tool's option table, parsed from the text that its --help prints. Each line such as <c>-g, --get-parameter=NAME
+/// …</c> defines one option. <c>=NAME</c> means that it needs a value, and <c>[=NAME]</c> that it may have one.
 /// </summary>
 internal sealed class OptionText
 {
@@ -10,10 +10,14 @@ internal sealed class OptionText
     private readonly Dictionary<string, Option> _names = new(StringComparer.Ordinal);
 
     /// <param name="help">The whole help text.</param>
-    /// <param name="older">Older long names that are still taken, each with the one it stands for: <c>uname=node</c>,
-    /// with blanks between them.</param>
-    /// <param name="abbreviated">Whether an unambiguous beginning of a long name is taken (getopt_long(3)); tools with
-    /// GLib's parser want it whole.</param>
+    /// <param name="older">
+    /// Older long names that are still accepted, as space-separated pairs of old and current name, such as
+    /// <c>uname=node</c>.
+    /// </param>
+    /// <param name="abbreviated">
+    /// Whether an unambiguous prefix of a long name is accepted, as with getopt_long(3). Tools that use GLib's parser
+    /// require the full name.
+    /// </param>
     public OptionText(string help, string older = "", bool abbreviated = false)
     {
         Help = help;
@@ -177,15 +181,17 @@ internal sealed class OptionText
     }
 }
 
-/// <summary>The options of a command line, in the order they stand there.</summary>
+/// <summary>The options of a command line, in the order in which they were given.</summary>
 internal sealed class GivenOptions
 {
     private readonly List<(string Name, string? Value)> _all = [];
 
-    /// <summary>What was wrong, in the words of the original's parser; null where nothing was.</summary>
+    /// <summary>
+    /// The error message, worded as the Pacemaker tool's option parser would word it, or null if the options are valid.
+    /// </summary>
     public string? Problem { get; set; }
 
-    /// <summary>Words that are no options.</summary>
+    /// <summary>The arguments that are not options.</summary>
     public List<string> Rest { get; } = [];
 
     public IReadOnlyList<(string Name, string? Value)> All => _all;
@@ -194,10 +200,12 @@ internal sealed class GivenOptions
 
     public bool Has(string name) => _all.Exists(o => o.Name == name);
 
-    /// <summary>The last value given; null where the option is not there or has none.</summary>
+    /// <summary>Returns the last value given for an option, or null if the option is absent or has no value.</summary>
     public string? Value(string name) => _all.FindLast(o => o.Name == name).Value;
 
-    /// <summary>The last of some options that exclude each other; null where none is there.</summary>
+    /// <summary>
+    /// Returns which of several mutually exclusive options was given last, or null if none was given.
+    /// </summary>
     public string? LastOf(params ReadOnlySpan<string> names)
     {
         for (int i = _all.Count - 1; i >= 0; i--)

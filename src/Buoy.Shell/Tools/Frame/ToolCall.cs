@@ -7,7 +7,9 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>One run of a tool: what it was asked, where it answers, and the cluster or file behind it.</summary>
+/// <summary>
+/// One run of a tool: its options, its input and output, and the cluster or CIB file that it works on.
+/// </summary>
 internal sealed class ToolCall
 {
     private CibDocument? _cib;
@@ -33,18 +35,18 @@ internal sealed class ToolCall
 
     public ICibSource Source { get; }
 
-    /// <summary>The CIB as it was when first asked for.</summary>
+    /// <summary>The CIB, read on first use and then cached.</summary>
     public CibDocument Cib => _cib ??= Source.Query();
 
-    /// <summary>The state that follows from it.</summary>
+    /// <summary>The cluster status derived from <see cref="Cib"/>.</summary>
     public IStatusView View => _view ??= Services.Status(Cib, Services.Now());
 
     public CibEdits Edits => new(Source, Tool);
 
-    /// <summary>The name of this node: of the daemon, or of the machine on a CIB file.</summary>
+    /// <summary>This node's name as the daemon reports it, or the host name if the CIB is a file.</summary>
     public string ThisNode => Source.IsLive ? Connection.Membership().NodeName : HostName.Full;
 
-    /// <summary>Reads the options and runs the tool; what fails is told in Pacemaker's words.</summary>
+    /// <summary>Parses the options and runs the tool. Errors are reported in Pacemaker's wording.</summary>
     public static int Run(
         string tool, OptionText text, ShellServices services, string[] args,
         (TextReader Input, TextWriter Output, TextWriter Error) io, Func<ToolCall, int> what)
@@ -104,7 +106,7 @@ internal sealed class ToolCall
         }
     }
 
-    /// <summary>Ends the tool with a complaint about how it was called.</summary>
+    /// <summary>Prints a usage error and returns the exit status for it.</summary>
     public int Misused(string problem)
     {
         Out.Error($"{Tool}: {problem}");

@@ -5,7 +5,9 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>What Pacemaker's tools say when the cluster cannot be asked or refuses.</summary>
+/// <summary>
+/// Runs a tool, and reports connection failures and refused requests in the wording of Pacemaker's tools.
+/// </summary>
 internal static class ToolFrame
 {
     public static int Run(string tool, ShellServices services, TextWriter error, Func<ICibSource, ControlConnection,
@@ -23,7 +25,7 @@ internal static class ToolFrame
         }
     }
 
-    /// <summary>A failure in a tool's own words, each line with its end.</summary>
+    /// <summary>Returns an error message in the given tool's wording. Each line ends with a line feed.</summary>
     public static string ErrorText(string tool, CibException e) => e.Status switch
     {
         ControlStatus.NotConnected => NotConnected(tool, ControlClient.ConnectError()),
@@ -46,7 +48,7 @@ internal static class ToolFrame
         _ => $"{tool}: Could not connect to the CIB: Transport endpoint is not connected\n",
     };
 
-    /// <summary>The name of this node: of the daemon, or of the machine on a CIB file.</summary>
+    /// <summary>Returns this node's name as the daemon reports it, or the host name if the CIB is a file.</summary>
     public static string ThisNode(ICibSource source, ControlConnection connection) =>
         source.IsLive ? connection.Membership().NodeName : HostName.Full;
 

@@ -5,8 +5,8 @@ using Buoy.Cib;
 namespace Buoy.Shell.Tools;
 
 /// <summary>
-/// Where a tool answers: as lines of text, or as one <c>pacemaker-result</c> document (--output-as=xml), whose last
-/// element holds the exit status and what went wrong.
+/// A tool's output: either lines of text, or one <c>pacemaker-result</c> document (--output-as=xml) whose last element
+/// holds the exit status and the errors.
 /// </summary>
 internal sealed class ToolOutput(string request, bool xml, TextWriter output, TextWriter error)
 {
@@ -23,10 +23,10 @@ internal sealed class ToolOutput(string request, bool xml, TextWriter output, Te
 
     public TextWriter Text { get; } = xml ? TextWriter.Null : output;
 
-    /// <summary>A line, where text is wanted.</summary>
+    /// <summary>Writes a line in text mode. Does nothing in XML mode.</summary>
     public void Line(string text) => Text.Write(text + "\n");
 
-    /// <summary>An element, where XML is wanted.</summary>
+    /// <summary>Adds an element in XML mode. Does nothing in text mode.</summary>
     public void Add(XElement element)
     {
         if (xml)
@@ -35,9 +35,9 @@ internal sealed class ToolOutput(string request, bool xml, TextWriter output, Te
         }
     }
 
-    /// <summary>A list of names in either form.</summary>
+    /// <summary>Outputs a list of names, as text or as XML.</summary>
     /// <param name="name">The list's name in XML.</param>
-    /// <param name="item">What each entry is called there; null for none.</param>
+    /// <param name="item">The name attribute of each item in XML, or null for no attribute.</param>
     public void List(string name, string? item, IReadOnlyCollection<string> items)
     {
         foreach (string i in items)
@@ -49,7 +49,7 @@ internal sealed class ToolOutput(string request, bool xml, TextWriter output, Te
             items.Select(i => new XElement("item", item is null ? null : new XAttribute("name", item), i))));
     }
 
-    /// <summary>A complaint.</summary>
+    /// <summary>Reports an error: on stderr in text mode, or in the final status element in XML mode.</summary>
     public void Error(string text)
     {
         if (xml)
@@ -62,10 +62,12 @@ internal sealed class ToolOutput(string request, bool xml, TextWriter output, Te
         }
     }
 
-    /// <summary>A line of a log, on the error output in either form.</summary>
+    /// <summary>Writes a log line to stderr, in both text and XML mode.</summary>
     public void Log(string text) => error.Write(text + "\n");
 
-    /// <summary>Ends the answer; gives the status back.</summary>
+    /// <summary>
+    /// Finishes the output, which in XML mode writes the document, and returns <paramref name="status"/>.
+    /// </summary>
     public int End(int status)
     {
         if (xml)

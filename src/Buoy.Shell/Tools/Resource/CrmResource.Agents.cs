@@ -6,7 +6,7 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>What is asked of this machine's agents, past the cluster.</summary>
+/// <summary>The commands that query or run this machine's resource agents directly, bypassing the cluster.</summary>
 internal sealed partial class CrmResource
 {
     private int Agents(ToolCall c, string command)

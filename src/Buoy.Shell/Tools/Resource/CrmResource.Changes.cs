@@ -6,7 +6,7 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>Changes of resources.</summary>
+/// <summary>The commands that change resources.</summary>
 internal sealed partial class CrmResource
 {
     private static int Set(ToolCall c, XElement element, string name)
@@ -34,7 +34,10 @@ internal sealed partial class CrmResource
         return ExitCode.Ok;
     }
 
-    /// <summary>Meta attributes of what is in a clone or bundle are set on the whole.</summary>
+    /// <summary>
+    /// Returns the id of the resource to update. Without --force, a meta attribute of a resource in a clone or bundle
+    /// is set on that clone or bundle.
+    /// </summary>
     private static string Owner(ToolCall c, XElement element, string name)
     {
         string id = element.Id!;
@@ -66,7 +69,7 @@ internal sealed partial class CrmResource
 
     private static int Delete(ToolCall c, XElement element, string name)
     {
-        // It undoes what Set has done, wherever that was.
+        // Set may have written to members or to the parent clone or bundle, so delete the attribute there too.
         string named = element.Id!;
         string? whole = element.Ancestors().Take(1)
             .FirstOrDefault(static e => e.Name.LocalName is "clone" or "master" or "bundle")?.Id;
@@ -150,7 +153,9 @@ internal sealed partial class CrmResource
 
     private static bool Promoted(ToolCall c) => c.Options.Has("promoted") || c.Options.Has("master");
 
-    /// <summary>The end of --lifetime; a status where it is none.</summary>
+    /// <summary>
+    /// Computes when --lifetime expires. Returns an exit status if the duration is invalid, and otherwise null.
+    /// </summary>
     private int? Until(ToolCall c, out DateTimeOffset? until)
     {
         until = null;

@@ -8,7 +8,7 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>Answers about resources.</summary>
+/// <summary>The commands that query resources.</summary>
 internal sealed partial class CrmResource
 {
     private static int List(ToolCall c)
@@ -83,7 +83,7 @@ internal sealed partial class CrmResource
         var selection = new ResourceSelection(Inactive: single, Only: new HashSet<string> { id });
         foreach (string line in StatusText.Resources(c.View.Status, selection))
         {
-            // Headings of what is around or of the resource itself are left out.
+            // Leave out the headings of the resource and of the group or clone around it.
             if (!line.EndsWith(':'))
             {
                 c.Out.Line(line.TrimStart()[2..]);
@@ -97,7 +97,7 @@ internal sealed partial class CrmResource
         return ExitCode.Ok;
     }
 
-    /// <summary>A primitive with what its template adds to it.</summary>
+    /// <summary>Returns a copy of a resource in which each primitive is merged with its template.</summary>
     private static XElement Expanded(CibDocument cib, XElement element)
     {
         var copy = new XElement(element);
