@@ -116,7 +116,8 @@ internal sealed class BpfAttachments(int arriving, int leaving, bool classic) : 
             // A program that runs before ours may end the chain, so ours is moved to the front. While one of our two
             // programs is detached, the other keeps RSTs from being sent.
             _ = Bpf.Detach(link, egress, program);
-            if (Bpf.AttachFirst(link, egress, program) is > 0 and var errno)
+            int errno = Bpf.AttachFirst(link, egress, program);
+            if (errno > 0)
             {
                 throw new LinuxException("bpf(BPF_PROG_ATTACH)", errno);
             }

@@ -19,11 +19,14 @@ public static unsafe class ClientOptions
     /// <param name="ownMss">The MSS that the server socket would offer by default.</param>
     public static void Mirror(in TcpInfo client, int fd, bool v6, uint ownMss)
     {
-        int without = ((client.Options & TcpInfo.Timestamps) == 0 ? WithoutTimestamps : 0)
-            | ((client.Options & TcpInfo.SelectiveAcks) == 0 ? WithoutSack : 0);
+        int stripTimestamps = (client.Options & TcpInfo.Timestamps) == 0 ? WithoutTimestamps : 0;
+        int stripSack = (client.Options & TcpInfo.SelectiveAcks) == 0 ? WithoutSack : 0;
+        int without = stripTimestamps | stripSack;
         if (without != 0)
         {
-            Set(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_UNICAST_HOPS : IP_TTL, AskingTtl + without);
+            int level = v6 ? IPPROTO_IPV6 : IPPROTO_IP;
+            int ttlOption = v6 ? IPV6_UNICAST_HOPS : IP_TTL;
+            Set(fd, level, ttlOption, AskingTtl + without);
         }
 
         // Routers do not fragment IPv6, so a server that ICMP does not reach must send segments that fit every link.

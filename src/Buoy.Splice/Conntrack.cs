@@ -52,7 +52,10 @@ internal sealed class Conntrack : IDisposable
 
         for (int i = 0; i < RenewedAtOnce && _round.TryDequeue(out var entry); i++)
         {
-            _ = _kept.Contains(entry) && Renew(entry);
+            if (_kept.Contains(entry))
+            {
+                _ = Renew(entry);
+            }
         }
     }
 
@@ -61,8 +64,13 @@ internal sealed class Conntrack : IDisposable
 
     private static IPEndPoint Of(Endpoint end) => new(end.Address.Address, end.Port);
 
-    private void Keep((Endpoint From, Endpoint To) entry, int link) =>
-        _ = link != Links.Loopback && Renew(entry) && _kept.Add(entry);
+    private void Keep((Endpoint From, Endpoint To) entry, int link)
+    {
+        if (link != Links.Loopback && Renew(entry))
+        {
+            _ = _kept.Add(entry);
+        }
+    }
 
     private bool Renew((Endpoint From, Endpoint To) entry)
     {

@@ -13,14 +13,24 @@ public static class HandoverRules
     /// </summary>
     /// <param name="client">The socket to the client.</param>
     /// <param name="server">The socket to the server.</param>
-    public static UnprotectedReason Obstacle(in TcpInfo client, in TcpInfo server, bool v6) =>
-        client.State != TcpInfo.Established || server.State != TcpInfo.Established ? UnprotectedReason.Closing
-        : ((client.Options ^ server.Options) & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0
-            ? UnprotectedReason.TcpOptions
+    public static UnprotectedReason Obstacle(in TcpInfo client, in TcpInfo server, bool v6)
+    {
+        if (client.State != TcpInfo.Established || server.State != TcpInfo.Established)
+        {
+            return UnprotectedReason.Closing;
+        }
 
-        // The socket shows no more of the server's MSS than it has offered itself. The forecast has seen all of it.
-        : Takes(client, Largest(server), v6) && Takes(server, Math.Min(Largest(client), server.AdvertisedMss), v6)
-            ? UnprotectedReason.None : UnprotectedReason.SegmentSize;
+        if (((client.Options ^ server.Options) & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0)
+        {
+            return UnprotectedReason.TcpOptions;
+        }
+
+        // The socket reports the server's MSS only up to the MSS that it offered itself. Forecast has seen the full
+        // value.
+        bool segmentsFit = Takes(client, Largest(server), v6)
+            && Takes(server, Math.Min(Largest(client), server.AdvertisedMss), v6);
+        return segmentsFit ? UnprotectedReason.None : UnprotectedReason.SegmentSize;
+    }
 
     /// <summary>
     /// Predicts <see cref="Obstacle"/> before the server is connected, from an earlier connection to that server.

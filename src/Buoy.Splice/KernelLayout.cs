@@ -11,8 +11,13 @@ public readonly record struct WireAddress(ulong High, ulong Low)
     {
         Span<byte> b = stackalloc byte[16];
         b.Clear();
-        b[10] = b[11] = 0xFF;
-        _ = address.TryWriteBytes(b[12..], out _) || address.TryWriteBytes(b, out _);
+        b[10] = 0xFF;
+        b[11] = 0xFF;
+        if (!address.TryWriteBytes(b[12..], out _))
+        {
+            _ = address.TryWriteBytes(b, out _);
+        }
+
         return MemoryMarshal.Read<WireAddress>(b);
     }
 

@@ -75,7 +75,11 @@ internal sealed unsafe class KernelSlots : IDisposable
 
         try
         {
-            MoreFlows ??= Count < Block ? null : Put(_flowMaps, 0, CreateFlows(MaxBlocks * Block));
+            if (MoreFlows is null && Count >= Block)
+            {
+                MoreFlows = Put(_flowMaps, 0, CreateFlows(MaxBlocks * Block));
+            }
+
             Add(Put(_blockMaps, _blocks.Count + 1, CreateBlock(Block)));
             return true;
         }
@@ -105,7 +109,8 @@ internal sealed unsafe class KernelSlots : IDisposable
 
     private static int Put(int maps, int index, int map)
     {
-        if (Bpf.Update(maps, &index, &map) is not 0 and var errno)
+        int errno = Bpf.Update(maps, &index, &map);
+        if (errno != 0)
         {
             _ = DataSyscalls.close(map);
             throw new LinuxException("bpf(BPF_MAP_UPDATE_ELEM)", errno);

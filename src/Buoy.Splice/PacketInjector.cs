@@ -33,13 +33,14 @@ internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
         t.Clear();
         Begin(t, way.NewFromPortWire, way.NewToPortWire, segment.Sequence);
         BinaryPrimitives.WriteUInt32BigEndian(t[8..], segment.Ack);
-        (t[12], t[13]) = ((byte)(t.Length << 2), segment.Flags);
+        t[12] = (byte)(t.Length << 2);
+        t[13] = segment.Flags;
         BinaryPrimitives.WriteUInt16BigEndian(t[14..], Window);
-        if (segment.Clock is var (value, echo))
+        if (segment.Clock is { } clock)
         {
             BinaryPrimitives.WriteUInt32BigEndian(t[20..], 0x0101080A);
-            BinaryPrimitives.WriteUInt32BigEndian(t[24..], value);
-            BinaryPrimitives.WriteUInt32BigEndian(t[28..], echo);
+            BinaryPrimitives.WriteUInt32BigEndian(t[24..], clock.Value);
+            BinaryPrimitives.WriteUInt32BigEndian(t[28..], clock.Echo);
         }
 
         Send(way, Tcp, t, sumAt: 16);
@@ -58,11 +59,24 @@ internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
         bool v4 = way.NewTo.IsIPv4;
         Span<byte> m = stackalloc byte[8 + (v4 ? 20 : 40) + 20];
         m.Clear();
-        (m[0], m[1]) = v4 ? ((byte)3, (byte)(mtu != 0 ? 4 : 1)) : ((byte)(mtu != 0 ? 2 : 1), (byte)0);
+        if (v4)
+        {
+            // Destination unreachable, with the code "fragmentation needed" or "host unreachable".
+            m[0] = 3;
+            m[1] = (byte)(mtu != 0 ? 4 : 1);
+        }
+        else
+        {
+            // The type is "packet too big" or "destination unreachable".
+            m[0] = (byte)(mtu != 0 ? 2 : 1);
+            m[1] = 0;
+        }
+
         BinaryPrimitives.WriteUInt32BigEndian(m[4..], mtu);
         var quoted = m[(8 + Header(m[8..], way.NewTo, way.NewFrom, Tcp, (int)Math.Clamp(mtu, 20, 9000)))..];
         Begin(quoted, way.NewToPortWire, way.NewFromPortWire, number);
-        (quoted[12], quoted[13]) = (5 << 4, TcpSegment.AckFlag);
+        quoted[12] = 5 << 4;
+        quoted[13] = TcpSegment.AckFlag;
         Send(way, (byte)(v4 ? 1 : 58), m, sumAt: 2);
     }
 
@@ -82,13 +96,25 @@ internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
         payload.CopyTo(packet[header..]);
 
         // Only ICMP over IPv4 has no pseudo header. For the others, the addresses come right before the payload.
-        ushort sum = protocol == 1 ? Checksum(payload, 0)
-            : Checksum(packet[(v4 ? 12 : 8)..], protocol + (uint)payload.Length);
+        int addressesAt = v4 ? 12 : 8;
+        ushort sum = protocol == 1
+            ? Checksum(payload, 0)
+            : Checksum(packet[addressesAt..], protocol + (uint)payload.Length);
         BinaryPrimitives.WriteUInt16BigEndian(packet[(header + sumAt)..], sum);
         try
         {
-            var socket = v4 ? _v4 ??= PacketSocket.OpenSender(ProtocolIPv4)
-                : _v6 ??= PacketSocket.OpenSender(PacketSocket.ProtocolIPv6);
+            PacketSocket socket;
+            if (v4)
+            {
+                _v4 ??= PacketSocket.OpenSender(ProtocolIPv4);
+                socket = _v4;
+            }
+            else
+            {
+                _v6 ??= PacketSocket.OpenSender(PacketSocket.ProtocolIPv6);
+                socket = _v6;
+            }
+
             _ = socket.Send(packet, Unresolved, way.Interface);
         }
         catch (LinuxException)
@@ -112,12 +138,17 @@ internal sealed class PacketInjector(SpliceKernel kernel) : IDisposable
         _ = destination.Address.TryWriteBytes(to[(v4 ? 16 : 24)..], out _);
         if (!v4)
         {
-            (to[0], to[6], to[7]) = (0x60, protocol, Hops);
+            to[0] = 0x60;
+            to[6] = protocol;
+            to[7] = Hops;
             BinaryPrimitives.WriteUInt16BigEndian(to[4..], (ushort)payload);
             return 40;
         }
 
-        (to[0], to[6], to[8], to[9]) = (0x45, 0x40, Hops, protocol);
+        to[0] = 0x45;
+        to[6] = 0x40;
+        to[8] = Hops;
+        to[9] = protocol;
         BinaryPrimitives.WriteUInt16BigEndian(to[2..], (ushort)(20 + payload));
         BinaryPrimitives.WriteUInt16BigEndian(to[10..], Checksum(to[..20], 0));
         return 20;

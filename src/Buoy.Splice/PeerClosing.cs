@@ -47,8 +47,9 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
         bool placed = peer.Has(SideFlags.Placed);
         bool hasAll = placed && (!otherThen.Has(SideFlags.Placed) || peer.HasAllOf(otherThen));
         bool told = _finAt is { } at ? peer.Acked == at + 1 : hasAll && otherThen.Has(SideFlags.SaidEnd);
-        if (!_reset && ((peerThen.Has(SideFlags.Placed) && peer.Payload > peerThen.Payload)
-            || (!told && now - since >= (hasAll ? TimeoutMs : InFlightMs))))
+        bool sentMore = peerThen.Has(SideFlags.Placed) && peer.Payload > peerThen.Payload;
+        bool timedOut = !told && now - since >= (hasAll ? TimeoutMs : InFlightMs);
+        if (!_reset && (sentMore || timedOut))
         {
             _reset = true;
             _next = now;

@@ -26,12 +26,15 @@ public static class RecordBatch
         }
 
         at++;
-        foreach (var r in whole ? records : [])
+        if (whole)
         {
-            MemoryMarshal.Write(
-                bytes.AsSpan(at),
-                new RecordTail(r.Settings, r.Bytes.Client, r.Bytes.Server, r.Ended.Client, r.Ended.Server));
-            at += Unsafe.SizeOf<RecordTail>();
+            foreach (var r in records)
+            {
+                MemoryMarshal.Write(
+                    bytes.AsSpan(at),
+                    new RecordTail(r.Settings, r.Bytes.Client, r.Bytes.Server, r.Ended.Client, r.Ended.Server));
+                at += Unsafe.SizeOf<RecordTail>();
+            }
         }
 
         return bytes[..at];

@@ -33,7 +33,12 @@ internal sealed unsafe class SocketEnd(int fd)
     public uint SentTo => Write + (uint)Waiting;
 
     /// <summary>Returns the epoll events to wait for.</summary>
-    public uint Interest(SocketEnd other) => (Ended || other.Waiting > 0 ? 0 : EPOLLIN) | (Waiting > 0 ? EPOLLOUT : 0);
+    public uint Interest(SocketEnd other)
+    {
+        uint readable = Ended || other.Waiting > 0 ? 0 : EPOLLIN;
+        uint writable = Waiting > 0 ? EPOLLOUT : 0;
+        return readable | writable;
+    }
 
     /// <summary>The events that are currently registered with epoll, or 0 if the socket is not registered.</summary>
     public uint Watched { get; set; }

@@ -42,7 +42,10 @@ public sealed class SourcePorts(ushort start)
         lock (_gate)
         {
             ref ulong word = ref CollectionsMarshal.GetValueRefOrAddDefault(PathOf(path).Taken, port >> 6, out _);
-            return word != (word |= 1ul << port);
+            ulong bit = 1ul << port;
+            bool wasFree = (word & bit) == 0;
+            word |= bit;
+            return wasFree;
         }
     }
 
@@ -52,9 +55,13 @@ public sealed class SourcePorts(ushort start)
         lock (_gate)
         {
             var taken = PathOf(path).Taken;
-            if (taken.Remove(port >> 6, out ulong word) && (word &= ~(1ul << port)) != 0)
+            if (taken.Remove(port >> 6, out ulong word))
             {
-                taken[port >> 6] = word;
+                word &= ~(1ul << port);
+                if (word != 0)
+                {
+                    taken[port >> 6] = word;
+                }
             }
         }
     }
@@ -78,7 +85,10 @@ public sealed class SourcePorts(ushort start)
         {
             foreach (var (key, path) in _paths)
             {
-                _ = path.Taken.Count == 0 && _paths.Remove(key);
+                if (path.Taken.Count == 0)
+                {
+                    _ = _paths.Remove(key);
+                }
             }
 
             _pruneAt = KeptPaths + (2 * _paths.Count);
@@ -99,7 +109,13 @@ public sealed class SourcePorts(ushort start)
             for (; from <= last; from = (from | 63) + 1)
             {
                 ulong free = ~Taken.GetValueOrDefault(from >> 6) >> from;
-                if (free != 0 && from + BitOperations.TrailingZeroCount(free) is var port && port <= last)
+                if (free == 0)
+                {
+                    continue;
+                }
+
+                int port = from + BitOperations.TrailingZeroCount(free);
+                if (port <= last)
                 {
                     return port;
                 }

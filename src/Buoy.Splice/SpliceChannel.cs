@@ -152,9 +152,7 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
         Ports = (f.FirstPort, f.LastPort), Flag = f.Paused,
         Entries =
         [
-            .. f.Addresses.Select(a => new SpliceEntry(WireAddress.Of(a), 0,
-                (int)(f.Kubernetes.Contains(a)
-                    ? SpliceUse.Kubernetes : f.Auto.Contains(a) ? SpliceUse.Auto : SpliceUse.On))),
+            .. f.Addresses.Select(a => new SpliceEntry(WireAddress.Of(a), 0, (int)UseOf(f, a))),
             .. f.Nodes.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)SpliceUse.Node)),
             .. f.Shared.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)SpliceUse.Shared)),
             .. f.Elsewhere.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)SpliceUse.Elsewhere)),
@@ -162,6 +160,16 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
                 new SpliceEntry(WireAddress.Of(n.BaseAddress), n.PrefixLength, (int)SpliceUse.Encrypted)),
         ],
     };
+
+    private static SpliceUse UseOf(ProtectionScope scope, System.Net.IPAddress address)
+    {
+        if (scope.Kubernetes.Contains(address))
+        {
+            return SpliceUse.Kubernetes;
+        }
+
+        return scope.Auto.Contains(address) ? SpliceUse.Auto : SpliceUse.On;
+    }
 }
 
 /// <summary>An address in a message.</summary>

@@ -22,7 +22,11 @@ public sealed unsafe class SpliceKernel : IDisposable
 
     private SpliceKernel(int[] maps, BpfAttachments attachments, int first)
     {
-        (_maps, _flows, EventsFd, _floating, Attachments) = (maps, maps[0], maps[2], maps[4], attachments);
+        _maps = maps;
+        _flows = maps[0];
+        EventsFd = maps[2];
+        _floating = maps[4];
+        Attachments = attachments;
         _places = new KernelSlots(maps[1], maps[5], maps[6], maps[7], first);
         _eventRead = Bpf.Map(EventsFd, Environment.SystemPageSize);
         // The kernel maps the ring buffer twice in a row, so that an entry never wraps around its end.
@@ -100,7 +104,8 @@ public sealed unsafe class SpliceKernel : IDisposable
 
         int Map(string name, int kind, int key, int value, int entries, uint flags, Func<int, int>? inner = null)
         {
-            if (opened.Find(m => Bpf.NameOf(m) == name) is > 0 and var left)
+            int left = opened.Find(m => Bpf.NameOf(m) == name);
+            if (left > 0)
             {
                 return left;
             }
@@ -132,7 +137,10 @@ public sealed unsafe class SpliceKernel : IDisposable
     public void AddFloating(WireAddress address)
     {
         uint one = 1;
-        _ = _addresses.Add(address) && Bpf.Update(_floating, &address, &one) == 0;
+        if (_addresses.Add(address))
+        {
+            _ = Bpf.Update(_floating, &address, &one);
+        }
     }
 
     /// <summary>Maps a flow to a slot and to one side of it. Returns false if the flow table is full.</summary>

@@ -54,9 +54,10 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
             Forget(_waiting.Dequeue());
         }
 
-        if (_full != _waiting.Count > 0)
+        bool isFull = _waiting.Count > 0;
+        if (_full != isFull)
         {
-            _full = !_full;
+            _full = isFull;
             watchRoom(_full);
         }
     }

@@ -46,7 +46,7 @@ public readonly record struct SpliceRecord(
     /// <summary>The flow of the client's packets.</summary>
     public Flow FromClient => new(Client.Address, Front.Address, Client.PortWire, Front.PortWire);
 
-    /// <inheritdoc cref="FromClient"/>
+    /// <summary>The flow of the server's packets.</summary>
     public Flow FromServer => new(Server.Address, Source.Address, Server.PortWire, Source.PortWire);
 
     /// <summary>
@@ -105,7 +105,8 @@ public readonly record struct SpliceRecord(
         {
             ushort port = BinaryPrimitives.ReadUInt16LittleEndian(from[at..]);
             address.Clear();
-            address[10] = address[11] = 0xFF;
+            address[10] = 0xFF;
+            address[11] = 0xFF;
             from.Slice(at + 2, size).CopyTo(address[(16 - size)..]);
             ends[i] = new Endpoint(MemoryMarshal.Read<WireAddress>(address), port);
             at += 2 + size;

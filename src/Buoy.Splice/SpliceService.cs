@@ -175,7 +175,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         _splicer.Wake(Connections.Take(WireAddress.Of(front), MonotonicMs()));
         foreach (var (flow, record) in _unkept)
         {
-            _ = record.Home == WireAddress.Of(front) && _unkept.Remove(flow);
+            if (record.Home == WireAddress.Of(front))
+            {
+                _ = _unkept.Remove(flow);
+            }
         }
     });
 
@@ -366,18 +369,34 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             _keptAt = now;
             KeepAttached();
             Put([.. _unkept.Values]);
-            var first = _unkept.Values.FirstOrDefault();
-            Impairment = _interfaces.Impairment ?? (_unkept.Count == 0 ? null
-                : Connections.Count.All >= _kernel.Capacity ? "its table of connections is full"
-                : $"no Ethernet route to {first.Client.Address} or {first.Server.Address}");
+            Impairment = _interfaces.Impairment ?? UnkeptReason();
         }
+    }
+
+    /// <summary>Returns why records of other nodes could not be stored, or null if all were stored.</summary>
+    private string? UnkeptReason()
+    {
+        if (_unkept.Count == 0)
+        {
+            return null;
+        }
+
+        if (Connections.Count.All >= _kernel.Capacity)
+        {
+            return "its table of connections is full";
+        }
+
+        var first = _unkept.Values.First();
+        return $"no Ethernet route to {first.Client.Address} or {first.Server.Address}";
     }
 
     private void FollowIpsec()
     {
-        if (_ipsec.Destinations() is var now && !now.SequenceEqual(_fronts.Encrypted))
+        var destinations = _ipsec.Destinations();
+        if (!destinations.SequenceEqual(_fronts.Encrypted))
         {
-            Broadcast(SpliceMessage.Of(_fronts = _fronts with { Encrypted = now }));
+            _fronts = _fronts with { Encrypted = destinations };
+            Broadcast(SpliceMessage.Of(_fronts));
         }
     }
 
@@ -539,14 +558,22 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             Client = SpliceSocketOptions.WithKeepAlive(m.Settings.Client, m.ClientFd),
             Server = SpliceSocketOptions.WithKeepAlive(m.Settings.Server, m.ServerFd),
         };
-        var record = TcpSequenceState.EndsOf(m.ClientFd) is { } c && TcpSequenceState.EndsOf(m.ServerFd) is { } s
-            ? new SpliceRecord(Endpoint.Of(c.Remote), Endpoint.Of(c.Local), Endpoint.Of(s.Local), Endpoint.Of(s.Remote),
-                default, default, default, default, settings)
-            : default(SpliceRecord) with
+        SpliceRecord record;
+        if (TcpSequenceState.EndsOf(m.ClientFd) is { } c && TcpSequenceState.EndsOf(m.ServerFd) is { } s)
+        {
+            record = new SpliceRecord(
+                Endpoint.Of(c.Remote), Endpoint.Of(c.Local), Endpoint.Of(s.Local), Endpoint.Of(s.Remote),
+                default, default, default, default, settings);
+        }
+        else
+        {
+            record = default(SpliceRecord) with
             {
                 Source = new Endpoint(m.Path.To, Flow.Wire((ushort)m.Ports.First)),
                 Server = new Endpoint(m.Path.From, m.Path.FromPortWire),
             };
+        }
+
         var offer = new SpliceOffer(
             m.ClientFd, m.ServerFd, record with { Bytes = (m.End.FromClient, m.End.FromServer) }, default, claim)
         {

@@ -79,8 +79,8 @@ public sealed class SpliceTable(SpliceKernel kernel)
     public void Fill(int place, in SpliceRecord record, in Links links)
     {
         ref var c = ref kernel[place];
-        (c.IdleSeconds, c.Manners) = (record.Settings.IdleSeconds,
-            record.Settings.StripsEcn ? KernelOptions.StripsEcn : 0);
+        c.IdleSeconds = record.Settings.IdleSeconds;
+        c.Manners = record.Settings.StripsEcn ? KernelOptions.StripsEcn : 0;
         kernel.SettingsOf(place) = record.Settings;
         Fill(ref c.Client, record.Source, record.Server, links.Server, record.Numbers.ToServer, record.Numbers.ToClient,
             record.Clocks.ToServer, record.Clocks.ToClient, record.Scales.Client, record.Scales.ForServer);
@@ -187,8 +187,10 @@ public sealed class SpliceTable(SpliceKernel kernel)
         ref Side side, in Endpoint from, in Endpoint to, int link, uint sequence, uint back, uint clock,
             uint clockBack, int own, int told)
     {
-        (side.NewFrom, side.NewFromPortWire, side.NewTo, side.NewToPortWire) = (from.Address, from.PortWire,
-            to.Address, to.PortWire);
+        side.NewFrom = from.Address;
+        side.NewFromPortWire = from.PortWire;
+        side.NewTo = to.Address;
+        side.NewToPortWire = to.PortWire;
         side.Interface = link;
         side.AddSequence = sequence;
         side.AddAck = 0u - back;

@@ -142,7 +142,8 @@ internal sealed class SplicedConnections(
         var c = _states.Create(place, record, now);
         _byPlace[c.Place] = c;
         _all++;
-        (c.IsOurs, c.IsInherited) = (_held.Contains(c.Record.Home), claim is null);
+        c.IsOurs = _held.Contains(c.Record.Home);
+        c.IsInherited = claim is null;
         if (c.IsOurs)
         {
             _ours++;
@@ -183,7 +184,8 @@ internal sealed class SplicedConnections(
         Leave(c, SpliceCause.Moved);
         if (claim is { } key)
         {
-            (_byOwner[key], _owners[c.Place]) = (c, key);
+            _byOwner[key] = c;
+            _owners[c.Place] = key;
             c.OrphanUntil = null;
         }
     }
@@ -281,7 +283,9 @@ internal sealed class SplicedConnections(
         {
             // Triggering retransmissions takes a while, and the connections that it has not reached yet must not all be
             // probed at once.
-            (c.IsInherited, c.Since, c.AskedAt) = (true, now, now + (i / AskedPerMs));
+            c.IsInherited = true;
+            c.Since = now;
+            c.AskedAt = now + (i / AskedPerMs);
             c.HasStandbyRoutes = true;
             SetOurs(c, true);
             if (c.IsOpen)
@@ -291,7 +295,8 @@ internal sealed class SplicedConnections(
                 const SideFlags seen = SideFlags.Placed | SideFlags.HasClock | SideFlags.StrayReset;
                 kernel[c.Place].Client.Flags &= ~seen;
                 kernel[c.Place].Server.Flags &= ~seen;
-                kernel[c.Place].Client.Promise = kernel[c.Place].Server.Promise = 0;
+                kernel[c.Place].Server.Promise = 0;
+                kernel[c.Place].Client.Promise = 0;
                 AssignLater(c);
             }
             else
@@ -340,7 +345,8 @@ internal sealed class SplicedConnections(
     /// </summary>
     public void SetShared(HashSet<WireAddress> addresses)
     {
-        (var changed, _shared) = (_shared, addresses);
+        var changed = _shared;
+        _shared = addresses;
         changed.SymmetricExceptWith(addresses);
         foreach (var c in changed.SelectMany(Of))
         {
@@ -425,9 +431,13 @@ internal sealed class SplicedConnections(
     public void Sweep(long now)
     {
         _sweepStart = (_sweepStart + KernelSlots.Block) % kernel.Capacity;
-        var some = _byPlace.Count <= KernelSlots.Block ? _byPlace.Values
-            : Enumerable.Range(_sweepStart, KernelSlots.Block).Select(kernel.PlaceAt).Where(_byPlace.ContainsKey)
+        IEnumerable<SplicedConnection> some = _byPlace.Values;
+        if (_byPlace.Count > KernelSlots.Block)
+        {
+            some = Enumerable.Range(_sweepStart, KernelSlots.Block).Select(kernel.PlaceAt).Where(_byPlace.ContainsKey)
                 .Select(p => _byPlace[p]);
+        }
+
         foreach (var c in some)
         {
             if (Check(c, now) && c.IsOurs && !IsDue(c, now))
@@ -471,7 +481,13 @@ internal sealed class SplicedConnections(
         if (c.IsOpen)
         {
             var key = (c.Record.Home, c.IsOurs);
-            _ = (CollectionsMarshal.GetValueRefOrAddDefault(_open, key, out _) += change) == 0 && _open.Remove(key);
+            ref int count = ref CollectionsMarshal.GetValueRefOrAddDefault(_open, key, out _);
+            count += change;
+            if (count == 0)
+            {
+                _ = _open.Remove(key);
+            }
+
             Version++;
         }
     }
@@ -554,11 +570,28 @@ internal sealed class SplicedConnections(
         bool gone = (k.Client.Flags & k.Server.Flags & SideFlags.StrayReset) != 0
             && (k.Client.Flags & k.Server.Flags & SideFlags.Placed) == 0 && now - c.Since >= GoneMs;
         bool isLate = now - c.Since >= LostNodeMs + (_ours / AskedPerMs);
-        var cause = gone ? SpliceCause.Ended
-            : c.ClientAlive.IsDead || (isLate && MayBeLost(c.Record.Client, k.Client)) ? SpliceCause.ResetByClient
-            : c.ServerAlive.IsDead || (isLate && MayBeLost(c.Record.Server, k.Server)) ? SpliceCause.ResetByServer
-            : now >= c.OrphanUntil && !c.AwaitsOwner ? SpliceCause.Closed
-            : Timeouts.Of(c.Record.Settings, k, now - Math.Max(c.Since, k.MovedAt));
+        SpliceCause? cause;
+        if (gone)
+        {
+            cause = SpliceCause.Ended;
+        }
+        else if (c.ClientAlive.IsDead || (isLate && MayBeLost(c.Record.Client, k.Client)))
+        {
+            cause = SpliceCause.ResetByClient;
+        }
+        else if (c.ServerAlive.IsDead || (isLate && MayBeLost(c.Record.Server, k.Server)))
+        {
+            cause = SpliceCause.ResetByServer;
+        }
+        else if (now >= c.OrphanUntil && !c.AwaitsOwner)
+        {
+            cause = SpliceCause.Closed;
+        }
+        else
+        {
+            cause = Timeouts.Of(c.Record.Settings, k, now - Math.Max(c.Since, k.MovedAt));
+        }
+
         if (cause is { } end)
         {
             Close(c, end, now);
@@ -587,12 +620,18 @@ internal sealed class SplicedConnections(
         // Probes back off exponentially: each one waits as long again as the connection has waited so far.
         bool again = now - c.AskedAt >= Math.Max(RestMs, c.AskedAt - Math.Max(c.Since, k.MovedAt))
             || (now > c.AskedAt && (MayBeLost(c.Record.Client, k.Client) || MayBeLost(c.Record.Server, k.Server)));
-        bool stuck = again && (!placed
-            || (rests && (mayBeOver || Timeouts.Holds(k.Client, k.Server) || Timeouts.Holds(k.Server, k.Client))));
+        bool isBlocked = rests
+            && (mayBeOver || Timeouts.Holds(k.Client, k.Server) || Timeouts.Holds(k.Server, k.Client));
+        bool stuck = again && (!placed || isBlocked);
         if (stuck || (c.HasStandbyRoutes && now - c.AskedAt > RestMs))
         {
             // The route to a peer may have changed, or what is known of the peers is out of date.
-            (c.AskedAt, c.HasStandbyRoutes) = (stuck ? now : c.AskedAt, false);
+            if (stuck)
+            {
+                c.AskedAt = now;
+            }
+
+            c.HasStandbyRoutes = false;
             (k.Server.Interface, k.Client.Interface) =
                 owner.LinksOf(c.Record) ?? new Links(k.Server.Interface, k.Client.Interface);
         }

@@ -3,14 +3,15 @@ using Buoy.Linux;
 namespace Buoy.Splice;
 
 /// <summary>
-/// A connection on its way from two sockets into the kernel:
+/// A connection during its handover from two sockets to the kernel:
 /// <code>
-/// Learning ──good moment──► Overlap ──all delivered──► Settling ──nobody is at an old packet──► Spliced
+/// Learning ──windows fit──► Overlap ──all delivered──► Settling ──packet barrier passed──► Spliced
 ///    │                         ▲                          │
-///    └─► Refused, Over         └──────something came──────┘
+///    └─► Refused, Over         └────more data arrived─────┘
 /// </code>
-/// In Overlap new packets pass the sockets already, which deliver what they had. Settling makes sure that no packet is
-/// left that one of them would still take: what a socket has acknowledged and nobody reads would be lost.
+/// In Overlap, new packets already bypass the sockets, which deliver the data that they still hold. Settling makes
+/// sure that no packet is left that a socket would still accept: data that a socket has acknowledged and that nobody
+/// reads would be lost.
 /// </summary>
 internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, SpliceOffer offer, int place, long now)
 {
@@ -162,8 +163,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         _pause = Math.Min(_pause * 2, LastTryMs);
         _ = TcpSequenceState.Info(_client.Fd, out var client);
         _ = TcpSequenceState.Info(_server.Fd, out var server);
-        if (HandoverRules.Obstacle(client, server, !_record.Front.Address.IsIPv4) is not UnprotectedReason.None
-            and var why)
+        var why = HandoverRules.Obstacle(client, server, !_record.Front.Address.IsIPv4);
+        if (why != UnprotectedReason.None)
         {
             Refuse(why);
             return;
@@ -255,22 +256,28 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
 
         ref var k = ref kernel[place];
         bool clocks = (client.Options & TcpInfo.Timestamps) != 0;
-        // Two ticks ahead: what passes must not look older than what the sockets have said.
+        PerDirection clockOffsets = default;
+        if (clocks)
+        {
+            // Add two ticks, so that forwarded segments do not look older than those that the sockets have sent.
+            clockOffsets = new PerDirection(
+                TcpSequenceState.Clock(_server.Fd) + 2 - k.Client.Clock,
+                TcpSequenceState.Clock(_client.Fd) + 2 - k.Server.Clock);
+        }
+
+        bool stripsEcn = ((client.Options ^ server.Options) & TcpInfo.Congestion) != 0;
         _record = _record with
         {
             Numbers = new PerDirection(_server.SentTo - _client.Read, _client.SentTo - _server.Read),
-            Clocks = clocks
-                ? new PerDirection(
-                    TcpSequenceState.Clock(_server.Fd) + 2 - k.Client.Clock, TcpSequenceState.Clock(_client.Fd)
-                    + 2 - k.Server.Clock) : default,
+            Clocks = clockOffsets,
             Scales = new WindowScales(client.SendScale, client.ReceiveScale, server.SendScale, server.ReceiveScale),
-            Settings = _record.Settings with { StripsEcn =
-                ((client.Options ^ server.Options) & TcpInfo.Congestion) != 0 },
+            Settings = _record.Settings with { StripsEcn = stripsEcn },
         };
         table.Fill(place, _record, offer.Links);
         Begin(_client, ref k.Client, Bytes.Client, now);
         Begin(_server, ref k.Server, Bytes.Server, now);
-        (k.Client.Promise, k.Server.Promise) = (UnitsOf(c.ReceiveThreshold), UnitsOf(s.ReceiveThreshold));
+        k.Client.Promise = UnitsOf(c.ReceiveThreshold);
+        k.Server.Promise = UnitsOf(s.ReceiveThreshold);
         kernel.Switch(place, KernelState.Overlap);
         NoteExpected();
         State = PairState.Overlap;
@@ -282,8 +289,12 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     {
         uint unread = (uint)TcpSequenceState.Unread(end.Fd);
         side.SentTo = end.SentTo;
-        side.Expected = side.Sequence = end.Read + unread;
-        side.Ack = side.Acked = end.Write - (uint)TcpSequenceState.Unacknowledged(end.Fd);
+        uint received = end.Read + unread;
+        side.Sequence = received;
+        side.Expected = received;
+        uint acknowledged = end.Write - (uint)TcpSequenceState.Unacknowledged(end.Fd);
+        side.Acked = acknowledged;
+        side.Ack = acknowledged;
         side.Bytes = bytes + unread;
         side.Last = (ulong)now * 1_000_000;
         side.Flags |= SideFlags.Placed;
@@ -324,9 +335,11 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     /// </summary>
     private static void CatchUp(SocketEnd end, ref Side side)
     {
-        if ((int)(end.Read + (end.Ended ? 1u : 0) - side.Sequence) is > 0 and var missed)
+        int missed = (int)(end.Read + (end.Ended ? 1u : 0) - side.Sequence);
+        if (missed > 0)
         {
-            (side.Sequence, side.Bytes) = (side.Sequence + (uint)missed, side.Bytes + (uint)missed);
+            side.Sequence += (uint)missed;
+            side.Bytes += (uint)missed;
         }
 
         if (end.Ended)

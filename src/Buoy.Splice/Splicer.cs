@@ -50,7 +50,10 @@ internal sealed unsafe class Splicer : IDisposable
     public Splicer(SpliceKernel kernel, ISpliceOwner owner, ISpliceJournal journal, Action<long> lookAround)
     {
         _journal = journal;
-        (_kernel, _owner, _sweep, _table) = (kernel, owner, lookAround, new SpliceTable(kernel));
+        _kernel = kernel;
+        _owner = owner;
+        _sweep = lookAround;
+        _table = new SpliceTable(kernel);
         _poller = epoll_create1(SOCK_CLOEXEC);
         _wake = eventfd(0, SOCK_NONBLOCK | SOCK_CLOEXEC);
         Watch(_wake, Woken, EPOLLIN, EPOLL_CTL_ADD);
@@ -58,7 +61,8 @@ internal sealed unsafe class Splicer : IDisposable
         _barrier = new PacketBarrier(() => Post(TurnSettling));
         _injector = new PacketInjector(kernel);
         _connections = new SplicedConnections(kernel, _table, _injector, owner) { Conntrack = _conntrack };
-        long now = _lookedAround = MonotonicMs();
+        long now = MonotonicMs();
+        _lookedAround = now;
         foreach (int place in _table.Adopt())
         {
             bool closing = kernel[place].State == KernelState.Closing;
@@ -184,8 +188,15 @@ internal sealed unsafe class Splicer : IDisposable
                 wait = Math.Min(wait, next - now);
             }
 
-            wait = _wakeUps.Count > 0 || _connections.IsAssigning ? Math.Min(wait, _nextBatch - now)
-                : _connections.IsBusy || _stopAt is not null ? Math.Min(wait, BusyMs) : wait;
+            if (_wakeUps.Count > 0 || _connections.IsAssigning)
+            {
+                wait = Math.Min(wait, _nextBatch - now);
+            }
+            else if (_connections.IsBusy || _stopAt is not null)
+            {
+                wait = Math.Min(wait, BusyMs);
+            }
+
             int n = epoll_wait(_poller, events, MaxEvents, (int)Math.Max(0, wait));
             now = MonotonicMs();
             for (int i = 0; i < n; i++)
@@ -256,7 +267,10 @@ internal sealed unsafe class Splicer : IDisposable
         if (_wakeUps is [var first, ..])
         {
             first.Turn(now);
-            _ = first.IsDone && _wakeUps.Remove(first);
+            if (first.IsDone)
+            {
+                _ = _wakeUps.Remove(first);
+            }
         }
 
         long end = MonotonicMs();
@@ -311,7 +325,8 @@ internal sealed unsafe class Splicer : IDisposable
         _pairs.Add(place, pair);
         TcpSequenceState.LimitUnsent(offer.ClientFd, SplicedPair.MaxUnsent);
         TcpSequenceState.LimitUnsent(offer.ServerFd, SplicedPair.MaxUnsent);
-        _ = pair.Client.Send(offer.ForClient.Span) & pair.Server.Send(offer.ForServer.Span);
+        _ = pair.Client.Send(offer.ForClient.Span);
+        _ = pair.Server.Send(offer.ForServer.Span);
         After(pair);
     }
 
@@ -405,7 +420,17 @@ internal sealed unsafe class Splicer : IDisposable
     {
         if (what != end.Watched)
         {
-            Watch(end.Fd, key, what, what == 0 ? EPOLL_CTL_DEL : end.Watched == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD);
+            int operation = EPOLL_CTL_MOD;
+            if (what == 0)
+            {
+                operation = EPOLL_CTL_DEL;
+            }
+            else if (end.Watched == 0)
+            {
+                operation = EPOLL_CTL_ADD;
+            }
+
+            Watch(end.Fd, key, what, operation);
             end.Watched = what;
         }
     }

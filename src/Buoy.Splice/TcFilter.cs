@@ -88,8 +88,14 @@ public static class TcFilter
         socket.Send(Message(GetFilter, Dump, link, hook, 0, 0).Finish());
         byte[] buffer = new byte[32768];
         List<(bool, uint?)> found = [];
-        while (socket.Receive(buffer) is var n and > 0)
+        while (true)
         {
+            int n = socket.Receive(buffer);
+            if (n <= 0)
+            {
+                break;
+            }
+
             ReadOnlySpan<byte> rest = buffer.AsSpan(0, n);
             while (rest.Length >= NetlinkFrame.HeaderBytes)
             {

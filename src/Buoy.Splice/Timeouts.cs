@@ -32,9 +32,24 @@ internal static class Timeouts
     /// <summary>Returns a peer's timeout. It runs only while the peer is expected to receive or to send data.</summary>
     private static long Allowed(in SplicePeerSettings settings, in Side peer, in Side other, bool holds, bool isHeld)
     {
-        uint ms = holds ? settings.TimeoutMs
-            : isHeld || peer.Has(SideFlags.SaidEnd) ? 0
-            : other.Has(SideFlags.SaidEnd) && settings.FinTimeoutMs > 0 ? settings.FinTimeoutMs : settings.TimeoutMs;
+        uint ms;
+        if (holds)
+        {
+            ms = settings.TimeoutMs;
+        }
+        else if (isHeld || peer.Has(SideFlags.SaidEnd))
+        {
+            ms = 0;
+        }
+        else if (other.Has(SideFlags.SaidEnd) && settings.FinTimeoutMs > 0)
+        {
+            ms = settings.FinTimeoutMs;
+        }
+        else
+        {
+            ms = settings.TimeoutMs;
+        }
+
         return ms == 0 ? long.MaxValue : ms;
     }
 

@@ -35,8 +35,16 @@ public sealed class CertificateChanges(CertificateStore store)
     /// </summary>
     public string? Prepare(string path, string ending, byte[] content)
     {
-        var before = Pending is { } pending && pending.Path == path ? pending.Texts
-            : store.Certificates.TryGetValue(path, out var known) ? known.Texts : new CertificateTexts([]);
+        CertificateTexts before;
+        if (Pending is { } pending && pending.Path == path)
+        {
+            before = pending.Texts;
+        }
+        else
+        {
+            before = store.Certificates.TryGetValue(path, out var known) ? known.Texts : new CertificateTexts([]);
+        }
+
         var texts = ending switch
         {
             ".key" => before with { Key = content, IsKeyNamed = true },

@@ -51,9 +51,21 @@ public sealed class CertificateStore
     /// <summary>
     /// Resolves the alias of a certificate, or of one of its extra files. Other names are returned unchanged.
     /// </summary>
-    public string WithoutAlias(string name) => Aliases.GetValueOrDefault(name)
-        ?? (Path.GetExtension(name) is var ending && Extras.Contains(ending)
-            && Aliases.TryGetValue(name[..^ending.Length], out string? real) ? real + ending : name);
+    public string WithoutAlias(string name)
+    {
+        if (Aliases.GetValueOrDefault(name) is { } target)
+        {
+            return target;
+        }
+
+        string ending = Path.GetExtension(name);
+        if (Extras.Contains(ending) && Aliases.TryGetValue(name[..^ending.Length], out string? real))
+        {
+            return real + ending;
+        }
+
+        return name;
+    }
 
     /// <summary>The runtime API's uncommitted changes.</summary>
     public CertificateChanges Changes => field ??= new CertificateChanges(this);
@@ -223,12 +235,13 @@ public sealed class CertificateStore
                 return ReadFile(file);
             }
 
-            if (Beside.Contains(ending[1..]) && NameBeside(path, ending) is var usual && ReferencedFiles.Exists(usual))
+            if (!Beside.Contains(ending[1..]))
             {
-                return ReadFile(usual);
+                return null;
             }
 
-            return null;
+            string usual = NameBeside(path, ending);
+            return ReferencedFiles.Exists(usual) ? ReadFile(usual) : null;
         }
     }
 
@@ -236,7 +249,8 @@ public sealed class CertificateStore
     {
         if (pem.IndexOf("BEGIN ENCRYPTED PRIVATE KEY"u8) >= 0 || pem.IndexOf("Proc-Type: 4,ENCRYPTED"u8) >= 0)
         {
-            return $"the private key in '{file}' is encrypted, expected one without a passphrase ('openssl pkey' removes it)";
+            return $"the private key in '{file}' is encrypted, expected one without a passphrase "
+                + "('openssl pkey' removes it)";
         }
 
         return null;
@@ -418,8 +432,13 @@ public sealed class CertificateStore
     /// </summary>
     private (string File, byte[] Pem)? ChainOf(TlsCertificate certificate)
     {
-        if (ChainDirectory is null || CertificateInfo.OnOneLine(certificate.Facts.Issuer) is var issuer
-            && issuer == CertificateInfo.OnOneLine(certificate.Facts.Subject))
+        if (ChainDirectory is null)
+        {
+            return null;
+        }
+
+        string issuer = CertificateInfo.OnOneLine(certificate.Facts.Issuer);
+        if (issuer == CertificateInfo.OnOneLine(certificate.Facts.Subject))
         {
             return null;
         }

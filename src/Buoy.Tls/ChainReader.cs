@@ -37,7 +37,8 @@ internal unsafe ref struct ChainReader(ReadOnlySpan<byte> pem)
     {
         var end = "-----END CERTIFICATE-----\n"u8;
         bool isNext = _rest.TrimStart((byte)'\n').StartsWith("-----BEGIN CERTIFICATE-----\n"u8);
-        int length = isNext && _rest.IndexOf(end) is >= 0 and var at ? at + end.Length : 0;
+        int endAt = isNext ? _rest.IndexOf(end) : -1;
+        int length = endAt >= 0 ? endAt + end.Length : 0;
         string text = Encoding.Latin1.GetString(_rest[..length]);
         if (Issuers.TryGetValue(text, out var known) && X509_up_ref(known.Certificate) == 1)
         {

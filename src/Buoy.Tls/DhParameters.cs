@@ -46,9 +46,12 @@ public static unsafe class DhParameters
     {
         nint made = 0;
         nint maker = EVP_PKEY_CTX_new_from_name(0, Dh, 0);
-        _ = maker != 0 && EVP_PKEY_paramgen_init(maker) == 1
-            && EVP_PKEY_CTX_set_group_name(maker, $"ffdhe{Sizes.LastOrDefault(s => s <= bits, Sizes[0])}") == 1
-            && EVP_PKEY_paramgen(maker, &made) == 1;
+        if (maker != 0 && EVP_PKEY_paramgen_init(maker) == 1
+            && EVP_PKEY_CTX_set_group_name(maker, $"ffdhe{Sizes.LastOrDefault(s => s <= bits, Sizes[0])}") == 1)
+        {
+            _ = EVP_PKEY_paramgen(maker, &made);
+        }
+
         EVP_PKEY_CTX_free(maker);
         return made;
     }

@@ -28,13 +28,24 @@ public sealed record CertificateEntry(
     {
         var names = Filters.Where(static f => f[0] != '!').ToList();
         var exceptions = Filters.Where(static f => f[0] == '!').Select(static f => f[1..].ToLowerInvariant()).ToList();
-        return Paths.Select(p => store.Certificates[p]).Select(c => new CertificateUse(
-            c, Settings,
+        return Paths.Select(p => store.Certificates[p])
+            .Select(c => new CertificateUse(c, Settings, NamesOf(c), exceptions));
 
-            // Without names those of the certificate count, less what is excepted.
-            names.Count > 0 ? names : exceptions.Contains("*") ? []
-                : [.. c.Facts.HostNames.Where(n => !exceptions.Contains(n.ToLowerInvariant()))],
-            exceptions));
+        List<string> NamesOf(TlsCertificate certificate)
+        {
+            if (names.Count > 0)
+            {
+                return names;
+            }
+
+            if (exceptions.Contains("*"))
+            {
+                return [];
+            }
+
+            // Without positive filters, the certificate's own names apply, except for the excluded ones.
+            return [.. certificate.Facts.HostNames.Where(n => !exceptions.Contains(n.ToLowerInvariant()))];
+        }
     }
 }
 
@@ -145,8 +156,15 @@ public sealed unsafe class ListenerTlsContext(
         }
 
         bool isByName = found is not null;
-        found = found is null ? names.Default
-            : names.ForEcdsa(found) is { } preferred && OffersEcdsa(ssl) ? preferred : found;
+        if (found is null)
+        {
+            found = names.Default;
+        }
+        else if (names.ForEcdsa(found) is { } preferred && OffersEcdsa(ssl))
+        {
+            found = preferred;
+        }
+
         found.NoteUse(isByName);
         if (found.Pointer != SSL_get_SSL_CTX(ssl))
         {

@@ -36,14 +36,19 @@ public sealed unsafe class OcspRequest
         nint urls = X509_get1_ocsp(certificate.Pointer);
         string? first = urls == 0 ? null : Marshal.PtrToStringUTF8(OPENSSL_sk_value(urls, 0));
         X509_email_free(urls);
-        problem = !Uri.TryCreate(first, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https")
-            ? "it names no OCSP responder"
-            : certificate.Issuer == 0 ? "its issuer is neither in its chain nor in an '.issuer' file" : null;
-        if (problem is not null)
+        if (!Uri.TryCreate(first, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
         {
+            problem = "it names no OCSP responder";
             return null;
         }
 
+        if (certificate.Issuer == 0)
+        {
+            problem = "its issuer is neither in its chain nor in an '.issuer' file";
+            return null;
+        }
+
+        problem = null;
         nint id = OCSP_cert_to_id(0, certificate.Pointer, certificate.Issuer);
         if (id == 0)
         {
@@ -60,7 +65,7 @@ public sealed unsafe class OcspRequest
         }
 
         OCSP_CERTID_free(id);
-        return new OcspRequest(certificate, url!, der);
+        return new OcspRequest(certificate, url, der);
     }
 
     /// <summary>
@@ -87,20 +92,43 @@ public sealed unsafe class OcspRequest
     /// </summary>
     public string? Take(byte[] reply, DateTimeOffset now)
     {
-        var status = OcspResponse.Read(reply);
-        string? problem = status is null ? "it is no successful response"
-            : !status.Certificate.AsSpan().SequenceEqual(Id) ? "it is about another certificate"
-            : !IsSigned(reply) ? "the certificate's issuer did not sign it"
-            : status.IsUnknown ? "the responder does not know the certificate"
-            : status.Until <= now ? "it has expired"
-            : status.From > now + ClocksDiffer ? "it is from the future"
-            : status.From < _certificate.Status?.From ? "it is older than the present one" : null;
-        if (problem is null)
+        if (OcspResponse.Read(reply) is not { } status)
         {
-            _certificate.SetStatus(status!);
+            return "it is no successful response";
         }
 
-        return problem;
+        if (!status.Certificate.AsSpan().SequenceEqual(Id))
+        {
+            return "it is about another certificate";
+        }
+
+        if (!IsSigned(reply))
+        {
+            return "the certificate's issuer did not sign it";
+        }
+
+        if (status.IsUnknown)
+        {
+            return "the responder does not know the certificate";
+        }
+
+        if (status.Until <= now)
+        {
+            return "it has expired";
+        }
+
+        if (status.From > now + ClocksDiffer)
+        {
+            return "it is from the future";
+        }
+
+        if (status.From < _certificate.Status?.From)
+        {
+            return "it is older than the present one";
+        }
+
+        _certificate.SetStatus(status);
+        return null;
     }
 
     private bool IsSigned(byte[] reply)

@@ -74,8 +74,9 @@ public sealed unsafe class OcspResponse
             bool unknown = one.PeekTag().TagValue == 2;
             one.ReadEncodedValue();
             var from = one.ReadGeneralizedTime();
-            return new OcspResponse(reply, certificate, one.HasData && one.PeekTag() == context
-                ? one.ReadSequence(context).ReadGeneralizedTime() : DateTimeOffset.MaxValue)
+            bool hasNextUpdate = one.HasData && one.PeekTag() == context;
+            var until = hasNextUpdate ? one.ReadSequence(context).ReadGeneralizedTime() : DateTimeOffset.MaxValue;
+            return new OcspResponse(reply, certificate, until)
             {
                 From = from, IsUnknown = unknown,
             };
@@ -151,7 +152,8 @@ public sealed unsafe class OcspResponse
     /// </summary>
     internal static bool? TakeResult()
     {
-        (bool? result, _wasStapled) = (_wasStapled, null);
+        bool? result = _wasStapled;
+        _wasStapled = null;
         return result;
     }
 

@@ -115,8 +115,8 @@ public sealed record PemDamage(int Line, string Cause)
             return null;
         }
 
-        return new(number, found.StartsWith(expected, StringComparison.Ordinal)
-            ? $"a newline is missing after {expected}" : $"expected {expected}");
+        bool hasTrailingText = found.StartsWith(expected, StringComparison.Ordinal);
+        return new(number, hasTrailingText ? $"a newline is missing after {expected}" : $"expected {expected}");
     }
 
     /// <param name="body">The block's text, starting at the newline of its BEGIN line.</param>
@@ -133,15 +133,20 @@ public sealed record PemDamage(int Line, string Cause)
             body = WithoutInvisibleEnds(body);
         }
 
-        if (body.IndexOfAnyExcept(Base64Text) is >= 0 and var wrong)
+        int wrong = body.IndexOfAnyExcept(Base64Text);
+        if (wrong >= 0)
         {
             return new(block.Line + body[..wrong].Count((byte)'\n'),
                 $"found the byte 0x{body[wrong]:x2}, expected base64");
         }
 
-        if (wasRejected && Math.Max(body[1..].IndexOf("\n\n"u8), body[1..].IndexOf("\n\r\n"u8)) is >= 0 and var empty)
+        if (wasRejected)
         {
-            return new(block.Line + body[..(empty + 2)].Count((byte)'\n'), "found an empty line, expected base64");
+            int empty = Math.Max(body[1..].IndexOf("\n\n"u8), body[1..].IndexOf("\n\r\n"u8));
+            if (empty >= 0)
+            {
+                return new(block.Line + body[..(empty + 2)].Count((byte)'\n'), "found an empty line, expected base64");
+            }
         }
 
         if (IsComplete(body))

@@ -23,23 +23,31 @@ public static class PemFiles
         List<(string, byte[])> texts = [];
         problem = "no certificate or crl found";
         bool system = path == SystemAuthorities;
-        foreach (string place in system ? Places : [path])
+        string[] places = system ? Places : [path];
+        foreach (string place in places)
         {
             bool directory = ReferencedFiles.IsDirectory(place);
-
-            // A folder of the system names its certificates several times, by links.
-            var files = directory
-                ? (system ? Directory.GetFiles(place) : InUse(place)).Order(StringComparer.Ordinal)
-                    .DistinctBy(f => (Path.Exists(f) ? File.ResolveLinkTarget(f, true)?.FullName : null) ?? f)
-                : (IEnumerable<string>)[place];
+            IEnumerable<string> files = directory ? FilesIn(place, system) : [place];
             foreach (string file in files)
             {
                 string? wrong = Read(file, texts, system);
-                problem = directory || system ? problem : wrong ?? problem;
+                if (wrong is not null && !directory && !system)
+                {
+                    problem = wrong;
+                }
             }
         }
 
         return texts;
+    }
+
+    private static IEnumerable<string> FilesIn(string directory, bool system)
+    {
+        var files = system ? Directory.GetFiles(directory) : InUse(directory);
+
+        // A system directory has each certificate several times, through symbolic links.
+        return files.Order(StringComparer.Ordinal)
+            .DistinctBy(f => (Path.Exists(f) ? File.ResolveLinkTarget(f, true)?.FullName : null) ?? f);
     }
 
     /// <summary>

@@ -80,7 +80,13 @@ public sealed class SniTable
                 bool any = name.StartsWith("*.", StringComparison.Ordinal);
                 var table = any ? wild : exact;
                 string key = any ? name[2..] : name;
-                (table.TryGetValue(key, out var all) ? all : table[key] = []).Add(use);
+                if (!table.TryGetValue(key, out var all))
+                {
+                    all = [];
+                    table[key] = all;
+                }
+
+                all.Add(use);
             }
         }
 
@@ -92,7 +98,8 @@ public sealed class SniTable
             ? Make(settings, [], "")! : made.Default;
         foreach (var (name, all) in exact)
         {
-            var wider = name.IndexOf('.') is >= 0 and var dot ? wild.GetValueOrDefault(name[(dot + 1)..]) : null;
+            int dot = name.IndexOf('.');
+            var wider = dot >= 0 ? wild.GetValueOrDefault(name[(dot + 1)..]) : null;
             if (Context(all[0].Settings, [.. all, .. wider?.Where(u => u.Exceptions?.Contains(name) != true) ?? []])
                 is { } context)
             {

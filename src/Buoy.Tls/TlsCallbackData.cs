@@ -49,7 +49,10 @@ internal unsafe struct TlsCallbackData
         {
             for (int i = 0; i < Errors; i++)
             {
-                _ignored[i] |= one == "all" || one == i.ToString(CultureInfo.InvariantCulture) ? bit : (byte)0;
+                if (one == "all" || one == i.ToString(CultureInfo.InvariantCulture))
+                {
+                    _ignored[i] |= bit;
+                }
             }
         }
     }

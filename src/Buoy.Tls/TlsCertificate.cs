@@ -215,12 +215,11 @@ public sealed unsafe class TlsCertificate : SafeHandle
             return CertificateResult.BrokenChain;
         }
 
-        // After a renewal, the response beside it may still be about the certificate before.
-        Status = Texts.Status is { Length: > 0 } reply && OcspResponse.Read(reply) is { } status
-            && !status.IsUnknown && status.IsAbout(Facts) ? status : null;
-        if (Status is not null)
+        // After a renewal, the .ocsp file may still be about the previous certificate.
+        if (Texts.Status is { Length: > 0 } reply && OcspResponse.Read(reply) is { } status
+            && !status.IsUnknown && status.IsAbout(Facts))
         {
-            OcspResponse.Set(handle, Status);
+            SetStatus(status);
         }
 
         KeyKind = KindOf(_key);

@@ -135,7 +135,10 @@ public sealed unsafe class TlsClientContext : SafeHandle
 
         fixed (byte* p = protocols)
         {
-            _ = protocols.Length > 0 ? OpenSsl.SSL_set_alpn_protos(ssl, p, (uint)protocols.Length) : 0;
+            if (protocols.Length > 0)
+            {
+                _ = OpenSsl.SSL_set_alpn_protos(ssl, p, (uint)protocols.Length);
+            }
         }
 
         return ssl;

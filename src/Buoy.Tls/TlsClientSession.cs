@@ -19,7 +19,7 @@ public enum HandshakeState
 ///   socket ─▶ Put ─▶ Handshake, Read ─▶ clear bytes
 ///   socket ◀─ Take ◀─ Handshake, Write ◀─ clear bytes
 /// </code>
-/// After each call of Handshake, Read and Write there may be something to take.
+/// After each call of Handshake, Read and Write, <see cref="Take"/> may have records to send.
 /// </summary>
 public sealed unsafe class TlsClientSession : IDisposable
 {

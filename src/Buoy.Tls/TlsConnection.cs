@@ -27,7 +27,11 @@ public sealed unsafe class TlsConnection : IDisposable
     private void Begin(nint ssl)
     {
         Generation++;
-        (_ssl, _late, Hello, Secrets, IsStapled) = (ssl, new(), null, [], null);
+        _ssl = ssl;
+        _late = new();
+        Hello = null;
+        Secrets = [];
+        IsStapled = null;
         Error = 0;
         RefusedCertificate = 0;
         CertificateError = 0;

@@ -32,7 +32,8 @@ public static unsafe class TlsConnectionInfo
         {
             get
             {
-                if (SSL_get_current_cipher(tls.Pointer) is not 0 and var cipher)
+                nint cipher = SSL_get_current_cipher(tls.Pointer);
+                if (cipher != 0)
                 {
                     return CipherNames.GetOrAdd(
                         cipher, static c => Marshal.PtrToStringUTF8((nint)SSL_CIPHER_get_name(c)) ?? "");
@@ -82,7 +83,8 @@ public static unsafe class TlsConnectionInfo
         {
             get
             {
-                if (SSL_get_current_cipher(tls.Pointer) is not 0 and var cipher)
+                nint cipher = SSL_get_current_cipher(tls.Pointer);
+                if (cipher != 0)
                 {
                     return SSL_CIPHER_get_bits(cipher, null);
                 }
@@ -129,12 +131,18 @@ public static unsafe class TlsConnectionInfo
         {
             get
             {
-                if (tls.Cipher is not null && SSL_ctrl(tls.Pointer, GetNegotiatedGroup, 0, 0) is not 0 and var group)
+                if (tls.Cipher is null)
                 {
-                    return Marshal.PtrToStringUTF8(SSL_group_to_name(tls.Pointer, (int)group))?.ToUpperInvariant();
+                    return null;
                 }
 
-                return null;
+                var group = SSL_ctrl(tls.Pointer, GetNegotiatedGroup, 0, 0);
+                if (group == 0)
+                {
+                    return null;
+                }
+
+                return Marshal.PtrToStringUTF8(SSL_group_to_name(tls.Pointer, (int)group))?.ToUpperInvariant();
             }
         }
 
@@ -145,9 +153,14 @@ public static unsafe class TlsConnectionInfo
         {
             get
             {
-                if (tls is { VerifyResult: 0, CertificateError: 0, AuthorityError: 0 }
-                    && SSL_get0_verified_chain(tls.Pointer) is not 0 and var chain
-                    && OpenSslCertificates.OPENSSL_sk_num(chain) is > 0 and var count)
+                if (tls is not { VerifyResult: 0, CertificateError: 0, AuthorityError: 0 })
+                {
+                    return null;
+                }
+
+                nint chain = SSL_get0_verified_chain(tls.Pointer);
+                int count = chain == 0 ? 0 : OpenSslCertificates.OPENSSL_sk_num(chain);
+                if (count > 0)
                 {
                     return TlsCertificate.FactsOf(OpenSslCertificates.OPENSSL_sk_value(chain, count - 1));
                 }
@@ -162,7 +175,8 @@ public static unsafe class TlsConnectionInfo
             get
             {
                 nint peer = SSL_get1_peer_certificate(tls.Pointer), bio = OpenSsl.BIO_new(OpenSsl.BIO_s_mem());
-                if (peer != 0 && OpenSslCertificates.X509_get_ext_by_NID(peer, AlternativeNames, -1) is >= 0 and var at)
+                int at = peer == 0 ? -1 : OpenSslCertificates.X509_get_ext_by_NID(peer, AlternativeNames, -1);
+                if (at >= 0)
                 {
                     _ = OpenSslCertificates.X509V3_EXT_print(bio, OpenSslCertificates.X509_get_ext(peer, at), 0, 0);
                 }
@@ -181,7 +195,8 @@ public static unsafe class TlsConnectionInfo
         {
             get
             {
-                if (SSL_get_certificate(tls.Pointer) is not 0 and var own)
+                nint own = SSL_get_certificate(tls.Pointer);
+                if (own != 0)
                 {
                     return TlsCertificate.FactsOf(own);
                 }
@@ -195,7 +210,8 @@ public static unsafe class TlsConnectionInfo
         {
             get
             {
-                if (SSL_get_certificate(tls.Pointer) is not 0 and var own)
+                nint own = SSL_get_certificate(tls.Pointer);
+                if (own != 0)
                 {
                     return TlsCertificate.KeyNameOf(OpenSslCertificates.X509_get0_pubkey(own));
                 }
@@ -255,9 +271,13 @@ public static unsafe class TlsConnectionInfo
             get
             {
                 nint session = SSL_get1_session(tls.Pointer);
-                byte[] key = session == 0 ? []
-                    : Bytes(MaxSecret, (into, size) =>
+                byte[] key = [];
+                if (session != 0)
+                {
+                    key = Bytes(MaxSecret, (into, size) =>
                         SSL_SESSION_get_master_key(session, (byte*)into, (nuint)size));
+                }
+
                 SSL_SESSION_free(session);
                 return key;
             }

@@ -65,8 +65,15 @@ public sealed unsafe class TlsServerContext : SafeHandle
         _ => 0,
     };
 
-    private ulong Options => NoCompression | NoRenegotiation | (Settings.ClientChooses ? 0 : ServerOrder)
-        | (Settings.NoTickets ? NoTicket : 0);
+    private ulong Options
+    {
+        get
+        {
+            ulong cipherOrder = Settings.ClientChooses ? 0 : ServerOrder;
+            ulong tickets = Settings.NoTickets ? NoTicket : 0;
+            return NoCompression | NoRenegotiation | cipherOrder | tickets;
+        }
+    }
 
     /// <summary>
     /// Creates a context. Returns null and sets <paramref name="problem"/> if OpenSSL rejects something.
@@ -274,10 +281,20 @@ public sealed unsafe class TlsServerContext : SafeHandle
     private void ChooseDh(TlsCertificate[] certificates)
     {
         nint own = certificates.Select(static c => c.Parameters).LastOrDefault(static p => p != 0);
-        nint chosen = own != 0 && EVP_PKEY_up_ref(own) == 1 ? own
-            : Settings.DhParameters is { } pem ? DhParameters.Read(Encoding.Latin1.GetBytes(pem))
-            : Settings.DhBits > 0 && certificates.Length > 0
-            ? DhParameters.Standard(Math.Min(Settings.DhBits, certificates.Max(static c => c.KeyBits))) : 0;
+        nint chosen = 0;
+        if (own != 0 && EVP_PKEY_up_ref(own) == 1)
+        {
+            chosen = own;
+        }
+        else if (Settings.DhParameters is { } pem)
+        {
+            chosen = DhParameters.Read(Encoding.Latin1.GetBytes(pem));
+        }
+        else if (Settings.DhBits > 0 && certificates.Length > 0)
+        {
+            chosen = DhParameters.Standard(Math.Min(Settings.DhBits, certificates.Max(static c => c.KeyBits)));
+        }
+
         if (chosen != 0 && SSL_CTX_set0_tmp_dh_pkey(handle, chosen) != 1)
         {
             EVP_PKEY_free(chosen);

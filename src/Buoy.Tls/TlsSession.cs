@@ -22,13 +22,13 @@ public sealed class TlsSession : SafeHandle
     /// <summary>Returns a copy of an OpenSSL session, or null if it cannot be resumed.</summary>
     internal static TlsSession? CopyOf(nint session)
     {
-        if (session != 0 && OpenSslRecords.SSL_SESSION_is_resumable(session) == 1
-            && OpenSslRecords.SSL_SESSION_dup(session) is not 0 and var copy)
+        if (session == 0 || OpenSslRecords.SSL_SESSION_is_resumable(session) != 1)
         {
-            return new TlsSession(copy);
+            return null;
         }
 
-        return null;
+        nint copy = OpenSslRecords.SSL_SESSION_dup(session);
+        return copy != 0 ? new TlsSession(copy) : null;
     }
 
     /// <inheritdoc/>

@@ -30,11 +30,18 @@ public sealed unsafe class TrustStore : SafeHandle
         : base(0, ownsHandle: true)
     {
         SetHandle(X509_STORE_new());
-        bool lacksAuthority = authorities?.Sum(t => AddCertificates(t, isNamed: true)) == 0
-            | untold?.Sum(t => AddCertificates(t, isNamed: false)) == 0;
-        bool lacksList = revocations?.Sum(AddLists) == 0;
-        Problem = lacksAuthority ? ServerProblem.Authorities
-            : lacksList ? ServerProblem.Revocations : ServerProblem.None;
+        int? namedCount = authorities?.Sum(t => AddCertificates(t, isNamed: true));
+        int? unnamedCount = untold?.Sum(t => AddCertificates(t, isNamed: false));
+        int? listCount = revocations?.Sum(AddLists);
+        if (namedCount == 0 || unnamedCount == 0)
+        {
+            Problem = ServerProblem.Authorities;
+        }
+        else
+        {
+            Problem = listCount == 0 ? ServerProblem.Revocations : ServerProblem.None;
+        }
+
         if (revocations is not null)
         {
             // A root's CRL is often in the same file as its certificate.

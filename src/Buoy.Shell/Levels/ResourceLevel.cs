@@ -59,9 +59,8 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
                     return Usage(command, "rsc [on_off]", 0);
                 }
 
-                return Each([a[0]], r => Attribute(r, "maintenance",
-                    a.Count > 1
-                    ? (CibBoolean.IsFalse(a[1]) ? "false" : "true") : "true"));
+                bool turnOff = a.Count > 1 && CibBoolean.IsFalse(a[1]);
+                return Each([a[0]], r => Attribute(r, "maintenance", turnOff ? "false" : "true"));
             case "promote" or "demote":
                 if (a.Count == 0)
                 {
@@ -172,17 +171,25 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
     private bool PromoteOrDemote(string rsc, string command)
     {
         XElement e = CibEdits.Resource(Crm.Source.Query(), rsc)!;
-        bool promotable = e.AncestorsAndSelf().Any(x => x.Name == "master" || (x.Name == "clone"
-            && CibBoolean.IsTrue(
-            x.Elements("meta_attributes").Elements("nvpair").FirstOrDefault(p =>
-                p.NameAttribute == "promotable")?.ValueAttribute)));
-        if (!promotable)
+        if (!e.AncestorsAndSelf().Any(IsPromotableClone))
         {
             Crm.Messages.Error($"{rsc} is not a promotable resource");
             return false;
         }
 
         return Role(rsc, command == "promote" ? "Promoted" : "Unpromoted");
+    }
+
+    private static bool IsPromotableClone(XElement element)
+    {
+        if (element.Name != "clone")
+        {
+            return element.Name == "master";
+        }
+
+        XElement? promotable = element.Elements("meta_attributes").Elements("nvpair")
+            .FirstOrDefault(p => p.NameAttribute == "promotable");
+        return CibBoolean.IsTrue(promotable?.ValueAttribute);
     }
 
     /// <summary>Reloads the resource without stopping it, and prints each node's result.</summary>
@@ -329,8 +336,9 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             Edits("crm_resource").Ban(rsc, node ?? from!, until);
         }
 
-        Crm.Messages.Info($"{(command == "move" ? "Move" : "Ban")} constraint created for "
-            + $"{rsc}{(node is null ? "" : $" to {node}")}");
+        string kind = command == "move" ? "Move" : "Ban";
+        string target = node is null ? "" : $" to {node}";
+        Crm.Messages.Info($"{kind} constraint created for {rsc}{target}");
         Crm.Messages.Info($"Use `crm resource clear {rsc}` to remove this constraint");
         return true;
     }
@@ -355,9 +363,13 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             return true;
         }
 
-        if (words.Count > 0 && Crm.Source.Query() is var cib && CibEdits.Resource(cib, words[0]) is null)
+        if (words.Count > 0)
         {
-            return NoResource(cib, words[0]);
+            CibDocument cib = Crm.Source.Query();
+            if (CibEdits.Resource(cib, words[0]) is null)
+            {
+                return NoResource(cib, words[0]);
+            }
         }
 
         var arguments = new List<(string, string)>();
@@ -372,9 +384,20 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         }
 
         string output = Crm.Connection.Call(ControlCommand.Cleanup, null, [.. arguments]);
-        Crm.Output.Write(output.Length > 0 ? output.TrimEnd('\n') + "\n"
-            : words.Count > 0 ? $"Cleaned up {words[0]} on {(words.Count > 1 ? words[1] : "all nodes")}\n"
-                : "Cleaned up all resources on all nodes\n");
+        if (output.Length > 0)
+        {
+            Crm.Output.Write(output.TrimEnd('\n') + "\n");
+        }
+        else if (words.Count > 0)
+        {
+            string nodes = words.Count > 1 ? words[1] : "all nodes";
+            Crm.Output.Write($"Cleaned up {words[0]} on {nodes}\n");
+        }
+        else
+        {
+            Crm.Output.Write("Cleaned up all resources on all nodes\n");
+        }
+
         return true;
     }
 
@@ -476,9 +499,9 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
 
     private bool Operations(IReadOnlyList<string> a)
     {
-        ResourceQueries.Operations(Crm.Services.Status(Crm.Source.Query(), Crm.Services.Now()), a.Count > 0 ? a[0]
-            : null,
-            a.Count > 1 ? a[1] : null, Crm.Output);
+        string? rsc = a.Count > 0 ? a[0] : null;
+        string? node = a.Count > 1 ? a[1] : null;
+        ResourceQueries.Operations(Crm.Services.Status(Crm.Source.Query(), Crm.Services.Now()), rsc, node, Crm.Output);
         return true;
     }
 

@@ -59,7 +59,8 @@ internal sealed class RootLevel(Crm crm) : Level(crm)
                     return Usage("explain", "rsc", arguments.Count);
                 }
 
-                if (Crm.Source.Query() is var cib && CibEdits.Resource(cib, arguments[0]) is null)
+                var cib = Crm.Source.Query();
+                if (CibEdits.Resource(cib, arguments[0]) is null)
                 {
                     return NoResource(cib, arguments[0]);
                 }

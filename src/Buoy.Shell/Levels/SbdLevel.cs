@@ -105,7 +105,8 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
             return $"{Timeout} is '{Value(file, Timeout)}', expected seconds";
         }
 
-        if (CibTime.Milliseconds(cib.Property(Wait)) is > 0 and var ms && ms <= own * 1000L)
+        var waitMs = CibTime.Milliseconds(cib.Property(Wait));
+        if (waitMs > 0 && waitMs <= own * 1000L)
         {
             return $"a watchdog of {own} s keeps this node from starting: set {Wait} above that first";
         }
@@ -116,8 +117,15 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
     private bool Status()
     {
         List<string> file = Read();
-        Crm.Output.Write(Value(file, Device) is { } device
-            ? $"Diskless SBD: {device}, {Value(file, Timeout) ?? DefaultSeconds} s\n" : "SBD is not configured\n");
+        if (Value(file, Device) is { } device)
+        {
+            Crm.Output.Write($"Diskless SBD: {device}, {Value(file, Timeout) ?? DefaultSeconds} s\n");
+        }
+        else
+        {
+            Crm.Output.Write("SBD is not configured\n");
+        }
+
         ShowProperties();
         Check();
         return true;

@@ -138,6 +138,11 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
             Dictionary<string, string> values = (call!.ElementAtOrDefault(2) as JsonObject)?
                 .ToDictionary(v => v.Key, v => Text(v.Value) ?? "") ?? [];
             good &= command is "list" or "show" || Fits(r, values);
+            if (command == "run" && good)
+            {
+                good = Carry(r, values);
+            }
+
             JsonObject reply = command switch
             {
                 "list" => new() { ["name"] = r.Name, ["shortdesc"] = r.About, ["category"] = r.Category },
@@ -150,7 +155,7 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
                     })]),
                 },
                 "verify" => new() { ["shortdesc"] = r.About, ["text"] = good ? r.Fill(values) : null },
-                _ => new() { ["shortdesc"] = r.About, ["rc"] = (good = good && Carry(r, values)) ? 0 : 1 },
+                _ => new() { ["shortdesc"] = r.About, ["rc"] = good ? 0 : 1 },
             };
             Crm.Output.Write(reply.ToJsonString() + "\n");
         }

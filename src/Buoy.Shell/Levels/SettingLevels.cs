@@ -25,7 +25,8 @@ internal sealed class MaintenanceLevel(Crm crm) : Level(crm)
             return true;
         }
 
-        if (Crm.Source.Query() is var cib && CibEdits.Resource(cib, a[0]) is null)
+        var cib = Crm.Source.Query();
+        if (CibEdits.Resource(cib, a[0]) is null)
         {
             return NoResource(cib, a[0]);
         }
@@ -101,8 +102,12 @@ internal sealed class OptionsLevel(Crm crm) : Level(crm)
     /// <summary>Loads the saved options.</summary>
     public void Load()
     {
-        foreach (string[] line in System.IO.File.Exists(File)
-            ? System.IO.File.ReadLines(File).Select(l => l.Split(' ', 2)).Where(l => l.Length == 2) : [])
+        if (!System.IO.File.Exists(File))
+        {
+            return;
+        }
+
+        foreach (string[] line in System.IO.File.ReadLines(File).Select(l => l.Split(' ', 2)).Where(l => l.Length == 2))
         {
             Set(line[0], line[1]);
         }
@@ -154,10 +159,12 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
         {
             case "list":
                 string directory = Path.GetDirectoryName(Crm.Services.ShadowFile("x"))!;
-                foreach (string file in Directory.Exists(directory)
-                    ? Directory.EnumerateFiles(directory, "shadow.*") : [])
+                if (Directory.Exists(directory))
                 {
-                    Crm.Output.Write(Path.GetFileName(file)["shadow.".Length..] + "\n");
+                    foreach (string file in Directory.EnumerateFiles(directory, "shadow.*"))
+                    {
+                        Crm.Output.Write(Path.GetFileName(file)["shadow.".Length..] + "\n");
+                    }
                 }
 
                 return true;
@@ -219,7 +226,15 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        Crm.Use(command == "delete" ? Crm.Copy == a[0] ? null : Crm.Copy : a[0]);
+        if (command == "delete")
+        {
+            Crm.Use(Crm.Copy == a[0] ? null : Crm.Copy);
+        }
+        else
+        {
+            Crm.Use(a[0]);
+        }
+
         Crm.Messages.Info($"{a[0]} shadow CIB {(command == "delete" ? "deleted" : "created")}");
         return true;
     }

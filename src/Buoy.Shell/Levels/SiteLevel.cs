@@ -45,9 +45,15 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
                 return false;
             }
 
-            Crm.Output.Write(a[0] == "time" && long.TryParse(value, out long seconds)
-                ? Cib.CibDocument.CTime(CibTime.FromUnix(seconds)) + "\n"
-                : $"ticket {a[1]} is {(CibBoolean.IsTrue(value) ? "granted" : "revoked")}\n");
+            if (a[0] == "time" && long.TryParse(value, out long seconds))
+            {
+                Crm.Output.Write(Cib.CibDocument.CTime(CibTime.FromUnix(seconds)) + "\n");
+            }
+            else
+            {
+                Crm.Output.Write($"ticket {a[1]} is {(CibBoolean.IsTrue(value) ? "granted" : "revoked")}\n");
+            }
+
             return true;
         }
 

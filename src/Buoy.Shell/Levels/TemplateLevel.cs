@@ -121,10 +121,15 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
     private string? Chosen(IReadOnlyList<string> a)
     {
         string? name = a.Count > 0 ? a[0] : _loaded;
-        if (name is null || !Configurations.Contains(name))
+        if (name is null)
         {
-            Crm.Messages.Error(name is null ? "template: no configuration is loaded: name one"
-                : $"template: no configuration {name}: expected "
+            Crm.Messages.Error("template: no configuration is loaded: name one");
+            return null;
+        }
+
+        if (!Configurations.Contains(name))
+        {
+            Crm.Messages.Error($"template: no configuration {name}: expected "
                 + $"{string.Join(", ", Configurations.DefaultIfEmpty("one"))}");
             return null;
         }
@@ -157,8 +162,10 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
 
         if (config.Contains('/') || Configurations.Contains(config))
         {
-            Crm.Messages.Error($"template.new: {config}: {(config.Contains('/') ? "no name for a file"
-                : "there is a configuration of this name: delete it first")}");
+            string reason = config.Contains('/')
+                ? "no name for a file"
+                : "there is a configuration of this name: delete it first";
+            Crm.Messages.Error($"template.new: {config}: {reason}");
             return false;
         }
 
@@ -169,10 +176,11 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
         {
             Crm.Messages.Info($"pulling in template {r.Name}");
             text.Append($"\n%name {r.Name}\n# {r.About}\n");
+            string defaultId = words.Count == 1 ? config : $"{config}-{r.Name}";
             foreach (RecipeParameter p in r.Parameters)
             {
-                string value = values.GetValueOrDefault(p.Name) ?? (p.Name == "id" ? words.Count == 1 ? config
-                    : $"{config}-{r.Name}" : p.Default ?? "");
+                string? defaultValue = p.Name == "id" ? defaultId : p.Default;
+                string value = values.GetValueOrDefault(p.Name) ?? defaultValue ?? "";
                 text.Append($"# {p.About}{(p.Required ? " (required)" : "")}\n");
                 text.Append($"%% {p.Name} {value}".TrimEnd()).Append('\n');
             }

@@ -193,9 +193,12 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         to.Add(VotesExpected, m.ExpectedVotes);
         to.Add(VotesNeeded, m.Quorum);
         Add(to, Views, "cluster.views", 1);
-        foreach (var member in m.Witness is { State: not "unused" } witness ? witness.Members : [])
+        if (m.Witness is { State: not "unused" } witness)
         {
-            to.Add(Witness, Number(member.Reaches), member.Node);
+            foreach (var member in witness.Members)
+            {
+                to.Add(Witness, Number(member.Reaches), member.Node);
+            }
         }
 
         var names = m.Members.ToDictionary(static n => n.NodeId, static n => n.Name);

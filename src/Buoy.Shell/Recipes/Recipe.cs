@@ -84,8 +84,12 @@ internal sealed partial record Recipe(
         string lines = string.Join('\n', Lines);
         lines = Optional().Replace(lines, m => Gap().Matches(m.Value).All(g => Value(g.Groups[1].Value) is not null)
             ? m.Groups[1].Value : "");
-        return Gap().Replace(lines, m => m.Index > 0 && lines[m.Index - 1] == '='
-            ? CrmTokenizer.Quote(Value(m.Groups[1].Value) ?? "") : Value(m.Groups[1].Value) ?? "") + "\n";
+        return Gap().Replace(lines, m =>
+        {
+            string value = Value(m.Groups[1].Value) ?? "";
+            bool followsEquals = m.Index > 0 && lines[m.Index - 1] == '=';
+            return followsEquals ? CrmTokenizer.Quote(value) : value;
+        }) + "\n";
     }
 
     [GeneratedRegex(@"\[([^\]]*\{[a-z_]+\}[^\]]*)\]")]

@@ -40,22 +40,35 @@ public static class FencingText
     /// <summary>
     /// Returns the fencing history of a running cluster, newest first. It is empty if the CIB is a file.
     /// </summary>
-    public static IReadOnlyList<FencingReport> Of(ICibSource source, ControlConnection connection) =>
-        source.IsLive && connection.CallIfKnown(FencingCommand.History) is { } json
-            ? JsonSerializer.Deserialize(json, FencingJson.Default.ListFencingReport) ?? [] : [];
+    public static IReadOnlyList<FencingReport> Of(ICibSource source, ControlConnection connection)
+    {
+        if (source.IsLive && connection.CallIfKnown(FencingCommand.History) is { } json)
+        {
+            return JsonSerializer.Deserialize(json, FencingJson.Default.ListFencingReport) ?? [];
+        }
+
+        return [];
+    }
 
     /// <summary>Returns Pacemaker's wording of the action: "turning off", "unfencing" or "reboot".</summary>
-    public static string Action(FencingReport r) => r.Action switch { "off" => "turning off", "on" => "unfencing", _ =>
-        r.Action };
+    public static string Action(FencingReport r) => r.Action switch
+    {
+        "off" => "turning off",
+        "on" => "unfencing",
+        _ => r.Action,
+    };
 
     /// <summary>Builds the <c>fence_event</c> element of a fencing action.</summary>
-    public static XElement Event(FencingReport r) => new(
-        "fence_event",
-        new XAttribute("action", r.Action), new XAttribute("target", r.Target), new XAttribute("client", r.Client),
-        new XAttribute("origin", r.Origin), new XAttribute("status", r.State),
-        r.Reason is null ? null : new XAttribute("exit-reason", r.Reason),
-        r.Delegate is null ? null : new XAttribute("delegate", r.Delegate),
-        r.State == "pending" ? null : new XAttribute("completed", Stamp(r.At)));
+    public static XElement Event(FencingReport r)
+    {
+        XAttribute? exitReason = r.Reason is null ? null : new XAttribute("exit-reason", r.Reason);
+        XAttribute? delegateNode = r.Delegate is null ? null : new XAttribute("delegate", r.Delegate);
+        XAttribute? completed = r.State == "pending" ? null : new XAttribute("completed", Stamp(r.At));
+        return new XElement(
+            "fence_event",
+            new XAttribute("action", r.Action), new XAttribute("target", r.Target), new XAttribute("client", r.Client),
+            new XAttribute("origin", r.Origin), new XAttribute("status", r.State), exitReason, delegateNode, completed);
+    }
 
     /// <summary>Formats a Unix time as local time with its UTC offset, or with Z if the offset is zero.</summary>
     public static string Stamp(long seconds)

@@ -30,12 +30,9 @@ public static class ReadinessSection
     /// line.
     /// </summary>
     public static IEnumerable<string> Lines(CibDocument cib, IStatusView? view = null, string? node = null) =>
-        ImpairmentText.Grouped(LocalFacts.ModelOf(cib)).Where(g => node is null || g.First.Node == node)
-            .Select(g => $"{g.Title}: {g.First.Reason}"
-            + (view is not null && g.First is { Kind: NodeImpairment.Start } n
-                && ResourceQueries.NodesOf(view, n.Resource).Contains(n.Node)
-                && new CibResources(cib.Root).Find(n.Resource)?.IsFloatingIp != true
-                ? "; the one that runs there has its previous configuration" : ""));
+        ImpairmentText.Grouped(LocalFacts.ModelOf(cib))
+            .Where(g => node is null || g.First.Node == node)
+            .Select(g => $"{g.Title}: {g.First.Reason}" + PreviousConfigurationNote(cib, view, g.First));
 
     /// <summary>
     /// Warns of the impairments of a move's target node. The move is not refused, although a floating IP stays off a
@@ -43,4 +40,20 @@ public static class ReadinessSection
     /// </summary>
     public static void WarnOfMove(CibDocument cib, string node, Action<string> warn) =>
         Lines(cib, node: node).ToList().ForEach(line => warn($"WARNING: {line}"));
+
+    private static string PreviousConfigurationNote(CibDocument cib, IStatusView? view, NodeImpairment impairment)
+    {
+        if (view is null || impairment is not { Kind: NodeImpairment.Start })
+        {
+            return "";
+        }
+
+        bool runsThere = ResourceQueries.NodesOf(view, impairment.Resource).Contains(impairment.Node);
+        if (runsThere && new CibResources(cib.Root).Find(impairment.Resource)?.IsFloatingIp != true)
+        {
+            return "; the one that runs there has its previous configuration";
+        }
+
+        return "";
+    }
 }

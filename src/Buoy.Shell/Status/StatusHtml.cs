@@ -31,13 +31,20 @@ public static class StatusHtml
         IEnumerable<StatusSection> sections, IStatusView view, StatusOptions options, string? title = null,
         string? styleSheet = null, int? refresh = null)
     {
-        var head = new XElement("head", new XElement("title", title ?? "Cluster Status"),
-            new XElement("meta", new XAttribute("charset", "utf-8")),
-            refresh is { } s ? new XElement("meta", new XAttribute("http-equiv", "refresh"),
-                new XAttribute("content", s))
-                : null,
-            new XElement("style", Style), styleSheet is null ? null
-                : new XElement("link", new XAttribute("rel", "stylesheet"), new XAttribute("href", styleSheet)));
+        var head = new XElement("head",
+            new XElement("title", title ?? "Cluster Status"),
+            new XElement("meta", new XAttribute("charset", "utf-8")));
+        if (refresh is { } seconds)
+        {
+            head.Add(new XElement("meta", new XAttribute("http-equiv", "refresh"), new XAttribute("content", seconds)));
+        }
+
+        head.Add(new XElement("style", Style));
+        if (styleSheet is not null)
+        {
+            head.Add(new XElement("link", new XAttribute("rel", "stylesheet"), new XAttribute("href", styleSheet)));
+        }
+
         var body = new XElement("body");
         foreach (StatusSection section in sections)
         {
@@ -66,9 +73,14 @@ public static class StatusHtml
         int colon = text.IndexOf(": ", StringComparison.Ordinal);
         if (colon > 0)
         {
-            string[] said = text[(colon + 2)..].Trim().Split(" partition ", 2);
-            return new XElement("li", Span("bold", text[..(colon + 2)]), new XElement("span", said[0]), said.Length < 2
-                ? null : said[1].Split(' ').Prepend("partition").Select(w => new XElement("span", " " + w)));
+            string[] parts = text[(colon + 2)..].Trim().Split(" partition ", 2);
+            var item = new XElement("li", Span("bold", text[..(colon + 2)]), new XElement("span", parts[0]));
+            if (parts.Length >= 2)
+            {
+                item.Add(parts[1].Split(' ').Prepend("partition").Select(w => new XElement("span", " " + w)));
+            }
+
+            return item;
         }
 
         int disabled = text.IndexOf("DISABLED", StringComparison.Ordinal);
@@ -81,13 +93,40 @@ public static class StatusHtml
             new XElement("span", text[(disabled + 8)..]));
     }
 
-    private static XElement Node(NodeView n, bool detail) => new("li",
-        Span("bold", detail ? $"{n.Name} ({n.Id}):" : n.Name + ":"),
-        n.Unclean ? Span("warning", " UNCLEAN") : null,
-        n.Pending ? Span("online", " pending") : n.Online ? Span("online", " online") : Span("offline", " OFFLINE"),
-        n.Standby ? Span("standby", " (in standby)") : null,
-        n.Maintenance ? Span("maint", " (in maintenance mode)") : null,
-        detail && n is { Online: true, FeatureSet: { } f } ? new XElement("span", $", feature set {f}") : null);
+    private static XElement Node(NodeView n, bool detail)
+    {
+        var item = new XElement("li", Span("bold", detail ? $"{n.Name} ({n.Id}):" : n.Name + ":"));
+        if (n.Unclean)
+        {
+            item.Add(Span("warning", " UNCLEAN"));
+        }
+
+        if (n.Pending)
+        {
+            item.Add(Span("online", " pending"));
+        }
+        else
+        {
+            item.Add(n.Online ? Span("online", " online") : Span("offline", " OFFLINE"));
+        }
+
+        if (n.Standby)
+        {
+            item.Add(Span("standby", " (in standby)"));
+        }
+
+        if (n.Maintenance)
+        {
+            item.Add(Span("maint", " (in maintenance mode)"));
+        }
+
+        if (detail && n is { Online: true, FeatureSet: { } featureSet })
+        {
+            item.Add(new XElement("span", $", feature set {featureSet}"));
+        }
+
+        return item;
+    }
 
     private static XElement Span(string style, string text) => new("span", new XAttribute("class", style), text);
 
@@ -106,9 +145,15 @@ public static class StatusHtml
             }
 
             string text = lines[i].TrimStart()[2..];
-            list.Add(end > i + 1
-                ? new XElement("li", new XElement("h3", text.TrimEnd(':')), List(lines[(i + 1)..end]))
-                : new XElement("li", Class(text) is { } style ? Span(style, text) : text));
+            if (end > i + 1)
+            {
+                list.Add(new XElement("li", new XElement("h3", text.TrimEnd(':')), List(lines[(i + 1)..end])));
+            }
+            else
+            {
+                list.Add(new XElement("li", Class(text) is { } style ? Span(style, text) : text));
+            }
+
             i = end;
         }
 
@@ -177,7 +222,12 @@ public static class StatusHtml
             if (nodes[i] is XElement inner)
             {
                 Write(b, inner);
-                b.Append(i + 1 < nodes.Count && name is not "li" || (inner.Name == "h3" && open) ? "\n" : "");
+                bool betweenBlocks = i + 1 < nodes.Count && name is not "li";
+                bool afterHeading = inner.Name == "h3" && open;
+                if (betweenBlocks || afterHeading)
+                {
+                    b.Append('\n');
+                }
             }
             else
             {

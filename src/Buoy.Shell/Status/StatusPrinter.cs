@@ -54,8 +54,7 @@ public static class StatusPrinter
     /// <summary>One primitive's line without indentation or node: <c>id (agent): role (flags)</c>.</summary>
     public static string Line(ResourceView r)
     {
-        string role = r.Failed ? r.Role == "Promoted" ? "FAILED Promoted" : "FAILED"
-            : r.PendingTask is { } task and not "monitor" ? PendingLabel(task) ?? r.Role : r.Role;
+        string role = RoleLabel(r);
         var flags = new List<string>();
         Flag(r.PendingTask == "monitor", "Monitoring");
         Flag(r.Disabled, "disabled");
@@ -64,8 +63,9 @@ public static class StatusPrinter
         Flag(!r.Blocked && r.Maintenance, "maintenance");
         Flag(!r.Blocked && !r.Maintenance && !r.Managed, "unmanaged");
         Flag(r.FailureIgnored, "failure ignored");
-        return $"{r.Id}\t({r.Agent}):\t{(r.Removed ? " ORPHANED" : "")} {role}"
-            + (flags.Count > 0 ? $" ({string.Join(", ", flags)})" : "");
+        string orphaned = r.Removed ? " ORPHANED" : "";
+        string flagList = flags.Count > 0 ? $" ({string.Join(", ", flags)})" : "";
+        return $"{r.Id}\t({r.Agent}):\t{orphaned} {role}{flagList}";
 
         void Flag(bool set, string word)
         {
@@ -74,6 +74,21 @@ public static class StatusPrinter
                 flags.Add(word);
             }
         }
+    }
+
+    private static string RoleLabel(ResourceView r)
+    {
+        if (r.Failed)
+        {
+            return r.Role == "Promoted" ? "FAILED Promoted" : "FAILED";
+        }
+
+        if (r.PendingTask is { } task and not "monitor")
+        {
+            return PendingLabel(task) ?? r.Role;
+        }
+
+        return r.Role;
     }
 
     /// <summary>
@@ -156,7 +171,11 @@ public static class StatusPrinter
     {
         string times = x.LastChange.ToUnixTimeSeconds() > 0
             ? $" last-rc-change=\"{CibDocument.CTime(x.LastChange)}\"" : "";
-        times += x.HasTimes ? $" exec-time=\"{x.ExecTime}ms\" queue-time=\"{x.QueueTime}ms\"" : "";
+        if (x.HasTimes)
+        {
+            times += $" exec-time=\"{x.ExecTime}ms\" queue-time=\"{x.QueueTime}ms\"";
+        }
+
         return $"{times} rc={x.Rc} ({ReturnCode(x.Rc)})";
     }
 
@@ -249,7 +268,11 @@ public static class StatusPrinter
             value = Meta(e);
         }
 
-        value ??= cib.Section("rsc_defaults") is { } d ? Meta(d) : null;
+        if (value is null && cib.Section("rsc_defaults") is { } defaults)
+        {
+            value = Meta(defaults);
+        }
+
         return value is null or "INFINITY" ? "1000000" : value;
 
         static string? Meta(XElement x) => x.Elements("meta_attributes").Elements("nvpair")

@@ -43,7 +43,9 @@ public sealed class StatusReport
         bool first = true;
         foreach (StatusSection section in new StatusReport(cib, view, options, now).Sections())
         {
-            o.Write($"{(first ? "" : "\n")}{(section.Title.Length > 0 ? section.Title + ":\n" : "")}");
+            string separator = first ? "" : "\n";
+            string heading = section.Title.Length > 0 ? section.Title + ":\n" : "";
+            o.Write(separator + heading);
             foreach (string line in section.Lines)
             {
                 o.Write($"{(section.Title.Length > 0 ? "  " : "")}{line}\n");
@@ -93,11 +95,20 @@ public sealed class StatusReport
     /// <summary>Constraints that keep a resource off a node.</summary>
     public IEnumerable<(string Id, string Resource, string Node, bool Promoted)> Bans() =>
         (_cib.Section("constraints")?.Elements("rsc_location") ?? [])
-            .Where(l => l.Score == "-INFINITY" && l.Attribute("node") is not null
-                && (_only is null || _only.Contains(l.ResourceRef ?? ""))
-                && (l.Id ?? "").StartsWith(_options.BanPrefix, StringComparison.Ordinal))
+            .Where(IsShownBan)
             .Select(l => (l.Id ?? "", l.ResourceRef ?? "",
                 (string)l.Attribute("node")!, l.Role is "Promoted" or "Master"));
+
+    private bool IsShownBan(XElement location)
+    {
+        if (location.Score != "-INFINITY" || location.Attribute("node") is null)
+        {
+            return false;
+        }
+
+        bool isSelected = _only is null || _only.Contains(location.ResourceRef ?? "");
+        return isSelected && (location.Id ?? "").StartsWith(_options.BanPrefix, StringComparison.Ordinal);
+    }
 
     /// <summary>Returns the members of the tag with this name, or the name itself if there is no such tag.</summary>
     private static HashSet<string> Tagged(CibDocument cib, string name)
@@ -118,8 +129,16 @@ public sealed class StatusReport
         NodeView? dc = _view.Nodes.FirstOrDefault(n => n.IsDc);
         string quorum = CibBoolean.IsTrue((string?)_cib.Root.Attribute("have-quorum"))
             ? "with quorum" : "WITHOUT quorum";
-        Add(StatusParts.Dc, dc is null ? "* Current DC: NONE"
-            : $"* Current DC: {Named(dc)} (version {_cib.Property("dc-version") ?? "unknown"}) - partition {quorum}");
+        if (dc is null)
+        {
+            Add(StatusParts.Dc, "* Current DC: NONE");
+        }
+        else
+        {
+            string version = _cib.Property("dc-version") ?? "unknown";
+            Add(StatusParts.Dc, $"* Current DC: {Named(dc)} (version {version}) - partition {quorum}");
+        }
+
         Add(StatusParts.Times, $"* Last updated: {CibDocument.CTime(_now)}");
         if (_cib.Root.Attribute("cib-last-written") is { } written)
         {
@@ -205,8 +224,15 @@ public sealed class StatusReport
             string line = $"* {kind} {Named(n)}: {n.State}{set}";
             if (InLines)
             {
-                lines.Add(_options.Detail || n.State is not ("online" or "OFFLINE") ? line
-                    : $"* {(n.Online ? "Online" : "OFFLINE")}: [ {n.Name} ]");
+                if (_options.Detail || n.State is not ("online" or "OFFLINE"))
+                {
+                    lines.Add(line);
+                }
+                else
+                {
+                    lines.Add($"* {(n.Online ? "Online" : "OFFLINE")}: [ {n.Name} ]");
+                }
+
                 continue;
             }
 
@@ -218,10 +244,15 @@ public sealed class StatusReport
 
             lines.Add(line + ":");
             lines.Add("  * Resources:");
-            lines.AddRange(_options.Brief
-                ? here.GroupBy(r => r.Agent).OrderBy(g => g.Key, StringComparer.Ordinal)
-                    .Select(g => $"    * {g.Count()}\t({g.Key}):\tActive ")
-                : here.Select(r => "    * " + StatusPrinter.Line(r)));
+            if (_options.Brief)
+            {
+                lines.AddRange(here.GroupBy(r => r.Agent).OrderBy(g => g.Key, StringComparer.Ordinal)
+                    .Select(g => $"    * {g.Count()}\t({g.Key}):\tActive "));
+            }
+            else
+            {
+                lines.AddRange(here.Select(r => "    * " + StatusPrinter.Line(r)));
+            }
         }
 
         return lines;
@@ -351,8 +382,12 @@ public sealed class StatusReport
             lines.Add($"* Node: {Named(n)}:");
             foreach ((string name, string value, int? expected) in Shown(n))
             {
-                string note = expected is { } e && int.TryParse(value, out int have) && have < e
-                    ? $"\t: Connectivity is {(have <= 0 ? "lost" : $"degraded (Expected={e})")}" : "";
+                string note = "";
+                if (expected is { } e && int.TryParse(value, out int have) && have < e)
+                {
+                    note = $"\t: Connectivity is {(have <= 0 ? "lost" : $"degraded (Expected={e})")}";
+                }
+
                 lines.Add($"  * {name,-32}\t: {value,-10}{note}");
             }
         }
@@ -419,7 +454,11 @@ public sealed class StatusReport
                 foreach (OperationView x in r)
                 {
                     string fields = x.Interval > 0 ? $" interval=\"{x.Interval}ms\"" : "";
-                    fields += _options.Timing ? StatusPrinter.Timing(x) : "";
+                    if (_options.Timing)
+                    {
+                        fields += StatusPrinter.Timing(x);
+                    }
+
                     lines.Add($"    * ({x.CallId}) {StatusPrinter.Task(x)}{(fields.Length > 0 ? ":" : "")}{fields}");
                 }
             }
@@ -460,15 +499,33 @@ public sealed class StatusReport
     public IEnumerable<OperationView> ShownFailures() => _view.Failures.Where(f =>
         (_options.Node is null || ShownNodes().Any(n => n.Name == f.Node)) && (_only is null || IsAsked(f.Resource)));
 
-    private List<string> Failures() => [.. ShownFailures().Select(f => "* " + (_options.Detail
-        ? $"{f.Key} on {f.Node} '{StatusPrinter.ReturnCode(f.Rc)}' ({f.Rc}): call={f.CallId}, "
-            + $"status='{StatusPrinter.OpStatus(f.OpStatus)}', exitreason='{f.ExitReason}', "
-            + $"last-rc-change='{CibDocument.CTime(f.LastChange)}', queued={f.QueueTime}ms, exec={f.ExecTime}ms"
-        : StatusPrinter.Failure(f)))];
+    private List<string> Failures() => [.. ShownFailures().Select(f => "* " + FailureLine(f))];
 
-    private List<string> Tickets() =>
-        [.. TicketStates(_cib).Select(t => $"* {t.Id}: {(t.Granted ? "granted" : "revoked")}"
-        + $"{(t.Standby ? " [standby]" : "")}{(t.Last is { } at ? $" last-granted=\"{CibDocument.CTime(at)}\"" : "")}")];
+    private string FailureLine(OperationView f)
+    {
+        if (!_options.Detail)
+        {
+            return StatusPrinter.Failure(f);
+        }
+
+        return $"{f.Key} on {f.Node} '{StatusPrinter.ReturnCode(f.Rc)}' ({f.Rc}): call={f.CallId}, "
+            + $"status='{StatusPrinter.OpStatus(f.OpStatus)}', exitreason='{f.ExitReason}', "
+            + $"last-rc-change='{CibDocument.CTime(f.LastChange)}', queued={f.QueueTime}ms, exec={f.ExecTime}ms";
+    }
+
+    private List<string> Tickets()
+    {
+        var lines = new List<string>();
+        foreach (var ticket in TicketStates(_cib))
+        {
+            string state = ticket.Granted ? "granted" : "revoked";
+            string standby = ticket.Standby ? " [standby]" : "";
+            string lastGranted = ticket.Last is { } at ? $" last-granted=\"{CibDocument.CTime(at)}\"" : "";
+            lines.Add($"* {ticket.Id}: {state}{standby}{lastGranted}");
+        }
+
+        return lines;
+    }
 
     /// <summary>Tickets of this site.</summary>
     public static IEnumerable<(string Id, bool Granted, bool Standby, DateTimeOffset? Last)> TicketStates(

@@ -30,8 +30,12 @@ public static class StatusXml
             yield return new XElement("nodes", nodes.Select(n =>
             {
                 XElement e = Node(n, view);
-                e.Add(options.GroupByNode ? view.Resources.SelectMany(r => r.Primitives())
-                    .Where(p => p.On.Any(o => o.Node == n)).Select(Resource) : null);
+                if (options.GroupByNode)
+                {
+                    e.Add(view.Resources.SelectMany(r => r.Primitives())
+                        .Where(p => p.On.Any(o => o.Node == n)).Select(Resource));
+                }
+
                 return e;
             }));
         }
@@ -85,9 +89,15 @@ public static class StatusXml
 
     private static IEnumerable<XElement> Rest(CibDocument cib, StatusReport report, StatusOptions options)
     {
-        var tickets = new XElement("tickets", StatusReport.TicketStates(cib).Select(t => E("ticket", ("id", t.Id),
-            ("status", t.Granted ? "granted" : "revoked"), ("standby", B(t.Standby)),
-            ("last-granted", t.Last is { } at ? CibDocument.CTime(at) : null))));
+        var tickets = new XElement("tickets");
+        foreach (var t in StatusReport.TicketStates(cib))
+        {
+            string status = t.Granted ? "granted" : "revoked";
+            string? lastGranted = t.Last is { } at ? CibDocument.CTime(at) : null;
+            tickets.Add(E("ticket",
+                ("id", t.Id), ("status", status), ("standby", B(t.Standby)), ("last-granted", lastGranted)));
+        }
+
         if (options.Has(StatusParts.Tickets) && tickets.HasElements)
         {
             yield return tickets;
@@ -124,9 +134,17 @@ public static class StatusXml
                 whole.SetAttributeValue("number_resources", N(r.Children.Count));
             }
 
-            StatusOptions? inner = named ? options is null ? null : options with { Resource = null } : options;
-            whole.Add(r.Children.Select(c => named && options?.Resource is not null
-                ? Resources(new SingleResourceView(view, c), inner).Elements().FirstOrDefault() : Below(c)));
+            if (named && options?.Resource is not null)
+            {
+                StatusOptions inner = options with { Resource = null };
+                whole.Add(r.Children.Select(c =>
+                    Resources(new SingleResourceView(view, c), inner).Elements().FirstOrDefault()));
+            }
+            else
+            {
+                whole.Add(r.Children.Select(Below));
+            }
+
             if (whole.HasElements || r.Children.Count == 0)
             {
                 return whole;
@@ -154,31 +172,46 @@ public static class StatusXml
     {
         NodeView? dc = view.Nodes.FirstOrDefault(n => n.IsDc);
         bool quorum = CibBoolean.IsTrue((string?)cib.Root.Attribute("have-quorum"));
-        var change = E("last_change", ("time", (string?)cib.Root.Attribute("cib-last-written")), ("user",
-            (string?)cib.Root.Attribute("update-user")),
-            ("client", (string?)cib.Root.Attribute("update-client")), ("origin",
-                (string?)cib.Root.Attribute("update-origin")));
+        var change = E("last_change",
+            ("time", (string?)cib.Root.Attribute("cib-last-written")),
+            ("user", (string?)cib.Root.Attribute("update-user")),
+            ("client", (string?)cib.Root.Attribute("update-client")),
+            ("origin", (string?)cib.Root.Attribute("update-origin")));
         return new XElement("summary",
             E("stack", ("type", cib.Property("cluster-infrastructure") ?? "unknown")),
-            dc is null ? E("current_dc", ("present", "false")) : E("current_dc", ("present", "true"), ("version",
-                cib.Property("dc-version")),
-                ("name", dc.Name), ("id", dc.Id), ("with_quorum", B(quorum)), ("mixed_version", "false")),
-            E("last_update", ("time", CibDocument.CTime(now))), change,
+            CurrentDc(cib, dc, quorum),
+            E("last_update", ("time", CibDocument.CTime(now))),
+            change,
             E("nodes_configured", ("number", view.Nodes.Count.ToString(CultureInfo.InvariantCulture))),
             E("resources_configured", ("number", view.Status.InstanceCount.ToString(CultureInfo.InvariantCulture)),
                 ("disabled", view.Status.DisabledCount.ToString(CultureInfo.InvariantCulture)),
                 ("blocked", view.Status.BlockedCount.ToString(CultureInfo.InvariantCulture))),
-            E("cluster_options", ("stonith-enabled", Flag(cib, "stonith-enabled", true)), ("symmetric-cluster",
-                Flag(cib, "symmetric-cluster", true)),
-                ("no-quorum-policy", cib.Property("no-quorum-policy") ?? "stop"), ("maintenance-mode", Flag(cib,
-                    "maintenance-mode", false)),
-                ("stop-all-resources", Flag(cib, "stop-all-resources", false)),
-                ("stonith-timeout-ms",
-                    (CibTime.Milliseconds(cib.Property("stonith-timeout"))
-                    ?? 60000).ToString(CultureInfo.InvariantCulture)),
-                ("priority-fencing-delay-ms",
-                    (CibTime.Milliseconds(cib.Property("priority-fencing-delay"))
-                        ?? 0).ToString(CultureInfo.InvariantCulture))));
+            ClusterOptionsElement(cib));
+    }
+
+    private static XElement CurrentDc(CibDocument cib, NodeView? dc, bool quorum)
+    {
+        if (dc is null)
+        {
+            return E("current_dc", ("present", "false"));
+        }
+
+        return E("current_dc", ("present", "true"), ("version", cib.Property("dc-version")),
+            ("name", dc.Name), ("id", dc.Id), ("with_quorum", B(quorum)), ("mixed_version", "false"));
+    }
+
+    private static XElement ClusterOptionsElement(CibDocument cib)
+    {
+        var fencingTimeoutMs = CibTime.Milliseconds(cib.Property("stonith-timeout")) ?? 60000;
+        var fencingDelayMs = CibTime.Milliseconds(cib.Property("priority-fencing-delay")) ?? 0;
+        return E("cluster_options",
+            ("stonith-enabled", Flag(cib, "stonith-enabled", true)),
+            ("symmetric-cluster", Flag(cib, "symmetric-cluster", true)),
+            ("no-quorum-policy", cib.Property("no-quorum-policy") ?? "stop"),
+            ("maintenance-mode", Flag(cib, "maintenance-mode", false)),
+            ("stop-all-resources", Flag(cib, "stop-all-resources", false)),
+            ("stonith-timeout-ms", fencingTimeoutMs.ToString(CultureInfo.InvariantCulture)),
+            ("priority-fencing-delay-ms", fencingDelayMs.ToString(CultureInfo.InvariantCulture)));
     }
 
     private static XElement Node(NodeView n, IStatusView view) => E("node", ("name", n.Name), ("id", n.Id), ("online",
@@ -196,12 +229,19 @@ public static class StatusXml
     {
         if (r.Kind != "primitive")
         {
-            XElement e = r.Kind == "group"
-                ? E("group", ("id", r.Id), ("number_resources", N(r.Children.Count)),
-                    ("managed", B(r.Managed)), ("disabled", B(r.Disabled)))
-                : E(r.Kind, ("id", r.Id), ("multi_state", B(r.Promotable)), ("unique", B(r.Unique)),
+            XElement e;
+            if (r.Kind == "group")
+            {
+                e = E("group", ("id", r.Id), ("number_resources", N(r.Children.Count)),
+                    ("managed", B(r.Managed)), ("disabled", B(r.Disabled)));
+            }
+            else
+            {
+                e = E(r.Kind, ("id", r.Id), ("multi_state", B(r.Promotable)), ("unique", B(r.Unique)),
                     ("managed", B(r.Managed)), ("disabled", B(r.Disabled)),
                     ("failed", B(r.Failed)), ("failure_ignored", B(r.FailureIgnored)), ("target_role", r.TargetRole));
+            }
+
             e.Add(r.Children.Select(Resource));
             e.AddAnnotation(r);
             return e;
@@ -229,10 +269,11 @@ public static class StatusXml
             foreach (IGrouping<string, OperationView> rsc in node.GroupBy(o => o.Resource))
             {
                 (string count, DateTimeOffset? last) = StatusPrinter.FailCount(cib, node.Key, rsc.Key);
-                var r = E("resource_history", ("id", rsc.Key), ("orphan", "false"), ("migration-threshold",
-                    StatusPrinter.Threshold(cib, rsc.Key)),
-                    ("fail-count", count == "0" ? null : count), ("last-failure", last is { } t ? CibDocument.CTime(t)
-                        : null));
+                string? failCount = count == "0" ? null : count;
+                string? lastFailure = last is { } t ? CibDocument.CTime(t) : null;
+                var r = E("resource_history", ("id", rsc.Key), ("orphan", "false"),
+                    ("migration-threshold", StatusPrinter.Threshold(cib, rsc.Key)),
+                    ("fail-count", failCount), ("last-failure", lastFailure));
                 e.Add(r);
                 r.Add(rsc.Select(o => E("operation_history", ("call", o.CallId.ToString(CultureInfo.InvariantCulture)),
                     ("task", o.Task),

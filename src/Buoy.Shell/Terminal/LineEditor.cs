@@ -104,7 +104,8 @@ public sealed class LineEditor(
             case ConsoleKey.R when control:
                 return Search();
             default:
-                if (!(control ? Controlled(key.Key) : Moved(key.Key)) && !char.IsControl(key.KeyChar))
+                bool handled = control ? Controlled(key.Key) : Moved(key.Key);
+                if (!handled && !char.IsControl(key.KeyChar))
                 {
                     _line.Insert(_at++, key.KeyChar);
                 }

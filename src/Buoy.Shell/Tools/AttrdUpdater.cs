@@ -42,10 +42,15 @@ internal sealed class AttrdUpdater(ShellServices services)
 
         string? pattern = o.Value("pattern");
         bool changes = o.Has("update") || o.Has("update-both") || o.Has("update-delay") || o.Has("delete");
-        if (pattern is not null && (changes && !o.Has("name") ? PosixRegex.Problem(pattern)
-            : "--pattern takes the place of --name, and only with -B, -D, -U or -Y") is { } misuse)
+        if (pattern is not null)
         {
-            return ToolFrame.Bad(Updater, misuse, error);
+            string? misuse = changes && !o.Has("name")
+                ? PosixRegex.Problem(pattern)
+                : "--pattern takes the place of --name, and only with -B, -D, -U or -Y";
+            if (misuse is not null)
+            {
+                return ToolFrame.Bad(Updater, misuse, error);
+            }
         }
 
         if (o.Value("name") is not { } name)
@@ -65,11 +70,15 @@ internal sealed class AttrdUpdater(ShellServices services)
         }
 
         long? delay = null;
-        if (o.Value("delay") is { } text && (delay = CibTime.Milliseconds(text)) is null)
+        if (o.Value("delay") is { } text)
         {
-            // Some of Pacemaker's own agents pass "-d -d 0", and it sets their attributes all the same.
-            error.Write($"Warning: --delay is '{text}', expected a time such as 5 or 5s; 0 is used\n");
-            delay = 0;
+            delay = CibTime.Milliseconds(text);
+            if (delay is null)
+            {
+                // Some of Pacemaker's own agents pass "-d -d 0", and Pacemaker sets their attributes all the same.
+                error.Write($"Warning: --delay is '{text}', expected a time such as 5 or 5s; 0 is used\n");
+                delay = 0;
+            }
         }
 
         return ToolFrame.Run(Updater, services, error, (source, connection) =>
@@ -123,14 +132,22 @@ internal sealed class AttrdUpdater(ShellServices services)
         List<AttributeValue>? values;
         try
         {
-            values = source.IsLive
-                ? JsonSerializer.Deserialize(
-                    connection.Call(AttributeCommand.Query, null, ("name", name)),
-                        AttributeJson.Default.ListAttributeValue)
-                : [.. source.Query().Nodes()
-                    .Select(n => (n.Uname, Value: CibEdits.NodeAttribute(source.Query(), n.Uname, name,
-                        transient: true)))
-                    .Where(n => n.Value is not null).Select(n => new AttributeValue(n.Uname, n.Value!))];
+            if (source.IsLive)
+            {
+                string json = connection.Call(AttributeCommand.Query, null, ("name", name));
+                values = JsonSerializer.Deserialize(json, AttributeJson.Default.ListAttributeValue);
+            }
+            else
+            {
+                values = [];
+                foreach (var n in source.Query().Nodes())
+                {
+                    if (CibEdits.NodeAttribute(source.Query(), n.Uname, name, transient: true) is { } value)
+                    {
+                        values.Add(new AttributeValue(n.Uname, value));
+                    }
+                }
+            }
         }
         catch (CibException e) when (e.Status == ControlStatus.NoSuchObject)
         {

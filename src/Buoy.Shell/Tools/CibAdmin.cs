@@ -129,8 +129,16 @@ internal sealed class CibAdmin(ShellServices services)
         string from = file ?? "input string";
         try
         {
-            string? text = o.Value("xml-text") ?? (file is not null ? CibFile.ReadText(file)
-                : o.Has("xml-pipe") ? CibFile.ReadToEnd(input) : null);
+            string? text = o.Value("xml-text");
+            if (text is null && file is not null)
+            {
+                text = CibFile.ReadText(file);
+            }
+            else if (text is null && o.Has("xml-pipe"))
+            {
+                text = CibFile.ReadToEnd(input);
+            }
+
             return text is null ? null : CibXml.Parse(text, LoadOptions.SetLineInfo);
         }
         catch (Exception e) when (e is XmlException or IOException or UnauthorizedAccessException)
@@ -211,10 +219,20 @@ internal sealed class CibAdmin(ShellServices services)
                 throw new CibException(ExitCode.NoSuch, "nothing selected");
             }
 
-            output.Write(o.Has("node-path") ? string.Concat(found.Select(e => Path(e) + "\n"))
-                : found.Count == 1 ? CibText.Format(Part(found[0], o))
-                : "<xpath-query>\n" + string.Concat(found.Select(e => CibText.Format(Part(e, o), 1)))
-                    + "</xpath-query>\n");
+            if (o.Has("node-path"))
+            {
+                output.Write(string.Concat(found.Select(e => Path(e) + "\n")));
+            }
+            else if (found.Count == 1)
+            {
+                output.Write(CibText.Format(Part(found[0], o)));
+            }
+            else
+            {
+                string matches = string.Concat(found.Select(e => CibText.Format(Part(e, o), 1)));
+                output.Write("<xpath-query>\n" + matches + "</xpath-query>\n");
+            }
+
             return ExitCode.Ok;
         }
 
@@ -256,8 +274,9 @@ internal sealed class CibAdmin(ShellServices services)
     private static int Change(ICibSource source, GivenOptions o, string command, XElement? xml)
     {
         string? scope = o.Value("scope"), xpath = o.Value("xpath"), user = o.Value("user");
-        if (xml is null && command is "create" or "modify" or "replace" or "patch" || (command == "delete"
-            && xml is null && xpath is null))
+        bool needsXml = command is "create" or "modify" or "replace" or "patch"
+            || (command == "delete" && xpath is null);
+        if (xml is null && needsXml)
         {
             throw new CibException(ExitCode.Software, "Invalid argument");
         }
@@ -286,10 +305,13 @@ internal sealed class CibAdmin(ShellServices services)
                 operations = [new CibOperation(CibOperationKind.Modify, scope, xpath, text, o.Has("allow-create"))];
                 break;
             case "replace":
-                if (xml!.Name == "cib" && scope is null && CibDocument.Over(new XElement(xml)).Version is var given
-                    && given.CompareTo(source.Query(user).Version) < 0)
+                if (xml!.Name == "cib" && scope is null)
                 {
-                    throw new CibException(ExitCode.Old, $"the CIB given is of version {given}");
+                    var given = CibDocument.Over(new XElement(xml)).Version;
+                    if (given.CompareTo(source.Query(user).Version) < 0)
+                    {
+                        throw new CibException(ExitCode.Old, $"the CIB given is of version {given}");
+                    }
                 }
 
                 operations = [new CibOperation(CibOperationKind.Replace, scope, xpath, text)];
@@ -344,10 +366,18 @@ internal sealed class CibAdmin(ShellServices services)
     private static IReadOnlyList<CibOperation> Upgrade(CibDocument cib)
     {
         CibDocument newer = cib.Clone();
-        return newer.Upgrade() ? [new CibOperation(CibOperationKind.Replace, "configuration",
+        if (!newer.Upgrade())
+        {
+            return [];
+        }
+
+        return
+        [
+            new CibOperation(CibOperationKind.Replace, "configuration",
                 Xml: CibText.Compact(newer.Section("configuration")!)),
-            // Older copies must not win against the upgraded one: a new admin_epoch says so, as Pacemaker does.
+            // A new admin_epoch keeps older copies from winning against the upgraded one. Pacemaker does the same.
             new CibOperation(CibOperationKind.Modify, Xml: $"<cib validate-with=\"{CibDocument.ValidateWith}\" "
-                + $"admin_epoch=\"{cib.Version.AdminEpoch + 1}\" epoch=\"1\" num_updates=\"0\"/>")] : [];
+                + $"admin_epoch=\"{cib.Version.AdminEpoch + 1}\" epoch=\"1\" num_updates=\"0\"/>"),
+        ];
     }
 }

@@ -155,8 +155,9 @@ internal sealed class CorosyncCfgTool(ShellServices services)
             {
                 string to = l.LinkId < x.Addresses.Count ? x.Addresses[l.LinkId] : "";
                 long mtu = peer!.Mtu > 0 ? peer.Mtu : m.Counters.GetValueOrDefault("mtu");
-                o.Write($"   LINK: {l.LinkId} {l.Transport} ({l.Address}->{to}) enabled"
-                    + $"{(peer.State == "connected" ? " connected" : "")}{(mtu > 0 ? $" mtu: {mtu}" : "")}\n");
+                string connected = peer.State == "connected" ? " connected" : "";
+                string mtuText = mtu > 0 ? $" mtu: {mtu}" : "";
+                o.Write($"   LINK: {l.LinkId} {l.Transport} ({l.Address}->{to}) enabled{connected}{mtuText}\n");
             }
 
             o.Write("\n");

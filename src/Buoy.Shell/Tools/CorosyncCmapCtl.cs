@@ -95,15 +95,7 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
 
         string map = options.Value("m") ?? "icmap";
         string? clear = options.Value("C");
-        string? wrong =
-            map is not ("icmap" or "default" or "stats") ? "invalid map name, must be 'default', 'icmap' or 'stats'"
-            : clear is not (null or "knet" or "totem" or "ipc" or "schedmiss" or "all")
-                ? "argument to -C should be 'knet', 'totem', 'ipc', 'schedmiss' or 'all'"
-            : options.Has("s") && options.Rest.Count < 3 ? "At least 3 parameters are expected for set"
-            : (options.Has("g") || options.Has("d") || options.Has("D") || options.Has("t") || options.Has("T"))
-                && options.Rest.Count == 0 ? "Expected key after options"
-            : null;
-        if (wrong is not null)
+        if (UsageError(options, map, clear) is { } wrong)
         {
             error.Write(wrong + "\n");
             return 1;
@@ -112,15 +104,75 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
         return services.WithCluster(error, "Failed to initialize the cmap API. Error CS_ERR_LIBRARY\n", connection =>
         {
             var tool = new MapTool(connection, map, options.Has("b"), options.Has("q"), input, output, error);
-            return clear is not null ? tool.Clear(clear)
-                : options.Has("s") ? tool.Set(options.Rest[0], options.Rest[1], options.Rest[2])
-                : options.Value("p") is { } file ? tool.Load(file)
-                : options.Has("d") ? options.Rest.Sum(tool.Delete) > 0 ? 1 : 0
-                : options.Has("D") ? options.Rest.Sum(tool.DeletePrefix) > 0 ? 1 : 0
-                : options.Has("g") ? options.Rest.Sum(tool.Get) > 0 ? 1 : 0
-                : options.Has("t") || options.Has("T") ? Track(tool, options, input, output)
-                : tool.List(options.Rest);
+            return Dispatch(tool, options, clear, input, output);
         });
+    }
+
+    private static string? UsageError(OptionReader options, string map, string? clear)
+    {
+        if (map is not ("icmap" or "default" or "stats"))
+        {
+            return "invalid map name, must be 'default', 'icmap' or 'stats'";
+        }
+
+        if (clear is not (null or "knet" or "totem" or "ipc" or "schedmiss" or "all"))
+        {
+            return "argument to -C should be 'knet', 'totem', 'ipc', 'schedmiss' or 'all'";
+        }
+
+        if (options.Has("s") && options.Rest.Count < 3)
+        {
+            return "At least 3 parameters are expected for set";
+        }
+
+        bool needsKey = options.Has("g") || options.Has("d") || options.Has("D")
+            || options.Has("t") || options.Has("T");
+        if (needsKey && options.Rest.Count == 0)
+        {
+            return "Expected key after options";
+        }
+
+        return null;
+    }
+
+    private int Dispatch(MapTool tool, OptionReader options, string? clear, TextReader input, TextWriter output)
+    {
+        if (clear is not null)
+        {
+            return tool.Clear(clear);
+        }
+
+        if (options.Has("s"))
+        {
+            return tool.Set(options.Rest[0], options.Rest[1], options.Rest[2]);
+        }
+
+        if (options.Value("p") is { } file)
+        {
+            return tool.Load(file);
+        }
+
+        if (options.Has("d"))
+        {
+            return options.Rest.Sum(tool.Delete) > 0 ? 1 : 0;
+        }
+
+        if (options.Has("D"))
+        {
+            return options.Rest.Sum(tool.DeletePrefix) > 0 ? 1 : 0;
+        }
+
+        if (options.Has("g"))
+        {
+            return options.Rest.Sum(tool.Get) > 0 ? 1 : 0;
+        }
+
+        if (options.Has("t") || options.Has("T"))
+        {
+            return Track(tool, options, input, output);
+        }
+
+        return tool.List(options.Rest);
     }
 
     /// <summary>Prints changes of the keys until the user types q or the input ends.</summary>
@@ -156,10 +208,11 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
         }
 
         int c;
-        while ((c = input.Read()) is not (-1 or 'q'))
+        do
         {
-            _ = c;
+            c = input.Read();
         }
+        while (c is not (-1 or 'q'));
 
         clients.ForEach(client => client.Dispose());
         return 0;
@@ -174,7 +227,8 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
         public int List(List<string> prefixes)
         {
             int status = 0;
-            foreach (string prefix in prefixes.Count == 0 ? [""] : prefixes)
+            List<string> wanted = prefixes.Count == 0 ? [""] : prefixes;
+            foreach (string prefix in wanted)
             {
                 var entries = Entries(prefix);
                 entries.ForEach(Print);
@@ -345,8 +399,18 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
                 "bin" => binary ? Bytes(entry.Value) : "",
                 _ => entry.Value,
             };
-            output.Write(quiet ? $"{value}\n"
-                : entry.Type == "bin" && !binary ? $"{entry.Key} (bin)\n" : $"{entry.Key} ({entry.Type}) = {value}\n");
+            if (quiet)
+            {
+                output.Write($"{value}\n");
+            }
+            else if (entry.Type == "bin" && !binary)
+            {
+                output.Write($"{entry.Key} (bin)\n");
+            }
+            else
+            {
+                output.Write($"{entry.Key} ({entry.Type}) = {value}\n");
+            }
         }
 
         private static string Bytes(string hex) => string.Concat(Convert.FromHexString(hex).Select(b =>

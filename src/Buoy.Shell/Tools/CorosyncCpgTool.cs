@@ -61,8 +61,14 @@ internal sealed class CorosyncCpgTool(ShellServices services)
                 {
                     string address = string.Join(' ', members.FirstOrDefault(m => m.NodeId == e.NodeId)?.Addresses
                         ?? []);
-                    output.Write(delimiter is null ? $"\t\t{e.ProcessId,10}\t{e.NodeId,10} ({address})\n"
-                        : $"{Name(group.Key)}{delimiter}{e.ProcessId}{delimiter}{e.NodeId}\n");
+                    if (delimiter is null)
+                    {
+                        output.Write($"\t\t{e.ProcessId,10}\t{e.NodeId,10} ({address})\n");
+                    }
+                    else
+                    {
+                        output.Write($"{Name(group.Key)}{delimiter}{e.ProcessId}{delimiter}{e.NodeId}\n");
+                    }
                 }
             }
 

@@ -72,8 +72,12 @@ internal static class CorosyncKeygen
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            string why = e is DirectoryNotFoundException or FileNotFoundException ? "No such file or directory"
-                : e is UnauthorizedAccessException ? "Permission denied" : e.Message;
+            string why = e switch
+            {
+                DirectoryNotFoundException or FileNotFoundException => "No such file or directory",
+                UnauthorizedAccessException => "Permission denied",
+                _ => e.Message,
+            };
             error.Write($"corosync-keygen: Could not create {file}: {why}\n");
             return 2;
         }

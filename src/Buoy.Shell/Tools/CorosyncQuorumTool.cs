@@ -57,19 +57,7 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
             return 0;
         }
 
-        string? wrong =
-            options.Value("e") is { } e
-                && !(int.TryParse(e, CultureInfo.InvariantCulture, out int expected) && expected > 0)
-                ? "New expected votes value was not valid, try a positive number\n"
-            : options.Value("v") is { } v
-                && !(int.TryParse(v, CultureInfo.InvariantCulture, out int votes) && votes >= 0)
-                ? "New votes value was not valid, try a positive number or zero\n"
-            : options.Value("n") is { } n && !(uint.TryParse(n, CultureInfo.InvariantCulture, out uint id) && id > 0)
-                ? "The nodeid was not valid, try a positive number\n"
-            : options.Value("o") is { } o && o is not ("a" or "i" or "n")
-                ? "Invalid ordering option. valid orders are a(address), i(node ID) or n(name)\n"
-            : null;
-        if (wrong is not null)
+        if (UsageError(options) is { } wrong)
         {
             error.Write(wrong);
             return 1;
@@ -116,6 +104,33 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
             Print(m, options, output, !list);
             return list || m.Quorate ? 0 : 2;
         });
+    }
+
+    private static string? UsageError(OptionReader options)
+    {
+        if (options.Value("e") is { } e
+            && !(int.TryParse(e, CultureInfo.InvariantCulture, out int expected) && expected > 0))
+        {
+            return "New expected votes value was not valid, try a positive number\n";
+        }
+
+        if (options.Value("v") is { } v
+            && !(int.TryParse(v, CultureInfo.InvariantCulture, out int votes) && votes >= 0))
+        {
+            return "New votes value was not valid, try a positive number or zero\n";
+        }
+
+        if (options.Value("n") is { } n && !(uint.TryParse(n, CultureInfo.InvariantCulture, out uint id) && id > 0))
+        {
+            return "The nodeid was not valid, try a positive number\n";
+        }
+
+        if (options.Value("o") is { } o && o is not ("a" or "i" or "n"))
+        {
+            return "Invalid ordering option. valid orders are a(address), i(node ID) or n(name)\n";
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -173,10 +188,15 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
             + $"{(parsable ? "   Qdevice " : "")}Name\n");
         foreach (MemberReport x in present)
         {
-            string name = addresses && x.Addresses.Count > 0
-                ? string.Join(", ", all ? x.Addresses : x.Addresses.Take(1)) : x.Name;
-            o.Write($"{Id(x.NodeId, hex)} {x.Votes,10} "
-                + $"{(parsable ? "        NR " : "")}{name}{(x.Local ? " (local)" : "")}\n");
+            string name = x.Name;
+            if (addresses && x.Addresses.Count > 0)
+            {
+                name = string.Join(", ", all ? x.Addresses : x.Addresses.Take(1));
+            }
+
+            string qdevice = parsable ? "        NR " : "";
+            string local = x.Local ? " (local)" : "";
+            o.Write($"{Id(x.NodeId, hex)} {x.Votes,10} {qdevice}{name}{local}\n");
         }
     }
 

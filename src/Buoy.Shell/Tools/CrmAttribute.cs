@@ -120,7 +120,7 @@ internal sealed class CrmAttribute(ShellServices services)
         }
 
         string? value = o.Value("update");
-        string action = o.Has("delete") ? "delete" : value is not null ? "update" : "query";
+        string action = ActionOf(o);
         string? name = fixedName ?? o.Value("name");
         if (o.Has("promotion"))
         {
@@ -157,9 +157,11 @@ internal sealed class CrmAttribute(ShellServices services)
             return ExitCode.NoSuch;
         }
 
-        var target = new Target(type, type is "nodes" or Reboot ? o.Value("node") ?? c.ThisNode : null, name)
+        string? node = type is "nodes" or Reboot ? o.Value("node") ?? c.ThisNode : null;
+        var target = new Target(type, node, name)
         {
-            Utilization = o.Has("utilization"), Standard = c.Tool == "crm_standby" ? "off" : null,
+            Utilization = o.Has("utilization"),
+            Standard = c.Tool == "crm_standby" ? "off" : null,
         };
         if (target.Node is not null)
         {
@@ -172,6 +174,16 @@ internal sealed class CrmAttribute(ShellServices services)
             "update" => Update(c, target, value!),
             _ => Delete(c, target),
         };
+    }
+
+    private static string ActionOf(GivenOptions o)
+    {
+        if (o.Has("delete"))
+        {
+            return "delete";
+        }
+
+        return o.Value("update") is not null ? "update" : "query";
     }
 
     /// <summary>
@@ -203,18 +215,29 @@ internal sealed class CrmAttribute(ShellServices services)
         else
         {
             XElement node = CibEdits.Node(c.Cib, t.Node);
-            sets = t.Type == "nodes" ? node.Elements(t.Utilization ? "utilization" : "instance_attributes")
-                : (c.Cib.Section("status")?.Elements("node_state") ?? [])
+            if (t.Type == "nodes")
+            {
+                sets = node.Elements(t.Utilization ? "utilization" : "instance_attributes");
+            }
+            else
+            {
+                sets = (c.Cib.Section("status")?.Elements("node_state") ?? [])
                     .Where(s => s.Id == node.Id)
                     .Elements("transient_attributes").Elements("instance_attributes");
+            }
         }
 
         string? set = c.Options.Value("set-name"), id = c.Options.Value("id");
         string? pattern = c.Options.Value("pattern");
-        return [.. sets.Where(s => set is null || s.Id == set).Elements("nvpair").Where(x =>
-            (id is null || x.Id == id)
-            && (t.Name is null || x.NameAttribute == t.Name)
-            && (pattern is null || PosixRegex.Match(pattern, [x.NameAttribute ?? ""]) is [not null]))];
+        return [.. sets.Where(s => set is null || s.Id == set).Elements("nvpair").Where(Matches)];
+
+        bool Matches(XElement pair)
+        {
+            bool hasId = id is null || pair.Id == id;
+            bool hasName = t.Name is null || pair.NameAttribute == t.Name;
+            return hasId && hasName
+                && (pattern is null || PosixRegex.Match(pattern, [pair.NameAttribute ?? ""]) is [not null]);
+        }
     }
 
     private static int Query(ToolCall c, Target t)
@@ -332,13 +355,18 @@ internal sealed class CrmAttribute(ShellServices services)
 
             string node = c.Options.Value("node") ?? c.ThisNode;
             CibEdits.Node(c.Cib, node);
-            string operation = c.Options.Value("operation") is { } op
-                ? $"#{op}_{CibTime.Milliseconds(c.Options.Value("interval") ?? "0")}" : "";
+            string operation = "";
+            if (c.Options.Value("operation") is { } op)
+            {
+                operation = $"#{op}_{CibTime.Milliseconds(c.Options.Value("interval") ?? "0")}";
+            }
+
             if (command == "query")
             {
-                string count = ResourceQueries.Count(operation.Length == 0
+                string failCount = operation.Length == 0
                     ? StatusPrinter.FailCount(c.Cib, node, rsc).Count
-                    : CibEdits.NodeAttribute(c.Cib, node, $"fail-count-{rsc}{operation}", transient: true) ?? "0");
+                    : CibEdits.NodeAttribute(c.Cib, node, $"fail-count-{rsc}{operation}", transient: true) ?? "0";
+                string count = ResourceQueries.Count(failCount);
                 c.Out.Line(IsQuiet(c) ? count : $"scope=status  name=fail-count-{rsc}{operation} value={count}");
                 return ExitCode.Ok;
             }

@@ -62,8 +62,12 @@ internal sealed class CrmDiff(ShellServices services)
     {
         try
         {
-            string? text = c.Options.Value(option + "-string") ?? (c.Options.Value(option) is { } file
-                ? file == "-" ? CibFile.ReadToEnd(c.Input) : CibFile.ReadText(file) : null);
+            string? text = c.Options.Value(option + "-string");
+            if (text is null && c.Options.Value(option) is { } file)
+            {
+                text = file == "-" ? CibFile.ReadToEnd(c.Input) : CibFile.ReadText(file);
+            }
+
             return text is null ? null : CibXml.Parse(text);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or XmlException)

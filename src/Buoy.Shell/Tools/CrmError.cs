@@ -105,16 +105,30 @@ internal sealed class CrmError(ShellServices services)
             c.Options.Has("name") ? new XAttribute("name", name) : null, new XAttribute("description", text)));
     }
 
-    private static (string Name, string Text) Exit(int n) =>
-        ExitCode.All.FirstOrDefault(e => e.Code == n) is { Name: { } name } e ? ("CRM_EX_" + name, e.Text)
-            : ("CRM_EX_UNKNOWN", "Unknown exit status");
+    private static (string Name, string Text) Exit(int n)
+    {
+        if (ExitCode.All.FirstOrDefault(e => e.Code == n) is { Name: { } name } known)
+        {
+            return ("CRM_EX_" + name, known.Text);
+        }
+
+        return ("CRM_EX_UNKNOWN", "Unknown exit status");
+    }
 
     private static (string Name, string Text) Code(int n, bool library)
     {
         int own = -1001 - n;
-        return library && own >= 0 && own < Codes.Length ? ("pcmk_rc_" + Codes[own].Name, Codes[own].Text)
-            : n == 0 ? (library ? "pcmk_rc_ok" : "pcmk_ok", "OK")
-            : (SystemName(Math.Abs(n)), SystemText(Math.Abs(n)));
+        if (library && own >= 0 && own < Codes.Length)
+        {
+            return ("pcmk_rc_" + Codes[own].Name, Codes[own].Text);
+        }
+
+        if (n == 0)
+        {
+            return (library ? "pcmk_rc_ok" : "pcmk_ok", "OK");
+        }
+
+        return (SystemName(Math.Abs(n)), SystemText(Math.Abs(n)));
     }
 
     private static IEnumerable<(int Code, string Name, string Text)> List(bool library)
@@ -133,9 +147,12 @@ internal sealed class CrmError(ShellServices services)
             }
         }
 
-        foreach ((int code, int own) in library ? [] : Older)
+        if (!library)
         {
-            yield return (code, "pcmk_err_" + Codes[own].Name, Codes[own].Text);
+            foreach ((int code, int own) in Older)
+            {
+                yield return (code, "pcmk_err_" + Codes[own].Name, Codes[own].Text);
+            }
         }
     }
 

@@ -101,8 +101,7 @@ internal sealed class CrmMon(ShellServices services)
             return ExitCode.Ok;
         }
 
-        string form = o.Has("as-xml") ? "old-xml" : o.Has("as-html") || o.Has("web-cgi") ? "html"
-            : o.Value("output-as") ?? "console";
+        string form = OutputFormat(o);
         if (form is not ("console" or "text" or "xml" or "html" or "old-xml"))
         {
             return ToolFrame.Bad("crm_mon", $"unknown output format {form}: expected console, text, xml or html",
@@ -130,8 +129,7 @@ internal sealed class CrmMon(ShellServices services)
             GroupByNode = o.Has("group-by-node"), Timing = o.Has("timing-details"), Brief = o.Has("brief"),
             Detail = o.Has("show-detail"), Node = o.Value("node"), Resource = o.Value("resource"),
             BanPrefix = o.Value("neg-locations") ?? "",
-            FencingLevel = !o.Has("fence-history") ? 1
-                : int.TryParse(o.Value("fence-history"), CultureInfo.InvariantCulture, out int level) ? level : 2,
+            FencingLevel = FenceHistoryLevel(o),
         };
         string request = $"crm_mon {string.Join(' ', args)}".TrimEnd();
         string? file = o.Value("as-html") ?? (o.Value("output-to") is { } to and not "-" ? to : null);
@@ -141,11 +139,7 @@ internal sealed class CrmMon(ShellServices services)
                 error);
         }
 
-        bool repeat = !o.Has("one-shot") && !o.Has("simple-status") && form is "console" or "html"
-            && (o.Has("daemonize")
-            || (form == "console" && services.IsTerminal()) || (form == "html" && file is not null))
-            && services.CibFile is null;
-        if (repeat)
+        if (ShouldRepeat(o, form, file))
         {
             return new StatusWatch(services, o, Interval(o)).Run(args, Once, output, error);
         }
@@ -164,6 +158,44 @@ internal sealed class CrmMon(ShellServices services)
             using var writer = new StreamWriter(file);
             return Once(writer);
         }
+    }
+
+    private static string OutputFormat(GivenOptions o)
+    {
+        if (o.Has("as-xml"))
+        {
+            return "old-xml";
+        }
+
+        if (o.Has("as-html") || o.Has("web-cgi"))
+        {
+            return "html";
+        }
+
+        return o.Value("output-as") ?? "console";
+    }
+
+    private static int FenceHistoryLevel(GivenOptions o)
+    {
+        if (!o.Has("fence-history"))
+        {
+            return 1;
+        }
+
+        return int.TryParse(o.Value("fence-history"), CultureInfo.InvariantCulture, out int level) ? level : 2;
+    }
+
+    private bool ShouldRepeat(GivenOptions o, string form, string? file)
+    {
+        if (o.Has("one-shot") || o.Has("simple-status") || form is not ("console" or "html"))
+        {
+            return false;
+        }
+
+        bool canRefresh = o.Has("daemonize")
+            || (form == "console" && services.IsTerminal())
+            || (form == "html" && file is not null);
+        return canRefresh && services.CibFile is null;
     }
 
     private static int Interval(GivenOptions o)
@@ -195,22 +227,38 @@ internal sealed class CrmMon(ShellServices services)
                 "quiet" => parts & ~StatusParts.Times,
                 _ => parts,
             };
-            foreach (string word in name is "include" or "exclude" ? value!.Split(',') : [])
+            if (name is not ("include" or "exclude"))
+            {
+                continue;
+            }
+
+            foreach (string word in value!.Split(','))
             {
                 if (!Sections.TryGetValue(word.Split(':')[0], out StatusParts section))
                 {
                     return null;
                 }
 
-                parts = word == "none" ? name == "include" ? StatusParts.None : parts
-                    : word == "default" && name == "include" ? StatusParts.Default
-                    : name == "include" ? parts | section
-                    : word == "all" ? StatusParts.None : parts & ~section;
+                parts = name == "include" ? Include(parts, word, section) : Exclude(parts, word, section);
             }
         }
 
         return parts;
     }
+
+    private static StatusParts Include(StatusParts parts, string word, StatusParts section) => word switch
+    {
+        "none" => StatusParts.None,
+        "default" => StatusParts.Default,
+        _ => parts | section,
+    };
+
+    private static StatusParts Exclude(StatusParts parts, string word, StatusParts section) => word switch
+    {
+        "none" => parts,
+        "all" => StatusParts.None,
+        _ => parts & ~section,
+    };
 
     private int PrintStatus(
         GivenOptions o, string form, StatusOptions shown, string request, TextWriter output, TextWriter error) =>
@@ -223,7 +271,8 @@ internal sealed class CrmMon(ShellServices services)
             switch (form)
             {
                 case "xml" or "old-xml":
-                    XElement root = form == "old-xml" ? new XElement("crm_mon", new XAttribute("version", "2.1.5"))
+                    XElement root = form == "old-xml"
+                        ? new XElement("crm_mon", new XAttribute("version", "2.1.5"))
                         : new XElement("pacemaker-result", new XAttribute("api-version", ToolOutput.ApiVersion),
                             new XAttribute("request", request));
                     root.Add(StatusXml.Parts(cib, view, shown, now));

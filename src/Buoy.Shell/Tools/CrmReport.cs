@@ -63,7 +63,8 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
             DateTimeOffset now = services.Now();
             if (c.Options.Value("from") is not { } text || IsoDateTime.Parse(text, now) is not { } from)
             {
-                return c.Misused(c.Options.Has("from") ? $"Invalid date specified: '{c.Options.Value("from")}'"
+                return c.Misused(c.Options.Has("from")
+                    ? $"Invalid date specified: '{c.Options.Value("from")}'"
                     : "Please specify a starting time with -f");
             }
 
@@ -142,8 +143,14 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
             try
             {
                 string[] words = arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-                said.Write(RunTool?.Invoke([tool, .. words]));
-                _ = RunTool is null ? tools[tool](words, TextReader.Null, said, said) : 0;
+                if (RunTool is null)
+                {
+                    tools[tool](words, TextReader.Null, said, said);
+                }
+                else
+                {
+                    said.Write(RunTool([tool, .. words]));
+                }
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {

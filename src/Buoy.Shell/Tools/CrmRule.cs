@@ -90,10 +90,14 @@ internal sealed class CrmRule(ShellServices services)
     private static int Check(ToolCall c, CibDocument cib, string id, DateTimeOffset now)
     {
         List<XElement> rules = [.. cib.Root.Descendants("rule").Where(r => r.Id == id)];
+        if (rules.Count == 0)
+        {
+            return Fail("Rule not found", ExitCode.NoSuch);
+        }
+
         if (rules is not [var rule])
         {
-            return Fail(rules.Count == 0 ? "Rule not found" : "More than one rule has this ID",
-                rules.Count == 0 ? ExitCode.NoSuch : ExitCode.Multiple);
+            return Fail("More than one rule has this ID", ExitCode.Multiple);
         }
 
         List<XElement> dates = [.. rule.Elements("date_expression")];
@@ -105,8 +109,12 @@ internal sealed class CrmRule(ShellServices services)
 
         bool spec = when.Operation == "date_spec";
         var status = ClusterStatus.Unpack(cib.Root, now);
-        int code = RuleQuery.Holds(cib.Root, status, new XElement("rule", when)) ? ExitCode.Ok
-            : IsPast(when, now) ? ExitCode.Expired : ExitCode.NotYet;
+        int code = ExitCode.Ok;
+        if (!RuleQuery.Holds(cib.Root, status, new XElement("rule", when)))
+        {
+            code = IsPast(when, now) ? ExitCode.Expired : ExitCode.NotYet;
+        }
+
         c.Out.Line($"Rule {id} " + code switch
         {
             ExitCode.Expired => "is expired",

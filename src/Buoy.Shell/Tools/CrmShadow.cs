@@ -73,8 +73,9 @@ internal sealed class CrmShadow(ShellServices services)
         }
         catch (CibException e)
         {
-            error.Write(e.Status == ExitCode.NotConnected ? "Could not connect to the CIB manager: Transport endpoint "
-                + "is not connected\n" : $"crm_shadow: {e.Message}\n");
+            error.Write(e.Status == ExitCode.NotConnected
+                ? "Could not connect to the CIB manager: Transport endpoint is not connected\n"
+                : $"crm_shadow: {e.Message}\n");
             return e.Status;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -115,8 +115,9 @@ internal sealed class CrmTicket(ShellServices services)
             string last = (string?)s.Attribute("last-granted") is { } at ? $" last-granted='{Time(at)}'" : "";
             string all = string.Join(", ", s.Attributes().Where(a => a.Name != "id").Select(a =>
                 $"{a.Name}={(a.Name == "last-granted" ? $"'{Time(a.Value)}'" : a.Value)}"));
-            c.Out.Line($"{id}\t{granted}{(standby ? " [standby]" : "          ")}"
-                + (command == "info" ? last : all.Length > 0 ? $" ({all})" : ""));
+            string details = all.Length > 0 ? $" ({all})" : "";
+            string standbyColumn = standby ? " [standby]" : "          ";
+            c.Out.Line($"{id}\t{granted}{standbyColumn}" + (command == "info" ? last : details));
         }
 
         return ExitCode.Ok;

@@ -40,11 +40,18 @@ internal sealed class CrmVerify(ShellServices services)
     private static (CibDocument? Cib, int Status) Given(ToolCall c)
     {
         string? file = c.Options.Value("xml-file"), text = c.Options.Value("xml-text");
-        string from = file is not null ? $"file: {file}" : text is not null ? $"string: {text}" : "";
+        string from = InputDescription(file, text);
         try
         {
-            text ??= file is not null ? CibFile.ReadText(file)
-                : c.Options.Has("xml-pipe") ? CibFile.ReadToEnd(c.Input) : null;
+            if (text is null && file is not null)
+            {
+                text = CibFile.ReadText(file);
+            }
+            else if (text is null && c.Options.Has("xml-pipe"))
+            {
+                text = CibFile.ReadToEnd(c.Input);
+            }
+
             if (text is not null)
             {
                 return (CibDocument.Parse(text), 0);
@@ -77,6 +84,16 @@ internal sealed class CrmVerify(ShellServices services)
         }
     }
 
+    private static string InputDescription(string? file, string? text)
+    {
+        if (file is not null)
+        {
+            return $"file: {file}";
+        }
+
+        return text is not null ? $"string: {text}" : "";
+    }
+
     private static int Check(ToolCall c, CibDocument cib)
     {
         var found = new List<string>();
@@ -100,9 +117,11 @@ internal sealed class CrmVerify(ShellServices services)
             c.Out.Log(line);
         }
 
-        c.Out.Log($"crm_verify: {(errors ? "Errors found during check: config not valid"
-            : "Warnings found during check: config may not be valid")}{(verbose > 0 ? ""
-                : "\n-V may provide more details")}");
+        string result = errors
+            ? "Errors found during check: config not valid"
+            : "Warnings found during check: config may not be valid";
+        string hint = verbose > 0 ? "" : "\n-V may provide more details";
+        c.Out.Log($"crm_verify: {result}{hint}");
         return ExitCode.Invalid;
     }
 }

@@ -96,8 +96,16 @@ internal sealed class Iso8601(ShellServices services)
         }
 
         DateTimeOffset? start = IsoDateTime.Parse(parts[0], now), end = IsoDateTime.Parse(parts[1], now);
-        start ??= end is { } e ? IsoDuration.Parse(parts[0])?.From(e, -1) : null;
-        end ??= start is { } s ? IsoDuration.Parse(parts[1])?.From(s) : null;
+        if (start is null && end is { } e)
+        {
+            start = IsoDuration.Parse(parts[0])?.From(e, -1);
+        }
+
+        if (end is null && start is { } s)
+        {
+            end = IsoDuration.Parse(parts[1])?.From(s);
+        }
+
         if (start is { } from && end is { } to)
         {
             return (from, to);
@@ -120,11 +128,23 @@ internal sealed class Iso8601(ShellServices services)
         }
 
         DateTime d = t.DateTime;
-        string day = o.Has("ordinal") ? $"{d.Year:0000}-{d.DayOfYear:000}"
-            : o.Has("week") ? $"{ISOWeek.GetYear(d):0000}-W{ISOWeek.GetWeekOfYear(d):00}-"
-                + (d.DayOfWeek == DayOfWeek.Sunday ? 7 : (int)d.DayOfWeek)
-            : d.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
-        return $"{day} {d.ToString("HH:mm:ss", CultureInfo.InvariantCulture)}"
+        return $"{FormatDay(d, o)} {d.ToString("HH:mm:ss", CultureInfo.InvariantCulture)}"
             + (t.Offset == TimeSpan.Zero ? "Z" : " " + t.ToString("zzz", CultureInfo.InvariantCulture));
+    }
+
+    private static string FormatDay(DateTime d, GivenOptions o)
+    {
+        if (o.Has("ordinal"))
+        {
+            return $"{d.Year:0000}-{d.DayOfYear:000}";
+        }
+
+        if (o.Has("week"))
+        {
+            int weekday = d.DayOfWeek == DayOfWeek.Sunday ? 7 : (int)d.DayOfWeek;
+            return $"{ISOWeek.GetYear(d):0000}-W{ISOWeek.GetWeekOfYear(d):00}-{weekday}";
+        }
+
+        return d.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
     }
 }

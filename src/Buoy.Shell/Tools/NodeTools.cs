@@ -161,8 +161,15 @@ internal sealed class NodeTools(ShellServices services)
     private static int Dc(ToolCall c)
     {
         string? dc = c.View.Nodes.FirstOrDefault(n => n.IsDc)?.Name;
-        c.Out.Line(c.Options.Has("quiet") ? dc ?? ""
-            : dc is null ? "Designated Controller is: not yet elected" : $"Designated Controller is: {dc}");
+        if (c.Options.Has("quiet"))
+        {
+            c.Out.Line(dc ?? "");
+        }
+        else
+        {
+            c.Out.Line($"Designated Controller is: {dc ?? "not yet elected"}");
+        }
+
         c.Out.Add(new XElement("dc", new XAttribute("node_name", dc ?? "")));
         return ExitCode.Ok;
     }
@@ -175,7 +182,12 @@ internal sealed class NodeTools(ShellServices services)
             return 113;
         }
 
-        string state = !n.IsDc ? "S_NOT_DC" : !c.Source.IsLive || IsIdle(c) ? "S_IDLE" : "S_TRANSITION_ENGINE";
+        string state = "S_NOT_DC";
+        if (n.IsDc)
+        {
+            state = !c.Source.IsLive || IsIdle(c) ? "S_IDLE" : "S_TRANSITION_ENGINE";
+        }
+
         c.Out.Line(c.Options.Has("quiet") ? state : $"Status of crmd@{node}: {state} (ok)");
         c.Out.Add(new XElement("crmd", new XAttribute("node_name", node), new XAttribute("state", state),
             new XAttribute("result", "ok")));
@@ -213,8 +225,14 @@ internal sealed class NodeTools(ShellServices services)
         List<NodeView> nodes = [.. c.View.Nodes.Where(n => type == "all" || type.Split(',').Contains(n.Kind))];
         foreach (NodeView n in nodes)
         {
-            c.Out.Line(c.Options.Has("bash-export") ? $"export {n.Name}={n.Id}"
-                : c.Options.Has("quiet") ? n.Name : $"{n.Kind} node: {n.Name} ({n.Id})");
+            if (c.Options.Has("bash-export"))
+            {
+                c.Out.Line($"export {n.Name}={n.Id}");
+            }
+            else
+            {
+                c.Out.Line(c.Options.Has("quiet") ? n.Name : $"{n.Kind} node: {n.Name} ({n.Id})");
+            }
         }
 
         c.Out.Add(new XElement("nodes", nodes.Select(n => new XElement("node", new XAttribute("type", n.Kind),

@@ -28,9 +28,9 @@ internal static class OptionList
         c.Out.Line(title);
         foreach (ClusterOption o in options)
         {
-            c.Out.Line($"\n  * {o.Name}: {o.Description}\n    * Possible values: "
-                + (o.Values.Count > 0 ? string.Join(", ", o.Values.Select(v => $"\"{v}\"")) : o.Type)
-                + (o.Default.Length > 0 ? $" (default: \"{o.Default}\")" : " (no default)"));
+            string values = o.Values.Count > 0 ? string.Join(", ", o.Values.Select(v => $"\"{v}\"")) : o.Type;
+            string defaultNote = o.Default.Length > 0 ? $" (default: \"{o.Default}\")" : " (no default)";
+            c.Out.Line($"\n  * {o.Name}: {o.Description}\n    * Possible values: {values}{defaultNote}");
         }
 
         XElement list = DaemonMetadata.Describe(name, title, title, options);

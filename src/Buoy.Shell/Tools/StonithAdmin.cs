@@ -194,7 +194,8 @@ internal sealed class StonithAdmin(ShellServices services)
             {
                 var newest = Reports(Ask).Where(r => r.Target == last && r.State == "success" && r.Action != "on")
                     .MaxBy(r => r.At);
-                reply.Text(newest is null ? $"Node {last} has never been fenced\n"
+                reply.Text(newest is null
+                    ? $"Node {last} has never been fenced\n"
                     : $"Node {last} last fenced at: {Cib.CibDocument.CTime(Local(newest.At))}\n");
                 return 0;
             }
@@ -229,7 +230,8 @@ internal sealed class StonithAdmin(ShellServices services)
         catch (CibException e)
         {
             reply.Error(e.Status == ControlStatus.NotConnected
-                ? "Could not connect to fencer: Transport endpoint is not connected" : e.Message);
+                ? "Could not connect to fencer: Transport endpoint is not connected"
+                : e.Message);
             return e.Status;
         }
 
@@ -274,15 +276,31 @@ internal sealed class StonithAdmin(ShellServices services)
         }
 
         string why = r.Error ?? "";
-        var (status, text) = r.Status == ControlStatus.NotConnected ? (r.Status, "Transport endpoint is not connected")
-            : why.Contains("no device can fence", StringComparison.Ordinal)
-                ? (ControlStatus.NoSuchObject, "No such device")
-            : why.Contains("did not complete within", StringComparison.Ordinal) || why.Contains("no response in time")
-                ? (ControlStatus.Timeout, "Timer expired")
-            : (1, "No data available");
+        var (status, text) = ClassifyFailure(r.Status, why);
         reply.Error($"{Name}: Couldn't {verb} {node}: {text}"
             + (why.Length > 0 && r.Status != ControlStatus.NotConnected ? $" ({why})" : ""));
         return status;
+    }
+
+    /// <summary>Returns the exit status and the error text for a failed fencing request.</summary>
+    private static (int Status, string Text) ClassifyFailure(int status, string why)
+    {
+        if (status == ControlStatus.NotConnected)
+        {
+            return (status, "Transport endpoint is not connected");
+        }
+
+        if (why.Contains("no device can fence", StringComparison.Ordinal))
+        {
+            return (ControlStatus.NoSuchObject, "No such device");
+        }
+
+        if (why.Contains("did not complete within", StringComparison.Ordinal) || why.Contains("no response in time"))
+        {
+            return (ControlStatus.Timeout, "Timer expired");
+        }
+
+        return (1, "No data available");
     }
 
     private static List<FencingReport> Reports(Func<string, (string, string)[], ControlResponse> ask) =>
@@ -401,8 +419,8 @@ internal sealed class StonithAdmin(ShellServices services)
                 string state = r.State == "success" ? "successful" : r.State;
                 string why = r.State == "failed" && r.Reason is { Length: > 0 } reason ? $" ({reason})" : "";
                 string by = r.Delegate is null ? "" : $"delegate={r.Delegate}, ";
-                string at = r.State == "pending"
-                    ? "" : $", {(verbose ? "completed" : "last-successful")}='{FencingText.Stamp(r.At)}'";
+                string timeLabel = verbose ? "completed" : "last-successful";
+                string at = r.State == "pending" ? "" : $", {timeLabel}='{FencingText.Stamp(r.At)}'";
                 _text.Append($"{what} of {r.Target} {state}{why}: {by}client={r.Client}, origin={r.Origin}{at}\n");
             }
 
@@ -424,10 +442,12 @@ internal sealed class StonithAdmin(ShellServices services)
 
             string message = status switch
             {
-                0 => "OK", ControlStatus.NotConnected => "Not connected", ControlStatus.NoSuchObject =>
-                    "No such object",
-                ControlStatus.Timeout => "Timeout occurred", ControlStatus.Usage => "Incorrect usage", _ =>
-                    "Error occurred",
+                0 => "OK",
+                ControlStatus.NotConnected => "Not connected",
+                ControlStatus.NoSuchObject => "No such object",
+                ControlStatus.Timeout => "Timeout occurred",
+                ControlStatus.Usage => "Incorrect usage",
+                _ => "Error occurred",
             };
             var root = new XElement("pacemaker-result", new XAttribute("api-version", "2.25"),
                 new XAttribute("request", request),

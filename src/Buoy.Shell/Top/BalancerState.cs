@@ -99,7 +99,8 @@ public static class BalancerState
     public static string? Call(string path, string command, int limitMs = LimitMs)
     {
         using var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        s.ReceiveTimeout = s.SendTimeout = limitMs;
+        s.SendTimeout = limitMs;
+        s.ReceiveTimeout = limitMs;
         try
         {
             s.Connect(new UnixDomainSocketEndPoint(path));

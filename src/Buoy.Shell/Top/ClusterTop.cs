@@ -86,8 +86,19 @@ public sealed partial class ClusterTop(ShellServices services)
     public static string Fit(string screen, int width, int height)
     {
         string[] lines = [.. screen.TrimEnd('\n').Split('\n').SelectMany(line => Wrap(line, width))];
-        int room = height - 1;
-        int fitting = lines.TakeWhile(line => (room -= RowsOf(line)) >= 0).Count();
+        int rowsLeft = height - 1;
+        int fitting = 0;
+        foreach (string line in lines)
+        {
+            rowsLeft -= RowsOf(line);
+            if (rowsLeft < 0)
+            {
+                break;
+            }
+
+            fitting++;
+        }
+
         if (height <= 0 || fitting == lines.Length)
         {
             return string.Join('\n', lines);
@@ -179,19 +190,17 @@ public sealed partial class ClusterTop(ShellServices services)
         }
 
         string name = cib.Property("cluster-name") ?? "cluster";
-        b.Append($"{Paint(name, Bold)}  {services.Now().LocalDateTime:HH:mm:ss}  "
-            + (view.Status.HasQuorum ? Paint("with quorum", Green) : Paint("WITHOUT QUORUM", Red))
-            + (view.Status.MaintenanceMode ? "  " + Paint("maintenance", Yellow) : "")
+        string quorum = view.Status.HasQuorum ? Paint("with quorum", Green) : Paint("WITHOUT QUORUM", Red);
+        string maintenance = view.Status.MaintenanceMode ? "  " + Paint("maintenance", Yellow) : "";
+        b.Append($"{Paint(name, Bold)}  {services.Now().LocalDateTime:HH:mm:ss}  " + quorum + maintenance
             + Traffic(reading, BalancerState.Places(all)) + "\n\n");
         Problems(reading.Summary?.Problems ?? []);
-        Table("NODE", view.Nodes.Select(n => (n.Name, n.State, n.Online && !n.Standby ? Green : n.Online ? Yellow : Red,
+        Table("NODE", view.Nodes.Select(n => (n.Name, n.State, Colour(n),
             $"{n.ResourcesRunning} resources{(n.IsDc ? ", decides" : "")}")));
         Table("ADDRESS", all.Where(r => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
             (Address(cib, r.Id), r.Role, Colour(r), Places(r))));
         Table("RESOURCE", all.Where(r => !r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
-            (r.Id, r.Failed ? "FAILED" : r.PendingTask is { } t ? StatusPrinter.PendingLabel(t) ?? r.Role : r.Role,
-                Colour(r),
-                Places(r))));
+            (r.Id, StateOf(r), Colour(r), Places(r))));
         Table("PROBE", (reading.Summary?.Probes ?? []).Select(static probe =>
             (probe.Url.Split('?')[0], probe.Describe(), Colour(probe), $"at {probe.Address}")));
         var servers = reading.Rows.Where(s => s.IsServer).OrderBy(s => !s.IsDown).ThenBy(s => s.IsUp);
@@ -268,6 +277,16 @@ public sealed partial class ClusterTop(ShellServices services)
         _ => Yellow,
     };
 
+    private static string Colour(NodeView n)
+    {
+        if (!n.Online)
+        {
+            return Red;
+        }
+
+        return n.Standby ? Yellow : Green;
+    }
+
     private static string Colour(ResourceView r)
     {
         if (r.Failed)
@@ -281,6 +300,16 @@ public sealed partial class ClusterTop(ShellServices services)
         }
 
         return Yellow;
+    }
+
+    private static string StateOf(ResourceView r)
+    {
+        if (r.Failed)
+        {
+            return "FAILED";
+        }
+
+        return r.PendingTask is { } task ? StatusPrinter.PendingLabel(task) ?? r.Role : r.Role;
     }
 
     private static string Places(ResourceView r) => string.Join(' ', r.On.Select(o => o.Node.Name));

@@ -46,7 +46,8 @@ public sealed unsafe class PacketCipher
     {
         _keyLength = keyLength;
         _hash = hash;
-        (_aead, _mask) = (EVP_CIPHER_fetch(0, aead, 0), EVP_CIPHER_fetch(0, mask, 0));
+        _aead = EVP_CIPHER_fetch(0, aead, 0);
+        _mask = EVP_CIPHER_fetch(0, mask, 0);
 
         // The lowest limits of the three suites (RFC 9001, 6.6).
         CryptoContext = new()
@@ -78,7 +79,11 @@ public sealed unsafe class PacketCipher
     {
         Span<byte> block = stackalloc byte[48];
         Span<byte> info = stackalloc byte[11 + label.Length];
-        (info[0], info[1], info[2], info[^2], info[^1]) = (0, (byte)into.Length, (byte)(6 + label.Length), 0, 1);
+        info[0] = 0;
+        info[1] = (byte)into.Length;
+        info[2] = (byte)(6 + label.Length);
+        info[^2] = 0;
+        info[^1] = 1;
         "tls13 "u8.CopyTo(info[3..]);
         label.CopyTo(info[9..]);
         _ = CryptographicOperations.HmacData(_hash, secret, info, block);
@@ -135,7 +140,12 @@ public sealed unsafe class PacketCipher
     {
         int written;
         length -= TagLength;
-        return length >= 0 && EVP_CipherInit_ex2(aead, 0, null, nonce, 0, 0) == 1
+        if (length < 0)
+        {
+            return false;
+        }
+
+        return EVP_CipherInit_ex2(aead, 0, null, nonce, 0, 0) == 1
             && EVP_CipherUpdate(aead, null, &written, head, headLength) == 1
             && EVP_CipherUpdate(aead, into, &written, data, length) == 1
             && EVP_CIPHER_CTX_ctrl(aead, SetTag, TagLength, data + length) == 1

@@ -154,7 +154,10 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
         int length = piece.Length + (encrypts ? 1 + TagLength : 0);
         byte* head = trays.In, body = head + RecordHead;
         head[0] = encrypts ? EncryptedRecord : HandshakeRecord;
-        (head[1], head[2], head[3], head[4]) = (3, 3, (byte)(length >> 8), (byte)length);
+        head[1] = 3;
+        head[2] = 3;
+        head[3] = (byte)(length >> 8);
+        head[4] = (byte)length;
         piece.CopyTo(new(body, piece.Length));
         if (encrypts)
         {
@@ -169,7 +172,13 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
         return RecordHead + length;
     }
 
-    private void Fail(int alert) => Alert = Alert == 0 ? alert : Alert;
+    private void Fail(int alert)
+    {
+        if (Alert == 0)
+        {
+            Alert = alert;
+        }
+    }
 
     [UnmanagedCallersOnly]
     private static void OnSecret(nint ssl, nint line) => _current?.TakeSecret(line, keeps: false);
@@ -182,7 +191,11 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
         try
         {
             string line = Marshal.PtrToStringUTF8(text)!;
-            Tls!.Secrets = keeps ? [.. Tls.Secrets, line] : Tls.Secrets;
+            if (keeps)
+            {
+                Tls!.Secrets = [.. Tls.Secrets, line];
+            }
+
             bool early = line.Contains("_HANDSHAKE_TRAFFIC_SECRET ", StringComparison.Ordinal);
             if ((early || line.Contains("_TRAFFIC_SECRET_0 ", StringComparison.Ordinal)) && ChooseCipher())
             {
@@ -205,8 +218,19 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
         if (_cipher is null)
         {
             _cipher = Of(SSL_CIPHER_get_protocol_id(SSL_get_pending_cipher(Tls!.Pointer)));
-            Fail(!_hasParameters ? MissingExtension : Tls.Protocol is null ? NoProtocol
-                : _cipher is null ? HandshakeFailure : 0);
+            if (!_hasParameters)
+            {
+                Fail(MissingExtension);
+            }
+            else if (Tls.Protocol is null)
+            {
+                Fail(NoProtocol);
+            }
+            else if (_cipher is null)
+            {
+                Fail(HandshakeFailure);
+            }
+
             if (_cipher is { CryptoContext: var terms })
             {
                 ngtcp2_conn_set_crypto_ctx(quic, &terms);
@@ -257,7 +281,12 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
 
         if (record == HandshakeRecord)
         {
-            int level = *message == ServerHello ? InitialLevel : *message == Ticket ? ApplicationLevel : HandshakeLevel;
+            int level = *message switch
+            {
+                ServerHello => InitialLevel,
+                Ticket => ApplicationLevel,
+                _ => HandshakeLevel,
+            };
             me.Fail(ngtcp2_conn_submit_crypto_data(me.Quic, level, message, length) == 0 ? 0 : InternalError);
         }
         else if (record == AlertRecord)
@@ -272,7 +301,8 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
     private static int WriteParameters(nint ssl, uint type, uint message, byte** data, nint* length)
     {
         *data = (byte*)Marshal.UnsafeAddrOfPinnedArrayElement(_parameters!, 0);
-        *length = _current!.Alert != 0 ? 0
+        *length = _current!.Alert != 0
+            ? 0
             : ngtcp2_conn_encode_local_transport_params(_current.Quic, *data, _parameters!.Length);
         return *length > 0 ? 1 : -1;
     }

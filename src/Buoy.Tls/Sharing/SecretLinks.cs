@@ -56,8 +56,14 @@ public sealed class SecretLinks(EventLoop loop, Action<SharedSecret> came) : IDi
         }
 
         text.AddRange(buffer[..Math.Max(0, n)]);
-        while (text.IndexOf((byte)'\n') is >= 0 and var end)
+        while (true)
         {
+            int end = text.IndexOf((byte)'\n');
+            if (end < 0)
+            {
+                break;
+            }
+
             var secret = SharedSecret.Read(Encoding.ASCII.GetString([.. text[..end]]));
             text.RemoveRange(0, end + 1);
 

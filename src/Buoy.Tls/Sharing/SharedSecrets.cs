@@ -74,8 +74,16 @@ public sealed class SharedSecrets
         try
         {
             var read = File.ReadLines(path).Select(SharedSecret.Read).ToList();
-            read.ForEach(secret => _ = secret is not null && Take(secret, now));
-            if (read.IndexOf(null) is >= 0 and var at)
+            foreach (var secret in read)
+            {
+                if (secret is not null)
+                {
+                    _ = Take(secret, now);
+                }
+            }
+
+            int at = read.IndexOf(null);
+            if (at >= 0)
             {
                 return $"{path}:{at + 1} is damaged, and was left out";
             }

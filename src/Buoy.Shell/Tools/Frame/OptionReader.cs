@@ -22,8 +22,9 @@ internal sealed class OptionReader
             {
                 int eq = a.IndexOf('=');
                 string given = eq < 0 ? a[2..] : a[2..eq];
-                List<string> match = known.Contains(given) ? [given] : [.. known.Where(k => k.StartsWith(given,
-                    StringComparison.Ordinal)).Distinct()];
+                List<string> match = known.Contains(given)
+                    ? [given]
+                    : [.. known.Where(k => k.StartsWith(given, StringComparison.Ordinal)).Distinct()];
                 if (match.Count != 1)
                 {
                     Problem = match.Count == 0 ? $"unrecognized option '--{given}'"
@@ -56,7 +57,17 @@ internal sealed class OptionReader
                         continue;
                     }
 
-                    string? value = j + 1 < a.Length ? a[(j + 1)..] : ++i < args.Length ? args[i] : null;
+                    string? value;
+                    if (j + 1 < a.Length)
+                    {
+                        value = a[(j + 1)..];
+                    }
+                    else
+                    {
+                        i++;
+                        value = i < args.Length ? args[i] : null;
+                    }
+
                     Problem = value is null ? $"option requires an argument -- '{a[j]}'" : null;
                     _options.Add((name, value));
                     break;

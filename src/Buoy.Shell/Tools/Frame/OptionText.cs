@@ -103,8 +103,12 @@ internal sealed class OptionText
         }
 
         string name = text[(at + 2)..end];
-        Argument argument = end >= text.Length ? Argument.None
-            : text[end] == '=' ? Argument.Required : text[end] == '[' ? Argument.Optional : Argument.None;
+        Argument argument = text.AsSpan(end) switch
+        {
+            ['=', ..] => Argument.Required,
+            ['[', ..] => Argument.Optional,
+            _ => Argument.None,
+        };
         var option = new Option(name, argument);
         _names[name] = option;
         if (letter != '\0')
@@ -163,9 +167,7 @@ internal sealed class OptionText
         {
             if (!next)
             {
-                given.Problem = !Abbreviated ? $"Missing argument for {written}"
-                    : written.StartsWith("--", StringComparison.Ordinal) ? $"option '{written}' requires an argument"
-                    : $"option requires an argument -- '{written[1]}'";
+                given.Problem = MissingArgumentError(written);
                 return;
             }
 
@@ -178,6 +180,18 @@ internal sealed class OptionText
         }
 
         given.Add(option.Name, value);
+    }
+
+    private string MissingArgumentError(string written)
+    {
+        if (!Abbreviated)
+        {
+            return $"Missing argument for {written}";
+        }
+
+        return written.StartsWith("--", StringComparison.Ordinal)
+            ? $"option '{written}' requires an argument"
+            : $"option requires an argument -- '{written[1]}'";
     }
 }
 

@@ -17,9 +17,16 @@ internal sealed class ToolCall
 
     private ToolCall(
         string tool, ShellServices services, GivenOptions options, ToolOutput output, TextReader input,
-        ControlConnection connection) =>
-        (Tool, Services, Options, Out, Input, Connection, Source) =
-            (tool, services, options, output, input, connection, services.Source(connection));
+        ControlConnection connection)
+    {
+        Tool = tool;
+        Services = services;
+        Options = options;
+        Out = output;
+        Input = input;
+        Connection = connection;
+        Source = services.Source(connection);
+    }
 
     public string Tool { get; }
 
@@ -59,7 +66,8 @@ internal sealed class ToolCall
         {
             if (o.Problem is null && o.Value("output-to") is { } to and not "-")
             {
-                output = file = new StreamWriter(to);
+                file = new StreamWriter(to);
+                output = file;
             }
 
             var result = new ToolOutput($"{tool} {string.Join(' ', args)}", form == "xml", output, io.Error);

@@ -151,7 +151,12 @@ internal sealed partial class CrmResource
         AgentRunResult a = services.Agents.Run(agent, action, rsc, parameters, TimeSpan.FromSeconds(
             double.TryParse(Seconds(c), out double s) ? s : 20));
         string[] parts = agent.Split(':');
-        string word = action == "validate-all" ? "validate" : action == "monitor" ? "force-check" : "force-" + action;
+        string word = action switch
+        {
+            "validate-all" => "validate",
+            "monitor" => "force-check",
+            _ => "force-" + action,
+        };
         string reason = a.Reason is null ? "" : $": {a.Reason}";
         c.Out.Line($"Operation {word}{(rsc is null ? "" : $" for {rsc}")} ({agent}) returned {a.Status} "
             + $"({StatusPrinter.ReturnCode(a.Status)}{reason})");
@@ -160,10 +165,11 @@ internal sealed partial class CrmResource
             c.Out.Line(a.Errors);
         }
 
+        XAttribute? rscAttribute = rsc is null ? null : new XAttribute("rsc", rsc);
+        XAttribute? providerAttribute = parts.Length > 2 ? new XAttribute("provider", parts[1]) : null;
         c.Out.Add(new XElement("resource-agent-action", new XAttribute("action", word),
             new XAttribute("class", parts[0]), new XAttribute("type", parts[^1]),
-            rsc is null ? null : new XAttribute("rsc", rsc),
-            parts.Length > 2 ? new XAttribute("provider", parts[1]) : null, new XElement("overrides"),
+            rscAttribute, providerAttribute, new XElement("overrides"),
             new XElement("agent-status", new XAttribute("code", a.Status),
                 new XAttribute("message", StatusPrinter.ReturnCode(a.Status)), new XAttribute("execution_code", 0),
                 new XAttribute("execution_message", "complete"))));

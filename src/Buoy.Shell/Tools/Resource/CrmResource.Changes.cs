@@ -75,8 +75,13 @@ internal sealed partial class CrmResource
             .FirstOrDefault(static e => e.Name.LocalName is "clone" or "master" or "bundle")?.Id;
         string? Value(string id) => CibEdits.Attribute(c.Cib, id, "meta", name)?.ValueAttribute;
         string[] above = whole is not null && (Value(named) ?? Value(whole)) == Value(whole) ? [whole] : [];
-        foreach (string rsc in c.Options.Has("meta") && !c.Options.Has("force")
-            ? CibEdits.Overriding(c.Cib, named, name, MemberRule.CrmResource).Append(named).Concat(above) : [named])
+        IEnumerable<string> targets = [named];
+        if (c.Options.Has("meta") && !c.Options.Has("force"))
+        {
+            targets = CibEdits.Overriding(c.Cib, named, name, MemberRule.CrmResource).Append(named).Concat(above);
+        }
+
+        foreach (string rsc in targets)
         {
             if (c.Edits.DeleteAttribute(rsc, Kind(c), name) is { } id)
             {
@@ -262,8 +267,14 @@ internal sealed partial class CrmResource
             {
                 string? before = CibEdits.Attribute(c.Cib, id, "meta", "target-role")?.ValueAttribute;
                 c.Edits.SetAttribute(id, "meta", "target-role", "Stopped");
-                undo += before is null ? () => c.Edits.DeleteAttribute(id, "meta", "target-role")
-                    : () => c.Edits.SetAttribute(id, "meta", "target-role", before);
+                if (before is null)
+                {
+                    undo += () => c.Edits.DeleteAttribute(id, "meta", "target-role");
+                }
+                else
+                {
+                    undo += () => c.Edits.SetAttribute(id, "meta", "target-role", before);
+                }
             }
         }
 

@@ -49,7 +49,8 @@ internal sealed partial class CrmResource
                 new XAttribute("call", o.Operation.CallId), new XAttribute("rc", o.Operation.Rc),
                 new XAttribute("status", StatusPrinter.OpStatus(o.Operation.OpStatus)),
                 new XAttribute("rsc", o.Operation.Resource),
-                new XAttribute("agent", o.Resource.Agent.StartsWith("ocf:", StringComparison.Ordinal) ? o.Resource.Agent
+                new XAttribute("agent", o.Resource.Agent.StartsWith("ocf:", StringComparison.Ordinal)
+                    ? o.Resource.Agent
                     : o.Resource.Agent.Replace(":", "::", StringComparison.Ordinal)),
                 new XAttribute("last-rc-change", CibDocument.CTime(o.Operation.LastChange)),
                 new XAttribute("exec-time", o.Operation.ExecTime)))));
@@ -61,8 +62,8 @@ internal sealed partial class CrmResource
         var nodes = new XElement("nodes", new XAttribute("resource", rsc));
         foreach ((string node, bool promoted) in ResourceQueries.Places(c.View, rsc))
         {
-            c.Out.Line(c.Options.Has("quiet") ? node
-                : $"resource {rsc} is running on: {node}{(promoted ? " Promoted" : "")}");
+            string role = promoted ? " Promoted" : "";
+            c.Out.Line(c.Options.Has("quiet") ? node : $"resource {rsc} is running on: {node}{role}");
             nodes.Add(new XElement("node", promoted ? new XAttribute("state", "promoted") : null, node));
         }
 
@@ -146,16 +147,23 @@ internal sealed partial class CrmResource
 
     private static int Why(ToolCall c, string? rsc, string? node)
     {
-        IEnumerable<ResourceView> asked = rsc is not null ? ResourceQueries.All(c.View.Resources)
-                .Where(r => r.Id == rsc).Take(1)
-            : node is null ? c.View.Resources
-            : c.View.Resources.SelectMany(r => r.Primitives()).Where(p => p.On.Any(o => o.Node.Name == node));
+        IEnumerable<ResourceView> asked = c.View.Resources;
+        if (rsc is not null)
+        {
+            asked = ResourceQueries.All(c.View.Resources).Where(r => r.Id == rsc).Take(1);
+        }
+        else if (node is not null)
+        {
+            asked = c.View.Resources.SelectMany(r => r.Primitives()).Where(p => p.On.Any(o => o.Node.Name == node));
+        }
+
         var list = new List<XElement>();
         foreach (ResourceView r in asked)
         {
             bool runs = r.Primitives().Any(p => p.On.Any(o => node is null || o.Node.Name == node));
             string name = rsc is null && node is not null ? c.View.Status.InstanceName(r.Id, node) : r.Id;
-            c.Out.Line($"Resource {name} is {(runs ? "" : "not ")}running{(node is null ? "" : $" on host {node}")}");
+            string onHost = node is null ? "" : $" on host {node}";
+            c.Out.Line($"Resource {name} is {(runs ? "" : "not ")}running{onHost}");
             var check = new XElement("check", new XAttribute("id", r.Id));
             if (!runs && r.TargetRole?.ToLowerInvariant() == "stopped")
             {
@@ -169,12 +177,14 @@ internal sealed partial class CrmResource
                 check.SetAttributeValue("unmanaged", "true");
             }
 
-            list.Add(rsc is not null ? check : new XElement("resource", new XAttribute("id", r.Id),
-                new XAttribute("running", runs ? "true" : "false"), check));
-            if (rsc is not null)
+            var running = new XAttribute("running", runs ? "true" : "false");
+            if (rsc is null)
             {
-                c.Out.Add(new XElement("reason",
-                    node is null ? new XAttribute("running", runs ? "true" : "false") : null, check));
+                list.Add(new XElement("resource", new XAttribute("id", r.Id), running, check));
+            }
+            else
+            {
+                c.Out.Add(new XElement("reason", node is null ? running : null, check));
             }
         }
 

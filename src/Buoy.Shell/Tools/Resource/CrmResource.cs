@@ -133,8 +133,13 @@ internal sealed partial class CrmResource(ShellServices services)
             return c.Misused("Must supply a resource id with -r");
         }
 
-        XElement? element = rsc is null ? null : CibEdits.Resource(c.Cib, rsc)
-            ?? throw new CibException(ExitCode.NoSuch, $"Resource '{rsc}' not found");
+        XElement? element = null;
+        if (rsc is not null)
+        {
+            element = CibEdits.Resource(c.Cib, rsc)
+                ?? throw new CibException(ExitCode.NoSuch, $"Resource '{rsc}' not found");
+        }
+
         if (node is not null && c.Cib.Nodes().All(n => n.Uname != node && n.Id != node))
         {
             throw new CibException(ExitCode.NoSuch, $"Node '{node}' not found");
