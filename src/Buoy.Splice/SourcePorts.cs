@@ -4,10 +4,12 @@ using System.Runtime.InteropServices;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Source ports of connections that the kernel's own TCP does not see any more. A port must be unique only for one
-/// source address and server, so each such path has the node's whole share. For any thread.
+/// Tracks the source ports of connections that the kernel's TCP stack no longer sees. A port must be unique only for
+/// one pair of source address and server, so each such path can use the node's whole port range. It is thread-safe.
 /// </summary>
-/// <param name="start">Where each path's turn begins: a server may still know a former balancer's last ports.</param>
+/// <param name="start">
+/// The offset at which each path's round robin starts. A server may still know the last ports of a previous balancer.
+/// </param>
 public sealed class SourcePorts(ushort start)
 {
     private const int KeptPaths = 4096;
@@ -16,8 +18,8 @@ public sealed class SourcePorts(ushort start)
     private int _pruneAt = KeptPaths;
     private uint _given = start;
 
-    /// <summary>The next port in turn that is not marked; 0: there is none.</summary>
-    /// <param name="path">As the server's packets show it; its source port does not count.</param>
+    /// <summary>Returns the next port in round-robin order that is not reserved, or 0 if there is none.</summary>
+    /// <param name="path">The flow of the server's packets. The balancer's source port in it is ignored.</param>
     public int Next(in Flow path, int first, int last)
     {
         lock (_gate)
@@ -32,30 +34,39 @@ public sealed class SourcePorts(ushort start)
         }
     }
 
-    /// <summary>A connection without sockets has this port. False: another one has it already.</summary>
+    /// <summary>
+    /// Reserves a port for a connection without sockets. Returns false if another connection has it already.
+    /// </summary>
     public bool Reserve(in Flow path, int port)
     {
         lock (_gate)
         {
             ref ulong word = ref CollectionsMarshal.GetValueRefOrAddDefault(PathOf(path).Taken, port >> 6, out _);
-            return word != (word |= 1ul << port);
+            ulong bit = 1ul << port;
+            bool wasFree = (word & bit) == 0;
+            word |= bit;
+            return wasFree;
         }
     }
 
-    /// <summary>Its connection is over, or has sockets again.</summary>
+    /// <summary>Releases a port whose connection has ended, or has sockets again.</summary>
     public void Free(in Flow path, int port)
     {
         lock (_gate)
         {
             var taken = PathOf(path).Taken;
-            if (taken.Remove(port >> 6, out ulong word) && (word &= ~(1ul << port)) != 0)
+            if (taken.Remove(port >> 6, out ulong word))
             {
-                taken[port >> 6] = word;
+                word &= ~(1ul << port);
+                if (word != 0)
+                {
+                    taken[port >> 6] = word;
+                }
             }
         }
     }
 
-    /// <summary>A new daemon names all ports that are taken.</summary>
+    /// <summary>Releases all ports. A new daemon then reports every port that is taken.</summary>
     public void FreeAll()
     {
         lock (_gate)
@@ -69,12 +80,15 @@ public sealed class SourcePorts(ushort start)
 
     private Path PathOf(in Flow flow)
     {
-        // Servers' addresses come and go.
+        // Servers' addresses come and go, so paths without reserved ports are removed from time to time.
         if (_paths.Count >= _pruneAt)
         {
             foreach (var (key, path) in _paths)
             {
-                _ = path.Taken.Count == 0 && _paths.Remove(key);
+                if (path.Taken.Count == 0)
+                {
+                    _ = _paths.Remove(key);
+                }
             }
 
             _pruneAt = KeptPaths + (2 * _paths.Count);
@@ -95,7 +109,13 @@ public sealed class SourcePorts(ushort start)
             for (; from <= last; from = (from | 63) + 1)
             {
                 ulong free = ~Taken.GetValueOrDefault(from >> 6) >> from;
-                if (free != 0 && from + BitOperations.TrailingZeroCount(free) is var port && port <= last)
+                if (free == 0)
+                {
+                    continue;
+                }
+
+                int port = from + BitOperations.TrailingZeroCount(free);
+                if (port <= last)
                 {
                     return port;
                 }

@@ -11,12 +11,15 @@ namespace Buoy.Tls;
 /// </summary>
 internal unsafe ref struct ChainReader(ReadOnlySpan<byte> pem)
 {
-    /// <summary>Those that are kept stay until the process exits.</summary>
+    /// <summary>The size of the issuer cache. Cached issuers stay until the process exits.</summary>
     private const int MaxIssuers = 64;
     private static readonly ConcurrentDictionary<string, (nint Certificate, CertificateInfo? Facts)> Issuers = new();
     private ReadOnlySpan<byte> _rest = pem;
 
-    /// <summary>The caller frees it. 0: there is none, and OpenSSL's queue of errors says why.</summary>
+    /// <summary>
+    /// Returns the next certificate, which the caller must free. Returns 0 if there is none; OpenSSL's error queue then
+    /// has the reason.
+    /// </summary>
     public nint Next()
     {
         fixed (byte* p = _rest.IsEmpty ? "\n"u8 : _rest)
@@ -34,7 +37,8 @@ internal unsafe ref struct ChainReader(ReadOnlySpan<byte> pem)
     {
         var end = "-----END CERTIFICATE-----\n"u8;
         bool isNext = _rest.TrimStart((byte)'\n').StartsWith("-----BEGIN CERTIFICATE-----\n"u8);
-        int length = isNext && _rest.IndexOf(end) is >= 0 and var at ? at + end.Length : 0;
+        int endAt = isNext ? _rest.IndexOf(end) : -1;
+        int length = endAt >= 0 ? endAt + end.Length : 0;
         string text = Encoding.Latin1.GetString(_rest[..length]);
         if (Issuers.TryGetValue(text, out var known) && X509_up_ref(known.Certificate) == 1)
         {

@@ -7,8 +7,8 @@ using static Buoy.Linux.OpenSslOcsp;
 namespace Buoy.Tls;
 
 /// <summary>
-/// The question for a certificate's status (RFC 6960). The answer comes over plain HTTP, so nothing of it is believed
-/// before it is checked.
+/// An OCSP request for a certificate's status (RFC 6960). The response comes over plain HTTP, so nothing in it is
+/// trusted before it is verified.
 /// </summary>
 public sealed unsafe class OcspRequest
 {
@@ -22,26 +22,33 @@ public sealed unsafe class OcspRequest
         Id = id;
     }
 
-    /// <summary>Who answers it.</summary>
+    /// <summary>The URL of the OCSP responder.</summary>
     public Uri Url { get; }
 
-    /// <summary>As <see cref="OcspResponse.Certificate"/>.</summary>
+    /// <summary>The certificate's id, in the same form as <see cref="OcspResponse.Certificate"/>.</summary>
     public byte[] Id { get; }
 
-    /// <summary>Null, with the reason, where it cannot be asked.</summary>
+    /// <summary>
+    /// Builds the request for a certificate. Returns null and sets <paramref name="problem"/> if that is not possible.
+    /// </summary>
     public static OcspRequest? Of(TlsCertificate certificate, out string? problem)
     {
         nint urls = X509_get1_ocsp(certificate.Pointer);
         string? first = urls == 0 ? null : Marshal.PtrToStringUTF8(OPENSSL_sk_value(urls, 0));
         X509_email_free(urls);
-        problem = !Uri.TryCreate(first, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https")
-            ? "it names no OCSP responder"
-            : certificate.Issuer == 0 ? "its issuer is neither in its chain nor in an '.issuer' file" : null;
-        if (problem is not null)
+        if (!Uri.TryCreate(first, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
         {
+            problem = "it names no OCSP responder";
             return null;
         }
 
+        if (certificate.Issuer == 0)
+        {
+            problem = "its issuer is neither in its chain nor in an '.issuer' file";
+            return null;
+        }
+
+        problem = null;
         nint id = OCSP_cert_to_id(0, certificate.Pointer, certificate.Issuer);
         if (id == 0)
         {
@@ -58,10 +65,13 @@ public sealed unsafe class OcspRequest
         }
 
         OCSP_CERTID_free(id);
-        return new OcspRequest(certificate, url!, der);
+        return new OcspRequest(certificate, url, der);
     }
 
-    /// <summary>In DER: a request, its content, its list, and the one entry (4.1.1).</summary>
+    /// <summary>
+    /// Encodes the request in DER. The four nested sequences are the request, its content, its list, and the one entry
+    /// (RFC 6960, 4.1.1).
+    /// </summary>
     public byte[] Write()
     {
         var writer = new AsnWriter(AsnEncodingRules.DER);
@@ -76,23 +86,49 @@ public sealed unsafe class OcspRequest
         return writer.Encode();
     }
 
-    /// <summary>Clients get this answer from now on (3.2); else what is wrong with it.</summary>
+    /// <summary>
+    /// Verifies a response (RFC 6960, 3.2) and staples it from now on. Returns null on success, or else the reason for
+    /// rejecting it.
+    /// </summary>
     public string? Take(byte[] reply, DateTimeOffset now)
     {
-        var status = OcspResponse.Read(reply);
-        string? problem = status is null ? "it is no successful response"
-            : !status.Certificate.AsSpan().SequenceEqual(Id) ? "it is about another certificate"
-            : !IsSigned(reply) ? "the certificate's issuer did not sign it"
-            : status.IsUnknown ? "the responder does not know the certificate"
-            : status.Until <= now ? "it has expired"
-            : status.From > now + ClocksDiffer ? "it is from the future"
-            : status.From < _certificate.Status?.From ? "it is older than the present one" : null;
-        if (problem is null)
+        if (OcspResponse.Read(reply) is not { } status)
         {
-            _certificate.SetStatus(status!);
+            return "it is no successful response";
         }
 
-        return problem;
+        if (!status.Certificate.AsSpan().SequenceEqual(Id))
+        {
+            return "it is about another certificate";
+        }
+
+        if (!IsSigned(reply))
+        {
+            return "the certificate's issuer did not sign it";
+        }
+
+        if (status.IsUnknown)
+        {
+            return "the responder does not know the certificate";
+        }
+
+        if (status.Until <= now)
+        {
+            return "it has expired";
+        }
+
+        if (status.From > now + ClocksDiffer)
+        {
+            return "it is from the future";
+        }
+
+        if (status.From < _certificate.Status?.From)
+        {
+            return "it is older than the present one";
+        }
+
+        _certificate.SetStatus(status);
+        return null;
     }
 
     private bool IsSigned(byte[] reply)

@@ -6,7 +6,10 @@ using static Buoy.Linux.OpenSslRecords;
 
 namespace Buoy.Tls;
 
-/// <summary>What rules and logs ask of a connection. It is made when it is asked for; nothing is kept.</summary>
+/// <summary>
+/// The properties of a TLS connection that rules and logs use. Each is computed on demand, and nothing is stored in the
+/// connection.
+/// </summary>
 public static unsafe class TlsConnectionInfo
 {
     private const int RandomSize = 32, MaxSecret = 64, MaxFinished = 64;
@@ -15,19 +18,22 @@ public static unsafe class TlsConnectionInfo
 
     extension(TlsConnection tls)
     {
-        /// <summary>TLSv1.3</summary>
+        /// <summary>The protocol version, such as TLSv1.3.</summary>
         public string Version => SSL_version(tls.Pointer) switch
         {
             0x304 => "TLSv1.3", 0x303 => "TLSv1.2", 0x302 => "TLSv1.1", 0x301 => "TLSv1", 0x300 => "SSLv3",
             _ => "unknown",
         };
 
-        /// <summary>TLS_AES_256_GCM_SHA384; null before there is one.</summary>
+        /// <summary>
+        /// The cipher's name, such as TLS_AES_256_GCM_SHA384, or null if none has been negotiated yet.
+        /// </summary>
         public string? Cipher
         {
             get
             {
-                if (SSL_get_current_cipher(tls.Pointer) is not 0 and var cipher)
+                nint cipher = SSL_get_current_cipher(tls.Pointer);
+                if (cipher != 0)
                 {
                     return CipherNames.GetOrAdd(
                         cipher, static c => Marshal.PtrToStringUTF8((nint)SSL_CIPHER_get_name(c)) ?? "");
@@ -37,7 +43,7 @@ public static unsafe class TlsConnectionInfo
             }
         }
 
-        /// <summary>OpenSSL's name for a cipher's number; null = it does not know it.</summary>
+        /// <summary>Returns OpenSSL's name for a cipher's number, or null if OpenSSL does not know it.</summary>
         public string? CipherName(ushort number)
         {
             byte* bytes = stackalloc byte[] { (byte)(number >> 8), (byte)number };
@@ -50,17 +56,17 @@ public static unsafe class TlsConnectionInfo
             return Marshal.PtrToStringUTF8((nint)SSL_CIPHER_get_name(cipher));
         }
 
-        /// <summary>It goes on with the keys of an earlier one.</summary>
+        /// <summary>Whether the connection resumes an earlier session.</summary>
         public bool IsResumed => SSL_session_reused(tls.Pointer) == 1;
 
-        /// <summary>The name that the client asked for; null = none.</summary>
+        /// <summary>The SNI name that the client asked for, or null if it sent none.</summary>
         public string? ServerName => Marshal.PtrToStringUTF8((nint)SSL_get_servername(tls.Pointer, 0));
 
-        /// <summary>The same in OpenSSL's own memory; empty = none.</summary>
+        /// <summary>The SNI name in OpenSSL's own memory. It is empty if the client sent none.</summary>
         public ReadOnlySpan<byte> ServerNameBytes =>
             MemoryMarshal.CreateReadOnlySpanFromNullTerminated(SSL_get_servername(tls.Pointer, 0));
 
-        /// <summary>Bits of the cipher's key, as the cipher has them.</summary>
+        /// <summary>The key size of the cipher's algorithm, in bits.</summary>
         public int AlgorithmBits
         {
             get
@@ -77,7 +83,8 @@ public static unsafe class TlsConnectionInfo
         {
             get
             {
-                if (SSL_get_current_cipher(tls.Pointer) is not 0 and var cipher)
+                nint cipher = SSL_get_current_cipher(tls.Pointer);
+                if (cipher != 0)
                 {
                     return SSL_CIPHER_get_bits(cipher, null);
                 }
@@ -87,11 +94,15 @@ public static unsafe class TlsConnectionInfo
         }
 
         /// <summary>
-        /// OpenSSL's number for what is wrong with the peer's certificate; 0 = nothing, or it has none.
+        /// OpenSSL's verification result for the peer's certificate. It is 0 if the certificate is valid or the peer
+        /// has none.
         /// </summary>
         public long VerifyResult => OpenSsl.SSL_get_verify_result(tls.Pointer);
 
-        /// <summary>The peer's certificate; null = it has shown none, now or when the session was made.</summary>
+        /// <summary>
+        /// The peer's certificate, or null if it presented none, in this handshake or in the one that created the
+        /// session.
+        /// </summary>
         public CertificateInfo? PeerCertificate
         {
             get
@@ -115,28 +126,41 @@ public static unsafe class TlsConnectionInfo
             }
         }
 
-        /// <summary>The group of the key exchange: X25519; null before there is one.</summary>
+        /// <summary>The group of the key exchange, such as X25519, or null if none has been negotiated yet.</summary>
         public string? Curve
         {
             get
             {
-                if (tls.Cipher is not null && SSL_ctrl(tls.Pointer, GetNegotiatedGroup, 0, 0) is not 0 and var group)
+                if (tls.Cipher is null)
                 {
-                    return Marshal.PtrToStringUTF8(SSL_group_to_name(tls.Pointer, (int)group))?.ToUpperInvariant();
+                    return null;
                 }
 
-                return null;
+                var group = SSL_ctrl(tls.Pointer, GetNegotiatedGroup, 0, 0);
+                if (group == 0)
+                {
+                    return null;
+                }
+
+                return Marshal.PtrToStringUTF8(SSL_group_to_name(tls.Pointer, (int)group))?.ToUpperInvariant();
             }
         }
 
-        /// <summary>The authority at which this handshake's verification ended well; null = none did.</summary>
+        /// <summary>
+        /// The root CA of the peer's verified chain, or null if this handshake did not verify a chain successfully.
+        /// </summary>
         public CertificateInfo? PeerRoot
         {
             get
             {
-                if (tls is { VerifyResult: 0, CertificateError: 0, AuthorityError: 0 }
-                    && SSL_get0_verified_chain(tls.Pointer) is not 0 and var chain
-                    && OpenSslCertificates.OPENSSL_sk_num(chain) is > 0 and var count)
+                if (tls is not { VerifyResult: 0, CertificateError: 0, AuthorityError: 0 })
+                {
+                    return null;
+                }
+
+                nint chain = SSL_get0_verified_chain(tls.Pointer);
+                int count = chain == 0 ? 0 : OpenSslCertificates.OPENSSL_sk_num(chain);
+                if (count > 0)
                 {
                     return TlsCertificate.FactsOf(OpenSslCertificates.OPENSSL_sk_value(chain, count - 1));
                 }
@@ -151,7 +175,8 @@ public static unsafe class TlsConnectionInfo
             get
             {
                 nint peer = SSL_get1_peer_certificate(tls.Pointer), bio = OpenSsl.BIO_new(OpenSsl.BIO_s_mem());
-                if (peer != 0 && OpenSslCertificates.X509_get_ext_by_NID(peer, AlternativeNames, -1) is >= 0 and var at)
+                int at = peer == 0 ? -1 : OpenSslCertificates.X509_get_ext_by_NID(peer, AlternativeNames, -1);
+                if (at >= 0)
                 {
                     _ = OpenSslCertificates.X509V3_EXT_print(bio, OpenSslCertificates.X509_get_ext(peer, at), 0, 0);
                 }
@@ -170,7 +195,8 @@ public static unsafe class TlsConnectionInfo
         {
             get
             {
-                if (SSL_get_certificate(tls.Pointer) is not 0 and var own)
+                nint own = SSL_get_certificate(tls.Pointer);
+                if (own != 0)
                 {
                     return TlsCertificate.FactsOf(own);
                 }
@@ -179,12 +205,13 @@ public static unsafe class TlsConnectionInfo
             }
         }
 
-        /// <summary>Kind and length of our own certificate's key: <c>RSA2048</c>.</summary>
+        /// <summary>The type and size of our own certificate's key, such as <c>RSA2048</c>.</summary>
         public string? OwnKeyName
         {
             get
             {
-                if (SSL_get_certificate(tls.Pointer) is not 0 and var own)
+                nint own = SSL_get_certificate(tls.Pointer);
+                if (own != 0)
                 {
                     return TlsCertificate.KeyNameOf(OpenSslCertificates.X509_get0_pubkey(own));
                 }
@@ -194,7 +221,7 @@ public static unsafe class TlsConnectionInfo
         }
 
         /// <summary>
-        /// The certificates that the peer sent with its own, as they were sent, one behind the other.
+        /// The certificates that the peer sent with its own, concatenated in DER in the order in which they were sent.
         /// </summary>
         public byte[] PeerChain
         {
@@ -219,7 +246,7 @@ public static unsafe class TlsConnectionInfo
             SSL_get_server_random(tls.Pointer, (byte*)into, (nuint)size));
 
         /// <summary>
-        /// The first "finished" message: whoever binds something to the connection uses it (tls-unique).
+        /// The first Finished message of the handshake, which is used for channel binding (tls-unique).
         /// </summary>
         public byte[] Unique => Bytes(MaxFinished, (into, size) => tls.IsClient == tls.IsResumed
             ? SSL_get_peer_finished(tls.Pointer, (byte*)into, (nuint)size)
@@ -244,21 +271,25 @@ public static unsafe class TlsConnectionInfo
             get
             {
                 nint session = SSL_get1_session(tls.Pointer);
-                byte[] key = session == 0 ? []
-                    : Bytes(MaxSecret, (into, size) =>
+                byte[] key = [];
+                if (session != 0)
+                {
+                    key = Bytes(MaxSecret, (into, size) =>
                         SSL_SESSION_get_master_key(session, (byte*)into, (nuint)size));
+                }
+
                 SSL_SESSION_free(session);
                 return key;
             }
         }
 
         /// <summary>
-        /// What OpenSSL calls the last failure: <c>error:0A000102:SSL routines::unsupported protocol</c>.
+        /// OpenSSL's text for the last failure, such as <c>error:0A000102:SSL routines::unsupported protocol</c>.
         /// </summary>
         public string? ErrorText => tls.Error == 0 ? null : TextOf(tls.Error);
     }
 
-    /// <summary>OpenSSL's words for an error.</summary>
+    /// <summary>Returns OpenSSL's text for an error code.</summary>
     public static string TextOf(ulong error)
     {
         byte* text = stackalloc byte[256];

@@ -35,7 +35,9 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
         _ => Refuse(command, $"expected no arguments, found '{a[0]}'"),
     };
 
-    /// <summary>Tells what keeps the cluster from counting on watchdogs; true where nothing does.</summary>
+    /// <summary>
+    /// Prints a warning for each problem that prevents fencing by watchdog. Returns true if there is none.
+    /// </summary>
     public bool Check()
     {
         List<string> problems = [.. Problems(Crm.Source.Query(), Read())];
@@ -103,7 +105,8 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
             return $"{Timeout} is '{Value(file, Timeout)}', expected seconds";
         }
 
-        if (CibTime.Milliseconds(cib.Property(Wait)) is > 0 and var ms && ms <= own * 1000L)
+        var waitMs = CibTime.Milliseconds(cib.Property(Wait));
+        if (waitMs > 0 && waitMs <= own * 1000L)
         {
             return $"a watchdog of {own} s keeps this node from starting: set {Wait} above that first";
         }
@@ -114,8 +117,15 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
     private bool Status()
     {
         List<string> file = Read();
-        Crm.Output.Write(Value(file, Device) is { } device
-            ? $"Diskless SBD: {device}, {Value(file, Timeout) ?? DefaultSeconds} s\n" : "SBD is not configured\n");
+        if (Value(file, Device) is { } device)
+        {
+            Crm.Output.Write($"Diskless SBD: {device}, {Value(file, Timeout) ?? DefaultSeconds} s\n");
+        }
+        else
+        {
+            Crm.Output.Write("SBD is not configured\n");
+        }
+
         ShowProperties();
         Check();
         return true;
@@ -169,7 +179,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
 
     private bool Purge()
     {
-        // Nobody may count on the watchdog any more when it goes.
+        // The cluster must stop relying on the watchdog before the watchdog is removed.
         var edits = new CibEdits(Crm.Source, "crm_attribute");
         foreach (string name in ClusterProperties.Names(Wait))
         {

@@ -4,7 +4,7 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>crm maintenance.</summary>
+/// <summary>The <c>crm maintenance</c> level.</summary>
 internal sealed class MaintenanceLevel(Crm crm) : Level(crm)
 {
     public override string Name => "maintenance";
@@ -25,7 +25,8 @@ internal sealed class MaintenanceLevel(Crm crm) : Level(crm)
             return true;
         }
 
-        if (Crm.Source.Query() is var cib && CibEdits.Resource(cib, a[0]) is null)
+        var cib = Crm.Source.Query();
+        if (CibEdits.Resource(cib, a[0]) is null)
         {
             return NoResource(cib, a[0]);
         }
@@ -48,7 +49,7 @@ internal sealed class MaintenanceLevel(Crm crm) : Level(crm)
     }
 }
 
-/// <summary>crm options: how this shell behaves. They are kept in a file of the user's.</summary>
+/// <summary>crm options: the preferences of this shell. They are saved in the user's configuration directory.</summary>
 internal sealed class OptionsLevel(Crm crm) : Level(crm)
 {
     private static readonly Dictionary<string, string> Standard = new()
@@ -98,11 +99,15 @@ internal sealed class OptionsLevel(Crm crm) : Level(crm)
         }
     }
 
-    /// <summary>Takes the options that were saved.</summary>
+    /// <summary>Loads the saved options.</summary>
     public void Load()
     {
-        foreach (string[] line in System.IO.File.Exists(File)
-            ? System.IO.File.ReadLines(File).Select(l => l.Split(' ', 2)).Where(l => l.Length == 2) : [])
+        if (!System.IO.File.Exists(File))
+        {
+            return;
+        }
+
+        foreach (string[] line in System.IO.File.ReadLines(File).Select(l => l.Split(' ', 2)).Where(l => l.Length == 2))
         {
             Set(line[0], line[1]);
         }
@@ -154,10 +159,12 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
         {
             case "list":
                 string directory = Path.GetDirectoryName(Crm.Services.ShadowFile("x"))!;
-                foreach (string file in Directory.Exists(directory)
-                    ? Directory.EnumerateFiles(directory, "shadow.*") : [])
+                if (Directory.Exists(directory))
                 {
-                    Crm.Output.Write(Path.GetFileName(file)["shadow.".Length..] + "\n");
+                    foreach (string file in Directory.EnumerateFiles(directory, "shadow.*"))
+                    {
+                        Crm.Output.Write(Path.GetFileName(file)["shadow.".Length..] + "\n");
+                    }
                 }
 
                 return true;
@@ -192,7 +199,7 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
         }
     }
 
-    /// <summary>A CIB from a file (also one that the scheduler kept) becomes a copy to work on.</summary>
+    /// <summary>Creates a shadow CIB from a file, which may be a saved scheduler input, and switches to it.</summary>
     private bool Import(string file, string? name)
     {
         name ??= Path.GetFileNameWithoutExtension(file);
@@ -219,12 +226,22 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        Crm.Use(command == "delete" ? Crm.Copy == a[0] ? null : Crm.Copy : a[0]);
+        if (command == "delete")
+        {
+            Crm.Use(Crm.Copy == a[0] ? null : Crm.Copy);
+        }
+        else
+        {
+            Crm.Use(a[0]);
+        }
+
         Crm.Messages.Info($"{a[0]} shadow CIB {(command == "delete" ? "deleted" : "created")}");
         return true;
     }
 
-    /// <summary>crm_shadow does it; only its complaints are told.</summary>
+    /// <summary>
+    /// Runs crm_shadow. Its errors are always shown, its output only if <paramref name="active"/> names a shadow CIB.
+    /// </summary>
     private bool Shadow(string? active, params string[] arguments)
     {
         ShellServices s = Crm.Services;

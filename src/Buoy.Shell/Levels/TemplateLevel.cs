@@ -5,11 +5,12 @@ using Buoy.Shell.Recipes;
 namespace Buoy.Shell.Levels;
 
 /// <summary>
-/// crm template: a configuration is a file of the user's with the names of templates and, behind <c>%%</c>, their
-/// parameters to be filled in; it is applied when it is whole.
+/// crm template. A configuration is a file in the user's directory that names templates and, after <c>%%</c>, the
+/// parameters to fill in. It can be applied once it is complete.
 /// </summary>
 /// <param name="outer">
-/// The session of configure that it was entered from; null: it has its own, committed at the end.
+/// The <c>configure</c> session from which this level was entered. If it is null, the level opens its own session and
+/// commits it at the end.
 /// </param>
 internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(crm)
 {
@@ -113,14 +114,22 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
         }
     }
 
-    /// <summary>The configuration that is named or loaded; null after an error, which has been told.</summary>
+    /// <summary>
+    /// Returns the name of the given configuration, or else of the loaded one. Prints an error and returns null if
+    /// there is no such configuration.
+    /// </summary>
     private string? Chosen(IReadOnlyList<string> a)
     {
         string? name = a.Count > 0 ? a[0] : _loaded;
-        if (name is null || !Configurations.Contains(name))
+        if (name is null)
         {
-            Crm.Messages.Error(name is null ? "template: no configuration is loaded: name one"
-                : $"template: no configuration {name}: expected "
+            Crm.Messages.Error("template: no configuration is loaded: name one");
+            return null;
+        }
+
+        if (!Configurations.Contains(name))
+        {
+            Crm.Messages.Error($"template: no configuration {name}: expected "
                 + $"{string.Join(", ", Configurations.DefaultIfEmpty("one"))}");
             return null;
         }
@@ -153,8 +162,10 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
 
         if (config.Contains('/') || Configurations.Contains(config))
         {
-            Crm.Messages.Error($"template.new: {config}: {(config.Contains('/') ? "no name for a file"
-                : "there is a configuration of this name: delete it first")}");
+            string reason = config.Contains('/')
+                ? "no name for a file"
+                : "there is a configuration of this name: delete it first";
+            Crm.Messages.Error($"template.new: {config}: {reason}");
             return false;
         }
 
@@ -165,10 +176,11 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
         {
             Crm.Messages.Info($"pulling in template {r.Name}");
             text.Append($"\n%name {r.Name}\n# {r.About}\n");
+            string defaultId = words.Count == 1 ? config : $"{config}-{r.Name}";
             foreach (RecipeParameter p in r.Parameters)
             {
-                string value = values.GetValueOrDefault(p.Name) ?? (p.Name == "id" ? words.Count == 1 ? config
-                    : $"{config}-{r.Name}" : p.Default ?? "");
+                string? defaultValue = p.Name == "id" ? defaultId : p.Default;
+                string value = values.GetValueOrDefault(p.Name) ?? defaultValue ?? "";
                 text.Append($"# {p.About}{(p.Required ? " (required)" : "")}\n");
                 text.Append($"%% {p.Name} {value}".TrimEnd()).Append('\n');
             }
@@ -181,7 +193,8 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
     }
 
     /// <summary>
-    /// The crm lines of a configuration; null where something is missing, which has been told with its line.
+    /// Returns the crm lines of a configuration. If the file has errors, prints them with their line numbers and
+    /// returns null.
     /// </summary>
     private string? Text(string config)
     {

@@ -8,7 +8,8 @@ using Buoy.Service.Verdicts;
 namespace Buoy.Shell.Metrics;
 
 /// <summary>
-/// The cluster's metrics as one node sees them. Nodes that see the same tell the same, so any of them may be asked.
+/// The cluster's metrics as one node sees them. Nodes with the same view of the cluster export the same values, so any
+/// of them can be scraped.
 /// </summary>
 public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMetricSource
 {
@@ -116,7 +117,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
     /// <summary>The statistics of this node's balancer, as the status has them.</summary>
     public IReadOnlyList<ServerRow> Rows { get; init; } = [];
 
-    /// <summary>What is told where no daemon answers.</summary>
+    /// <summary>The metrics text that is served when the daemon does not respond: <c>buoy_up</c> is 0.</summary>
     public static string Down
     {
         get
@@ -192,9 +193,12 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         to.Add(VotesExpected, m.ExpectedVotes);
         to.Add(VotesNeeded, m.Quorum);
         Add(to, Views, "cluster.views", 1);
-        foreach (var member in m.Witness is { State: not "unused" } witness ? witness.Members : [])
+        if (m.Witness is { State: not "unused" } witness)
         {
-            to.Add(Witness, Number(member.Reaches), member.Node);
+            foreach (var member in witness.Members)
+            {
+                to.Add(Witness, Number(member.Reaches), member.Node);
+            }
         }
 
         var names = m.Members.ToDictionary(static n => n.NodeId, static n => n.Name);
@@ -362,7 +366,10 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         }
     }
 
-    /// <summary>A counter of the daemon; an older one may not have it.</summary>
+    /// <summary>
+    /// Exports a counter of the daemon, multiplied by <paramref name="unit"/>. An older daemon may not have the
+    /// counter.
+    /// </summary>
     private void Add(MetricText to, Metric metric, string counter, double unit)
     {
         if (facts.Membership.Counters.TryGetValue(counter, out long value))

@@ -5,7 +5,7 @@ using Buoy.Service;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>A status report as a page (crm_mon --output-as=html).</summary>
+/// <summary>Renders a status report as an HTML page (crm_mon --output-as=html).</summary>
 public static class StatusHtml
 {
     private const string Style =
@@ -25,19 +25,26 @@ public static class StatusHtml
         .warning { color: red; font-weight: bold }
         """;
 
-    /// <summary>The whole page.</summary>
-    /// <param name="refresh">Seconds after which a browser asks again; null: never.</param>
+    /// <summary>Returns the complete HTML page.</summary>
+    /// <param name="refresh">The seconds after which the browser reloads the page, or null for no reload.</param>
     public static string Page(
         IEnumerable<StatusSection> sections, IStatusView view, StatusOptions options, string? title = null,
         string? styleSheet = null, int? refresh = null)
     {
-        var head = new XElement("head", new XElement("title", title ?? "Cluster Status"),
-            new XElement("meta", new XAttribute("charset", "utf-8")),
-            refresh is { } s ? new XElement("meta", new XAttribute("http-equiv", "refresh"),
-                new XAttribute("content", s))
-                : null,
-            new XElement("style", Style), styleSheet is null ? null
-                : new XElement("link", new XAttribute("rel", "stylesheet"), new XAttribute("href", styleSheet)));
+        var head = new XElement("head",
+            new XElement("title", title ?? "Cluster Status"),
+            new XElement("meta", new XAttribute("charset", "utf-8")));
+        if (refresh is { } seconds)
+        {
+            head.Add(new XElement("meta", new XAttribute("http-equiv", "refresh"), new XAttribute("content", seconds)));
+        }
+
+        head.Add(new XElement("style", Style));
+        if (styleSheet is not null)
+        {
+            head.Add(new XElement("link", new XAttribute("rel", "stylesheet"), new XAttribute("href", styleSheet)));
+        }
+
         var body = new XElement("body");
         foreach (StatusSection section in sections)
         {
@@ -56,16 +63,24 @@ public static class StatusHtml
         return b.Append('\n').ToString();
     }
 
-    /// <summary>What stands before the colon is bold, and so are the words in capitals.</summary>
+    /// <summary>
+    /// Renders a line of the cluster summary. The label before the colon is bold; in a line without a label, the word
+    /// DISABLED is.
+    /// </summary>
     private static XElement Summary(string line)
     {
         string text = line[2..];
         int colon = text.IndexOf(": ", StringComparison.Ordinal);
         if (colon > 0)
         {
-            string[] said = text[(colon + 2)..].Trim().Split(" partition ", 2);
-            return new XElement("li", Span("bold", text[..(colon + 2)]), new XElement("span", said[0]), said.Length < 2
-                ? null : said[1].Split(' ').Prepend("partition").Select(w => new XElement("span", " " + w)));
+            string[] parts = text[(colon + 2)..].Trim().Split(" partition ", 2);
+            var item = new XElement("li", Span("bold", text[..(colon + 2)]), new XElement("span", parts[0]));
+            if (parts.Length >= 2)
+            {
+                item.Add(parts[1].Split(' ').Prepend("partition").Select(w => new XElement("span", " " + w)));
+            }
+
+            return item;
         }
 
         int disabled = text.IndexOf("DISABLED", StringComparison.Ordinal);
@@ -78,17 +93,46 @@ public static class StatusHtml
             new XElement("span", text[(disabled + 8)..]));
     }
 
-    private static XElement Node(NodeView n, bool detail) => new("li",
-        Span("bold", detail ? $"{n.Name} ({n.Id}):" : n.Name + ":"),
-        n.Unclean ? Span("warning", " UNCLEAN") : null,
-        n.Pending ? Span("online", " pending") : n.Online ? Span("online", " online") : Span("offline", " OFFLINE"),
-        n.Standby ? Span("standby", " (in standby)") : null,
-        n.Maintenance ? Span("maint", " (in maintenance mode)") : null,
-        detail && n is { Online: true, FeatureSet: { } f } ? new XElement("span", $", feature set {f}") : null);
+    private static XElement Node(NodeView n, bool detail)
+    {
+        var item = new XElement("li", Span("bold", detail ? $"{n.Name} ({n.Id}):" : n.Name + ":"));
+        if (n.Unclean)
+        {
+            item.Add(Span("warning", " UNCLEAN"));
+        }
+
+        if (n.Pending)
+        {
+            item.Add(Span("online", " pending"));
+        }
+        else
+        {
+            item.Add(n.Online ? Span("online", " online") : Span("offline", " OFFLINE"));
+        }
+
+        if (n.Standby)
+        {
+            item.Add(Span("standby", " (in standby)"));
+        }
+
+        if (n.Maintenance)
+        {
+            item.Add(Span("maint", " (in maintenance mode)"));
+        }
+
+        if (detail && n is { Online: true, FeatureSet: { } featureSet })
+        {
+            item.Add(new XElement("span", $", feature set {featureSet}"));
+        }
+
+        return item;
+    }
 
     private static XElement Span(string style, string text) => new("span", new XAttribute("class", style), text);
 
-    /// <summary>Lines as nested lists by their indentation; a line with others below it is a heading.</summary>
+    /// <summary>
+    /// Turns indented lines into nested lists. A line that is followed by deeper lines becomes a heading.
+    /// </summary>
     private static XElement List(List<string> lines)
     {
         var list = new XElement("ul");
@@ -101,9 +145,15 @@ public static class StatusHtml
             }
 
             string text = lines[i].TrimStart()[2..];
-            list.Add(end > i + 1
-                ? new XElement("li", new XElement("h3", text.TrimEnd(':')), List(lines[(i + 1)..end]))
-                : new XElement("li", Class(text) is { } style ? Span(style, text) : text));
+            if (end > i + 1)
+            {
+                list.Add(new XElement("li", new XElement("h3", text.TrimEnd(':')), List(lines[(i + 1)..end])));
+            }
+            else
+            {
+                list.Add(new XElement("li", Class(text) is { } style ? Span(style, text) : text));
+            }
+
             i = end;
         }
 
@@ -112,7 +162,7 @@ public static class StatusHtml
 
     private static int Depth(string line) => line.Length - line.TrimStart().Length;
 
-    /// <summary>How a resource's line is coloured; null for lines that are not about one.</summary>
+    /// <summary>Returns the CSS class for a resource's line, or null if the line is not about a resource.</summary>
     private static string? Class(string text)
     {
         int at = text.IndexOf("):\t ", StringComparison.Ordinal);
@@ -145,7 +195,10 @@ public static class StatusHtml
         return "rsc-ok";
     }
 
-    /// <summary>What has one thing inside stands on one line; else blocks have lines of their own.</summary>
+    /// <summary>
+    /// Writes an element as HTML. An element with one child stays on one line; otherwise its blocks get lines of their
+    /// own.
+    /// </summary>
     private static void Write(StringBuilder b, XElement e)
     {
         string name = e.Name.LocalName;
@@ -169,7 +222,12 @@ public static class StatusHtml
             if (nodes[i] is XElement inner)
             {
                 Write(b, inner);
-                b.Append(i + 1 < nodes.Count && name is not "li" || (inner.Name == "h3" && open) ? "\n" : "");
+                bool betweenBlocks = i + 1 < nodes.Count && name is not "li";
+                bool afterHeading = inner.Name == "h3" && open;
+                if (betweenBlocks || afterHeading)
+                {
+                    b.Append('\n');
+                }
             }
             else
             {

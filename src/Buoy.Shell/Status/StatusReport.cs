@@ -7,10 +7,10 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>A part of a report: a title and lines, each with its bullet and two blanks per level before it.</summary>
+/// <summary>A section of a report. Each line starts with two spaces per nesting level and its bullet.</summary>
 public sealed record StatusSection(string Title, IReadOnlyList<string> Lines);
 
-/// <summary>The status as crm_mon(8) tells it, in sections that are printed as text or as HTML.</summary>
+/// <summary>The status as crm_mon(8) shows it, in sections that are printed as text or as HTML.</summary>
 public sealed class StatusReport
 {
     private readonly CibDocument _cib;
@@ -30,7 +30,7 @@ public sealed class StatusReport
 
     private bool InLines => !_options.GroupByNode;
 
-    /// <summary>The report as text.</summary>
+    /// <summary>Prints the report as text.</summary>
     public static void Print(
         TextWriter o, CibDocument cib, IStatusView view, StatusOptions options, DateTimeOffset now)
     {
@@ -43,7 +43,9 @@ public sealed class StatusReport
         bool first = true;
         foreach (StatusSection section in new StatusReport(cib, view, options, now).Sections())
         {
-            o.Write($"{(first ? "" : "\n")}{(section.Title.Length > 0 ? section.Title + ":\n" : "")}");
+            string separator = first ? "" : "\n";
+            string heading = section.Title.Length > 0 ? section.Title + ":\n" : "";
+            o.Write(separator + heading);
             foreach (string line in section.Lines)
             {
                 o.Write($"{(section.Title.Length > 0 ? "  " : "")}{line}\n");
@@ -53,7 +55,7 @@ public sealed class StatusReport
         }
     }
 
-    /// <summary>What is to be told, in order.</summary>
+    /// <summary>Returns the sections to show, in order.</summary>
     public IEnumerable<StatusSection> Sections()
     {
         (StatusParts Part, string Title, Func<IReadOnlyList<string>?> Lines)[] all =
@@ -73,7 +75,7 @@ public sealed class StatusReport
         ];
         foreach ((StatusParts part, string title, Func<IReadOnlyList<string>?> lines) in all)
         {
-            // The history's titles stand also where it has nothing to tell.
+            // The titles of the operation history and of the fail counts are shown even if they have no lines.
             bool always = part is StatusParts.Operations or StatusParts.FailCounts;
             if (_options.Has(part) && title != "-" && lines() is { } found && (always || found.Count > 0))
             {
@@ -93,13 +95,22 @@ public sealed class StatusReport
     /// <summary>Constraints that keep a resource off a node.</summary>
     public IEnumerable<(string Id, string Resource, string Node, bool Promoted)> Bans() =>
         (_cib.Section("constraints")?.Elements("rsc_location") ?? [])
-            .Where(l => l.Score == "-INFINITY" && l.Attribute("node") is not null
-                && (_only is null || _only.Contains(l.ResourceRef ?? ""))
-                && (l.Id ?? "").StartsWith(_options.BanPrefix, StringComparison.Ordinal))
+            .Where(IsShownBan)
             .Select(l => (l.Id ?? "", l.ResourceRef ?? "",
                 (string)l.Attribute("node")!, l.Role is "Promoted" or "Master"));
 
-    /// <summary>A name, or the names that a tag of this name stands for.</summary>
+    private bool IsShownBan(XElement location)
+    {
+        if (location.Score != "-INFINITY" || location.Attribute("node") is null)
+        {
+            return false;
+        }
+
+        bool isSelected = _only is null || _only.Contains(location.ResourceRef ?? "");
+        return isSelected && (location.Id ?? "").StartsWith(_options.BanPrefix, StringComparison.Ordinal);
+    }
+
+    /// <summary>Returns the members of the tag with this name, or the name itself if there is no such tag.</summary>
     private static HashSet<string> Tagged(CibDocument cib, string name)
     {
         XElement? tag = cib.Section("tags")?.Elements("tag").FirstOrDefault(t => t.Id == name);
@@ -118,8 +129,16 @@ public sealed class StatusReport
         NodeView? dc = _view.Nodes.FirstOrDefault(n => n.IsDc);
         string quorum = CibBoolean.IsTrue((string?)_cib.Root.Attribute("have-quorum"))
             ? "with quorum" : "WITHOUT quorum";
-        Add(StatusParts.Dc, dc is null ? "* Current DC: NONE"
-            : $"* Current DC: {Named(dc)} (version {_cib.Property("dc-version") ?? "unknown"}) - partition {quorum}");
+        if (dc is null)
+        {
+            Add(StatusParts.Dc, "* Current DC: NONE");
+        }
+        else
+        {
+            string version = _cib.Property("dc-version") ?? "unknown";
+            Add(StatusParts.Dc, $"* Current DC: {Named(dc)} (version {version}) - partition {quorum}");
+        }
+
         Add(StatusParts.Times, $"* Last updated: {CibDocument.CTime(_now)}");
         if (_cib.Root.Attribute("cib-last-written") is { } written)
         {
@@ -205,8 +224,15 @@ public sealed class StatusReport
             string line = $"* {kind} {Named(n)}: {n.State}{set}";
             if (InLines)
             {
-                lines.Add(_options.Detail || n.State is not ("online" or "OFFLINE") ? line
-                    : $"* {(n.Online ? "Online" : "OFFLINE")}: [ {n.Name} ]");
+                if (_options.Detail || n.State is not ("online" or "OFFLINE"))
+                {
+                    lines.Add(line);
+                }
+                else
+                {
+                    lines.Add($"* {(n.Online ? "Online" : "OFFLINE")}: [ {n.Name} ]");
+                }
+
                 continue;
             }
 
@@ -218,10 +244,15 @@ public sealed class StatusReport
 
             lines.Add(line + ":");
             lines.Add("  * Resources:");
-            lines.AddRange(_options.Brief
-                ? here.GroupBy(r => r.Agent).OrderBy(g => g.Key, StringComparer.Ordinal)
-                    .Select(g => $"    * {g.Count()}\t({g.Key}):\tActive ")
-                : here.Select(r => "    * " + StatusPrinter.Line(r)));
+            if (_options.Brief)
+            {
+                lines.AddRange(here.GroupBy(r => r.Agent).OrderBy(g => g.Key, StringComparer.Ordinal)
+                    .Select(g => $"    * {g.Count()}\t({g.Key}):\tActive "));
+            }
+            else
+            {
+                lines.AddRange(here.Select(r => "    * " + StatusPrinter.Line(r)));
+            }
         }
 
         return lines;
@@ -230,7 +261,9 @@ public sealed class StatusReport
     private bool IsAsked(ResourceView r) => _only is null || _only.Contains(r.Id)
         || _only.Contains(ResourceQueries.Outermost(_cib, r.Id));
 
-    /// <summary>What is active on a node, in the order of its history.</summary>
+    /// <summary>
+    /// Returns the primitives that are active on a node, in the order of the node's operation history.
+    /// </summary>
     private IEnumerable<ResourceView> ActiveOn(NodeView node)
     {
         return _view.Resources.SelectMany(r => r.Primitives()).Where(p => p.On.Any(x => x.Node == node))
@@ -277,7 +310,7 @@ public sealed class StatusReport
         return lines.Count == 0 ? ["* No inactive resources"] : lines;
     }
 
-    /// <summary>The lines of each top-level resource.</summary>
+    /// <summary>Splits the lines into one block per top-level resource.</summary>
     private static IEnumerable<List<string>> Blocks(IReadOnlyList<string> lines)
     {
         List<string> block = [];
@@ -295,7 +328,10 @@ public sealed class StatusReport
         yield return block;
     }
 
-    /// <summary>Single resources counted by agent and node, then the others with what is in groups counted.</summary>
+    /// <summary>
+    /// Returns the brief resource list: first the top-level primitives, counted by agent and node, then the other
+    /// resources. The members of groups are counted in the same way.
+    /// </summary>
     private List<string> Brief(ResourceSelection selection)
     {
         List<string> lines = [.. Counted([.. _view.Resources.Where(r => r.Kind == "primitive" && IsAsked(r))], "")];
@@ -346,8 +382,12 @@ public sealed class StatusReport
             lines.Add($"* Node: {Named(n)}:");
             foreach ((string name, string value, int? expected) in Shown(n))
             {
-                string note = expected is { } e && int.TryParse(value, out int have) && have < e
-                    ? $"\t: Connectivity is {(have <= 0 ? "lost" : $"degraded (Expected={e})")}" : "";
+                string note = "";
+                if (expected is { } e && int.TryParse(value, out int have) && have < e)
+                {
+                    note = $"\t: Connectivity is {(have <= 0 ? "lost" : $"degraded (Expected={e})")}";
+                }
+
                 lines.Add($"  * {name,-32}\t: {value,-10}{note}");
             }
         }
@@ -356,7 +396,8 @@ public sealed class StatusReport
     }
 
     /// <summary>
-    /// Attributes that a user set or an agent measured, with the value that the agent of the latter expects.
+    /// Returns the node attributes that a user or an agent has set. An attribute of the ping agent comes with its
+    /// expected value.
     /// </summary>
     public IEnumerable<(string Name, string Value, int? Expected)> Shown(NodeView n)
     {
@@ -369,7 +410,10 @@ public sealed class StatusReport
             && !a.Name.StartsWith("last-failure-", StringComparison.Ordinal);
     }
 
-    /// <summary>What a resource of agent ping would set the attribute to with all hosts reached.</summary>
+    /// <summary>
+    /// Returns the value that a ping resource gives the attribute when all its hosts are reachable, or null if no ping
+    /// resource sets it.
+    /// </summary>
     private int? Connectivity(string name)
     {
         foreach (XElement p in (_cib.Section("resources")?.Descendants("primitive") ?? [])
@@ -410,7 +454,11 @@ public sealed class StatusReport
                 foreach (OperationView x in r)
                 {
                     string fields = x.Interval > 0 ? $" interval=\"{x.Interval}ms\"" : "";
-                    fields += _options.Timing ? StatusPrinter.Timing(x) : "";
+                    if (_options.Timing)
+                    {
+                        fields += StatusPrinter.Timing(x);
+                    }
+
                     lines.Add($"    * ({x.CallId}) {StatusPrinter.Task(x)}{(fields.Length > 0 ? ":" : "")}{fields}");
                 }
             }
@@ -419,7 +467,7 @@ public sealed class StatusReport
         return lines;
     }
 
-    /// <summary>Whether a resource of the history is asked for.</summary>
+    /// <summary>Returns whether a resource in the operation history passes the resource filter.</summary>
     internal bool IsAsked(string id) => _only is null
         || _view.Resources.SelectMany(r => r.Primitives()).FirstOrDefault(p => p.Id == id) is { } r && IsAsked(r);
 
@@ -447,19 +495,37 @@ public sealed class StatusReport
         return lines;
     }
 
-    /// <summary>Failures of the node and resource that are asked for.</summary>
+    /// <summary>Returns the failures that pass the node and resource filters.</summary>
     public IEnumerable<OperationView> ShownFailures() => _view.Failures.Where(f =>
         (_options.Node is null || ShownNodes().Any(n => n.Name == f.Node)) && (_only is null || IsAsked(f.Resource)));
 
-    private List<string> Failures() => [.. ShownFailures().Select(f => "* " + (_options.Detail
-        ? $"{f.Key} on {f.Node} '{StatusPrinter.ReturnCode(f.Rc)}' ({f.Rc}): call={f.CallId}, "
-            + $"status='{StatusPrinter.OpStatus(f.OpStatus)}', exitreason='{f.ExitReason}', "
-            + $"last-rc-change='{CibDocument.CTime(f.LastChange)}', queued={f.QueueTime}ms, exec={f.ExecTime}ms"
-        : StatusPrinter.Failure(f)))];
+    private List<string> Failures() => [.. ShownFailures().Select(f => "* " + FailureLine(f))];
 
-    private List<string> Tickets() =>
-        [.. TicketStates(_cib).Select(t => $"* {t.Id}: {(t.Granted ? "granted" : "revoked")}"
-        + $"{(t.Standby ? " [standby]" : "")}{(t.Last is { } at ? $" last-granted=\"{CibDocument.CTime(at)}\"" : "")}")];
+    private string FailureLine(OperationView f)
+    {
+        if (!_options.Detail)
+        {
+            return StatusPrinter.Failure(f);
+        }
+
+        return $"{f.Key} on {f.Node} '{StatusPrinter.ReturnCode(f.Rc)}' ({f.Rc}): call={f.CallId}, "
+            + $"status='{StatusPrinter.OpStatus(f.OpStatus)}', exitreason='{f.ExitReason}', "
+            + $"last-rc-change='{CibDocument.CTime(f.LastChange)}', queued={f.QueueTime}ms, exec={f.ExecTime}ms";
+    }
+
+    private List<string> Tickets()
+    {
+        var lines = new List<string>();
+        foreach (var ticket in TicketStates(_cib))
+        {
+            string state = ticket.Granted ? "granted" : "revoked";
+            string standby = ticket.Standby ? " [standby]" : "";
+            string lastGranted = ticket.Last is { } at ? $" last-granted=\"{CibDocument.CTime(at)}\"" : "";
+            lines.Add($"* {ticket.Id}: {state}{standby}{lastGranted}");
+        }
+
+        return lines;
+    }
 
     /// <summary>Tickets of this site.</summary>
     public static IEnumerable<(string Id, bool Granted, bool Standby, DateTimeOffset? Last)> TicketStates(

@@ -122,15 +122,23 @@ internal sealed class CibAdmin(ShellServices services)
         return cib.ToXml();
     }
 
-    /// <summary>The element of -X, -x or -p; null where none is given.</summary>
+    /// <summary>Parses the XML given with -X, -x or -p. Returns null if none of these options is given.</summary>
     private static XElement? Given(GivenOptions o, TextReader input)
     {
         string? file = o.Value("xml-file");
         string from = file ?? "input string";
         try
         {
-            string? text = o.Value("xml-text") ?? (file is not null ? CibFile.ReadText(file)
-                : o.Has("xml-pipe") ? CibFile.ReadToEnd(input) : null);
+            string? text = o.Value("xml-text");
+            if (text is null && file is not null)
+            {
+                text = CibFile.ReadText(file);
+            }
+            else if (text is null && o.Has("xml-pipe"))
+            {
+                text = CibFile.ReadToEnd(input);
+            }
+
             return text is null ? null : CibXml.Parse(text, LoadOptions.SetLineInfo);
         }
         catch (Exception e) when (e is XmlException or IOException or UnauthorizedAccessException)
@@ -139,7 +147,7 @@ internal sealed class CibAdmin(ShellServices services)
         }
     }
 
-    /// <summary>A failure in the tool's words; gives the exit status.</summary>
+    /// <summary>Prints an error in cibadmin's wording and returns the exit status.</summary>
     private static int ReportError(CibException e, GivenOptions o, TextWriter output, TextWriter error)
     {
         switch (e.Status)
@@ -175,7 +183,7 @@ internal sealed class CibAdmin(ShellServices services)
         return e.Status;
     }
 
-    /// <summary>What could not be created, as an element.</summary>
+    /// <summary>Prints a <c>failed</c> element with the XML that could not be created.</summary>
     private static void Refused(GivenOptions o, string reason, TextWriter output)
     {
         if (o.Value("xml-text") is { } text)
@@ -211,10 +219,20 @@ internal sealed class CibAdmin(ShellServices services)
                 throw new CibException(ExitCode.NoSuch, "nothing selected");
             }
 
-            output.Write(o.Has("node-path") ? string.Concat(found.Select(e => Path(e) + "\n"))
-                : found.Count == 1 ? CibText.Format(Part(found[0], o))
-                : "<xpath-query>\n" + string.Concat(found.Select(e => CibText.Format(Part(e, o), 1)))
-                    + "</xpath-query>\n");
+            if (o.Has("node-path"))
+            {
+                output.Write(string.Concat(found.Select(e => Path(e) + "\n")));
+            }
+            else if (found.Count == 1)
+            {
+                output.Write(CibText.Format(Part(found[0], o)));
+            }
+            else
+            {
+                string matches = string.Concat(found.Select(e => CibText.Format(Part(e, o), 1)));
+                output.Write("<xpath-query>\n" + matches + "</xpath-query>\n");
+            }
+
             return ExitCode.Ok;
         }
 
@@ -226,7 +244,9 @@ internal sealed class CibAdmin(ShellServices services)
         return ExitCode.Ok;
     }
 
-    /// <summary>Elements that an XPath selects; for an attribute, its element.</summary>
+    /// <summary>
+    /// Returns the elements that an XPath selects. If it selects an attribute, returns that attribute's element.
+    /// </summary>
     private static IReadOnlyList<XElement> Select(CibDocument cib, string xpath)
     {
         int attribute = xpath.LastIndexOf("/@", StringComparison.Ordinal);
@@ -254,8 +274,9 @@ internal sealed class CibAdmin(ShellServices services)
     private static int Change(ICibSource source, GivenOptions o, string command, XElement? xml)
     {
         string? scope = o.Value("scope"), xpath = o.Value("xpath"), user = o.Value("user");
-        if (xml is null && command is "create" or "modify" or "replace" or "patch" || (command == "delete"
-            && xml is null && xpath is null))
+        bool needsXml = command is "create" or "modify" or "replace" or "patch"
+            || (command == "delete" && xpath is null);
+        if (xml is null && needsXml)
         {
             throw new CibException(ExitCode.Software, "Invalid argument");
         }
@@ -284,16 +305,19 @@ internal sealed class CibAdmin(ShellServices services)
                 operations = [new CibOperation(CibOperationKind.Modify, scope, xpath, text, o.Has("allow-create"))];
                 break;
             case "replace":
-                if (xml!.Name == "cib" && scope is null && CibDocument.Over(new XElement(xml)).Version is var given
-                    && given.CompareTo(source.Query(user).Version) < 0)
+                if (xml!.Name == "cib" && scope is null)
                 {
-                    throw new CibException(ExitCode.Old, $"the CIB given is of version {given}");
+                    var given = CibDocument.Over(new XElement(xml)).Version;
+                    if (given.CompareTo(source.Query(user).Version) < 0)
+                    {
+                        throw new CibException(ExitCode.Old, $"the CIB given is of version {given}");
+                    }
                 }
 
                 operations = [new CibOperation(CibOperationKind.Replace, scope, xpath, text)];
                 break;
             case "delete" when xpath is not null:
-                // Only the first one: by the path that leads to it alone.
+                // Delete only the first match, by an XPath that selects nothing else.
                 IReadOnlyList<XElement> found = Select(source.Query(user), xpath);
                 operations = found.Count == 0 ? []
                     : [new CibOperation(CibOperationKind.Delete, scope, $"({xpath})[1]")];
@@ -311,7 +335,7 @@ internal sealed class CibAdmin(ShellServices services)
         return ExitCode.Ok;
     }
 
-    /// <summary>The patch is for the present CIB, whatever others change at the same time.</summary>
+    /// <summary>Applies a patch to the current CIB, and retries if a concurrent change interferes.</summary>
     private static int Patch(ICibSource source, XElement patch, string? user)
     {
         const int MaxCount = 100;
@@ -342,10 +366,18 @@ internal sealed class CibAdmin(ShellServices services)
     private static IReadOnlyList<CibOperation> Upgrade(CibDocument cib)
     {
         CibDocument newer = cib.Clone();
-        return newer.Upgrade() ? [new CibOperation(CibOperationKind.Replace, "configuration",
+        if (!newer.Upgrade())
+        {
+            return [];
+        }
+
+        return
+        [
+            new CibOperation(CibOperationKind.Replace, "configuration",
                 Xml: CibText.Compact(newer.Section("configuration")!)),
-            // Older copies must not win against the upgraded one: a new admin_epoch says so, as Pacemaker does.
+            // A new admin_epoch keeps older copies from winning against the upgraded one. Pacemaker does the same.
             new CibOperation(CibOperationKind.Modify, Xml: $"<cib validate-with=\"{CibDocument.ValidateWith}\" "
-                + $"admin_epoch=\"{cib.Version.AdminEpoch + 1}\" epoch=\"1\" num_updates=\"0\"/>")] : [];
+                + $"admin_epoch=\"{cib.Version.AdminEpoch + 1}\" epoch=\"1\" num_updates=\"0\"/>"),
+        ];
     }
 }

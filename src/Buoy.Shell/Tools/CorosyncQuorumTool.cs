@@ -29,7 +29,10 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
         ['i'] = "i", ['o'] = "o", ['f'] = "f", ['h'] = "h", ['V'] = "V",
     };
 
-    /// <summary>corosync-quorumtool(8): of -s 0 quorate and 2 not; 1 an error.</summary>
+    /// <summary>
+    /// Runs corosync-quorumtool(8). With -s it returns 0 if the cluster is quorate and 2 if not. It returns 1 on an
+    /// error.
+    /// </summary>
     public int Run(string[] args, TextReader input, TextWriter output, TextWriter error)
     {
         var options = new OptionReader(args, s_options, "vneo", []);
@@ -54,19 +57,7 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
             return 0;
         }
 
-        string? wrong =
-            options.Value("e") is { } e
-                && !(int.TryParse(e, CultureInfo.InvariantCulture, out int expected) && expected > 0)
-                ? "New expected votes value was not valid, try a positive number\n"
-            : options.Value("v") is { } v
-                && !(int.TryParse(v, CultureInfo.InvariantCulture, out int votes) && votes >= 0)
-                ? "New votes value was not valid, try a positive number or zero\n"
-            : options.Value("n") is { } n && !(uint.TryParse(n, CultureInfo.InvariantCulture, out uint id) && id > 0)
-                ? "The nodeid was not valid, try a positive number\n"
-            : options.Value("o") is { } o && o is not ("a" or "i" or "n")
-                ? "Invalid ordering option. valid orders are a(address), i(node ID) or n(name)\n"
-            : null;
-        if (wrong is not null)
+        if (UsageError(options) is { } wrong)
         {
             error.Write(wrong);
             return 1;
@@ -99,7 +90,8 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
 
             if (options.Has("f"))
             {
-                // No device is registered by us: nothing to undo, and the original is silent then too.
+                // Buoy registers no quorum device, so there is nothing to unregister. Corosync prints nothing in that
+                // case either.
                 return 0;
             }
 
@@ -114,7 +106,36 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
         });
     }
 
-    /// <summary>-m: the status now and at every change, until it is stopped or the daemon ends.</summary>
+    private static string? UsageError(OptionReader options)
+    {
+        if (options.Value("e") is { } e
+            && !(int.TryParse(e, CultureInfo.InvariantCulture, out int expected) && expected > 0))
+        {
+            return "New expected votes value was not valid, try a positive number\n";
+        }
+
+        if (options.Value("v") is { } v
+            && !(int.TryParse(v, CultureInfo.InvariantCulture, out int votes) && votes >= 0))
+        {
+            return "New votes value was not valid, try a positive number or zero\n";
+        }
+
+        if (options.Value("n") is { } n && !(uint.TryParse(n, CultureInfo.InvariantCulture, out uint id) && id > 0))
+        {
+            return "The nodeid was not valid, try a positive number\n";
+        }
+
+        if (options.Value("o") is { } o && o is not ("a" or "i" or "n"))
+        {
+            return "Invalid ordering option. valid orders are a(address), i(node ID) or n(name)\n";
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Implements -m: prints the status now and at every change, until the tool is stopped or the daemon exits.
+    /// </summary>
     private int Monitor(Cluster.ControlConnection connection, OptionReader options, TextWriter output, TextWriter error)
     {
         using var client = ServiceClient.TryConnect(services.ControlSocket is { } s
@@ -143,7 +164,7 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
         m, output, services.Now(), status, options.Has("H"), options.Has("i"), options.Has("a"), options.Has("p"),
         options.Value("o") ?? "a");
 
-    /// <summary>What -s or -l prints.</summary>
+    /// <summary>Prints the output of -s, or that of -l if <paramref name="status"/> is false.</summary>
     public static void PrintQuorum(MembershipReport m, TextWriter o, DateTimeOffset now, bool status, bool hex = false,
         bool addresses = false, bool all = false, bool parsable = false, string order = "a")
     {
@@ -167,10 +188,15 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
             + $"{(parsable ? "   Qdevice " : "")}Name\n");
         foreach (MemberReport x in present)
         {
-            string name = addresses && x.Addresses.Count > 0
-                ? string.Join(", ", all ? x.Addresses : x.Addresses.Take(1)) : x.Name;
-            o.Write($"{Id(x.NodeId, hex)} {x.Votes,10} "
-                + $"{(parsable ? "        NR " : "")}{name}{(x.Local ? " (local)" : "")}\n");
+            string name = x.Name;
+            if (addresses && x.Addresses.Count > 0)
+            {
+                name = string.Join(", ", all ? x.Addresses : x.Addresses.Take(1));
+            }
+
+            string qdevice = parsable ? "        NR " : "";
+            string local = x.Local ? " (local)" : "";
+            o.Write($"{Id(x.NodeId, hex)} {x.Votes,10} {qdevice}{name}{local}\n");
         }
     }
 

@@ -8,7 +8,7 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_attribute(8), and crm_master(8), crm_standby(8) and crm_failcount(8), which are short for it.</summary>
+/// <summary>crm_attribute(8), and its shortcuts crm_master(8), crm_standby(8) and crm_failcount(8).</summary>
 internal sealed class CrmAttribute(ShellServices services)
 {
     private const string Reboot = "status";
@@ -79,12 +79,15 @@ internal sealed class CrmAttribute(ShellServices services)
         """,
         "uname=node");
 
-    /// <summary>What is meant: where it stands, its name, and what is to be done.</summary>
+    /// <summary>The attribute that a command refers to: its CIB section, its node and its name.</summary>
     private sealed record Target(string Type, string? Node, string? Name)
     {
         public bool Utilization { get; init; }
 
-        /// <summary>crm_standby: nodes that have none are not in standby.</summary>
+        /// <summary>
+        /// The value to print if the attribute is not set. crm_standby uses "off", because a node without the attribute
+        /// is not in standby.
+        /// </summary>
         public string? Standard { get; init; }
     }
 
@@ -94,7 +97,7 @@ internal sealed class CrmAttribute(ShellServices services)
     public int Standby(string[] args, TextReader input, TextWriter output, TextWriter error) =>
         ToolCall.Run("crm_standby", Options, services, args, (input, output, error), c => Dispatch(c, "standby"));
 
-    /// <summary>crm_attribute --promotion of the resource whose agent calls it.</summary>
+    /// <summary>Runs crm_master, which is crm_attribute --promotion for the resource whose agent calls it.</summary>
     public int Master(string[] args, TextReader input, TextWriter output, TextWriter error) =>
         ToolCall.Run("crm_master", Options, services, args, (input, output, error), c =>
         {
@@ -117,7 +120,7 @@ internal sealed class CrmAttribute(ShellServices services)
         }
 
         string? value = o.Value("update");
-        string action = o.Has("delete") ? "delete" : value is not null ? "update" : "query";
+        string action = ActionOf(o);
         string? name = fixedName ?? o.Value("name");
         if (o.Has("promotion"))
         {
@@ -149,14 +152,16 @@ internal sealed class CrmAttribute(ShellServices services)
 
         if (o.Value("pattern") is { } pattern && PosixRegex.Problem(pattern) is { } problem)
         {
-            // For Pacemaker it matches nothing.
+            // In Pacemaker an invalid pattern matches nothing, hence this exit status.
             c.Out.Error($"{c.Tool}: {problem}");
             return ExitCode.NoSuch;
         }
 
-        var target = new Target(type, type is "nodes" or Reboot ? o.Value("node") ?? c.ThisNode : null, name)
+        string? node = type is "nodes" or Reboot ? o.Value("node") ?? c.ThisNode : null;
+        var target = new Target(type, node, name)
         {
-            Utilization = o.Has("utilization"), Standard = c.Tool == "crm_standby" ? "off" : null,
+            Utilization = o.Has("utilization"),
+            Standard = c.Tool == "crm_standby" ? "off" : null,
         };
         if (target.Node is not null)
         {
@@ -171,7 +176,19 @@ internal sealed class CrmAttribute(ShellServices services)
         };
     }
 
-    /// <summary>The section that is meant; null for a word that names none.</summary>
+    private static string ActionOf(GivenOptions o)
+    {
+        if (o.Has("delete"))
+        {
+            return "delete";
+        }
+
+        return o.Value("update") is not null ? "update" : "query";
+    }
+
+    /// <summary>
+    /// Returns the CIB section that the options select, or null if the value of --lifetime or --type is unknown.
+    /// </summary>
     private static string? TypeOf(GivenOptions o, string? fixedName)
     {
         string? word = o.Value("lifetime") ?? o.Value("type");
@@ -187,7 +204,7 @@ internal sealed class CrmAttribute(ShellServices services)
         };
     }
 
-    /// <summary>The pairs that are meant.</summary>
+    /// <summary>Returns the nvpair elements that match the target and the options.</summary>
     private static List<XElement> Pairs(ToolCall c, Target t)
     {
         IEnumerable<XElement> sets;
@@ -198,18 +215,29 @@ internal sealed class CrmAttribute(ShellServices services)
         else
         {
             XElement node = CibEdits.Node(c.Cib, t.Node);
-            sets = t.Type == "nodes" ? node.Elements(t.Utilization ? "utilization" : "instance_attributes")
-                : (c.Cib.Section("status")?.Elements("node_state") ?? [])
+            if (t.Type == "nodes")
+            {
+                sets = node.Elements(t.Utilization ? "utilization" : "instance_attributes");
+            }
+            else
+            {
+                sets = (c.Cib.Section("status")?.Elements("node_state") ?? [])
                     .Where(s => s.Id == node.Id)
                     .Elements("transient_attributes").Elements("instance_attributes");
+            }
         }
 
         string? set = c.Options.Value("set-name"), id = c.Options.Value("id");
         string? pattern = c.Options.Value("pattern");
-        return [.. sets.Where(s => set is null || s.Id == set).Elements("nvpair").Where(x =>
-            (id is null || x.Id == id)
-            && (t.Name is null || x.NameAttribute == t.Name)
-            && (pattern is null || PosixRegex.Match(pattern, [x.NameAttribute ?? ""]) is [not null]))];
+        return [.. sets.Where(s => set is null || s.Id == set).Elements("nvpair").Where(Matches)];
+
+        bool Matches(XElement pair)
+        {
+            bool hasId = id is null || pair.Id == id;
+            bool hasName = t.Name is null || pair.NameAttribute == t.Name;
+            return hasId && hasName
+                && (pattern is null || PosixRegex.Match(pattern, [pair.NameAttribute ?? ""]) is [not null]);
+        }
     }
 
     private static int Query(ToolCall c, Target t)
@@ -217,7 +245,7 @@ internal sealed class CrmAttribute(ShellServices services)
         List<XElement> pairs = Pairs(c, t);
         if (pairs.Count == 0 && t.Standard is not null && t.Type == "nodes")
         {
-            // Not set for good: perhaps until the node's next start.
+            // The attribute is not set permanently, but it may be set until the node's next reboot.
             t = t with { Type = Reboot };
             pairs = Pairs(c, t);
         }
@@ -327,13 +355,18 @@ internal sealed class CrmAttribute(ShellServices services)
 
             string node = c.Options.Value("node") ?? c.ThisNode;
             CibEdits.Node(c.Cib, node);
-            string operation = c.Options.Value("operation") is { } op
-                ? $"#{op}_{CibTime.Milliseconds(c.Options.Value("interval") ?? "0")}" : "";
+            string operation = "";
+            if (c.Options.Value("operation") is { } op)
+            {
+                operation = $"#{op}_{CibTime.Milliseconds(c.Options.Value("interval") ?? "0")}";
+            }
+
             if (command == "query")
             {
-                string count = ResourceQueries.Count(operation.Length == 0
+                string failCount = operation.Length == 0
                     ? StatusPrinter.FailCount(c.Cib, node, rsc).Count
-                    : CibEdits.NodeAttribute(c.Cib, node, $"fail-count-{rsc}{operation}", transient: true) ?? "0");
+                    : CibEdits.NodeAttribute(c.Cib, node, $"fail-count-{rsc}{operation}", transient: true) ?? "0";
+                string count = ResourceQueries.Count(failCount);
                 c.Out.Line(IsQuiet(c) ? count : $"scope=status  name=fail-count-{rsc}{operation} value={count}");
                 return ExitCode.Ok;
             }

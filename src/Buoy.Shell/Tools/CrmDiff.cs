@@ -4,7 +4,7 @@ using Buoy.Cib;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_diff(8): the difference of two CIBs as a patch, and the application of one.</summary>
+/// <summary>crm_diff(8): prints the difference between two CIBs as a patch, or applies a patch.</summary>
 internal sealed class CrmDiff(ShellServices services)
 {
     private static readonly OptionText Options = new(
@@ -62,8 +62,12 @@ internal sealed class CrmDiff(ShellServices services)
     {
         try
         {
-            string? text = c.Options.Value(option + "-string") ?? (c.Options.Value(option) is { } file
-                ? file == "-" ? CibFile.ReadToEnd(c.Input) : CibFile.ReadText(file) : null);
+            string? text = c.Options.Value(option + "-string");
+            if (text is null && c.Options.Value(option) is { } file)
+            {
+                text = file == "-" ? CibFile.ReadToEnd(c.Input) : CibFile.ReadText(file);
+            }
+
             return text is null ? null : CibXml.Parse(text);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or XmlException)

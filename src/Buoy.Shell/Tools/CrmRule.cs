@@ -6,7 +6,7 @@ using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>crm_rule(8): whether a rule with a date is in effect.</summary>
+/// <summary>crm_rule(8): checks whether a rule with a date expression is in effect.</summary>
 internal sealed class CrmRule(ShellServices services)
 {
     private static readonly OptionText Options = new(
@@ -90,10 +90,14 @@ internal sealed class CrmRule(ShellServices services)
     private static int Check(ToolCall c, CibDocument cib, string id, DateTimeOffset now)
     {
         List<XElement> rules = [.. cib.Root.Descendants("rule").Where(r => r.Id == id)];
+        if (rules.Count == 0)
+        {
+            return Fail("Rule not found", ExitCode.NoSuch);
+        }
+
         if (rules is not [var rule])
         {
-            return Fail(rules.Count == 0 ? "Rule not found" : "More than one rule has this ID",
-                rules.Count == 0 ? ExitCode.NoSuch : ExitCode.Multiple);
+            return Fail("More than one rule has this ID", ExitCode.Multiple);
         }
 
         List<XElement> dates = [.. rule.Elements("date_expression")];
@@ -105,8 +109,12 @@ internal sealed class CrmRule(ShellServices services)
 
         bool spec = when.Operation == "date_spec";
         var status = ClusterStatus.Unpack(cib.Root, now);
-        int code = RuleQuery.Holds(cib.Root, status, new XElement("rule", when)) ? ExitCode.Ok
-            : IsPast(when, now) ? ExitCode.Expired : ExitCode.NotYet;
+        int code = ExitCode.Ok;
+        if (!RuleQuery.Holds(cib.Root, status, new XElement("rule", when)))
+        {
+            code = IsPast(when, now) ? ExitCode.Expired : ExitCode.NotYet;
+        }
+
         c.Out.Line($"Rule {id} " + code switch
         {
             ExitCode.Expired => "is expired",
@@ -123,7 +131,10 @@ internal sealed class CrmRule(ShellServices services)
         }
     }
 
-    /// <summary>Whether what does not hold now was before, and not what is still to come.</summary>
+    /// <summary>
+    /// For a date expression that is not in effect, returns true if it lies in the past and false if it lies in the
+    /// future.
+    /// </summary>
     private static bool IsPast(XElement when, DateTimeOffset now)
     {
         if ((string?)when.Element("date_spec")?.Attribute("years") is { } years)

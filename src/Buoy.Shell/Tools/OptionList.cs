@@ -9,7 +9,7 @@ namespace Buoy.Shell.Tools;
 /// </summary>
 internal static class OptionList
 {
-    /// <param name="allowed">The lists that this tool tells.</param>
+    /// <param name="allowed">The values of --list-options that the calling tool accepts.</param>
     public static int Run(ToolCall c, params string[] allowed)
     {
         string which = c.Options.Value("list-options")!;
@@ -28,9 +28,9 @@ internal static class OptionList
         c.Out.Line(title);
         foreach (ClusterOption o in options)
         {
-            c.Out.Line($"\n  * {o.Name}: {o.Description}\n    * Possible values: "
-                + (o.Values.Count > 0 ? string.Join(", ", o.Values.Select(v => $"\"{v}\"")) : o.Type)
-                + (o.Default.Length > 0 ? $" (default: \"{o.Default}\")" : " (no default)"));
+            string values = o.Values.Count > 0 ? string.Join(", ", o.Values.Select(v => $"\"{v}\"")) : o.Type;
+            string defaultNote = o.Default.Length > 0 ? $" (default: \"{o.Default}\")" : " (no default)";
+            c.Out.Line($"\n  * {o.Name}: {o.Description}\n    * Possible values: {values}{defaultNote}");
         }
 
         XElement list = DaemonMetadata.Describe(name, title, title, options);

@@ -10,8 +10,10 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>stonith_admin(8): fencing by hand, its history, and the devices. Devices themselves are configured in the
-/// CIB.</summary>
+/// <summary>
+/// stonith_admin(8): manual fencing, the fencing history, and queries of fence devices. The devices themselves are
+/// configured in the CIB.
+/// </summary>
 internal sealed class StonithAdmin(ShellServices services)
 {
     private const string Name = "stonith_admin";
@@ -81,7 +83,9 @@ internal sealed class StonithAdmin(ShellServices services)
         return status;
     }
 
-    /// <summary>What needs no cluster; null: it was something else.</summary>
+    /// <summary>
+    /// Runs the commands that need no cluster and returns the exit status. Returns null for any other command.
+    /// </summary>
     private static int? Agents(OptionReader o, StonithOutput reply)
     {
         if (o.Has("list-installed"))
@@ -190,7 +194,8 @@ internal sealed class StonithAdmin(ShellServices services)
             {
                 var newest = Reports(Ask).Where(r => r.Target == last && r.State == "success" && r.Action != "on")
                     .MaxBy(r => r.At);
-                reply.Text(newest is null ? $"Node {last} has never been fenced\n"
+                reply.Text(newest is null
+                    ? $"Node {last} has never been fenced\n"
                     : $"Node {last} last fenced at: {Cib.CibDocument.CTime(Local(newest.At))}\n");
                 return 0;
             }
@@ -225,7 +230,8 @@ internal sealed class StonithAdmin(ShellServices services)
         catch (CibException e)
         {
             reply.Error(e.Status == ControlStatus.NotConnected
-                ? "Could not connect to fencer: Transport endpoint is not connected" : e.Message);
+                ? "Could not connect to fencer: Transport endpoint is not connected"
+                : e.Message);
             return e.Status;
         }
 
@@ -270,15 +276,31 @@ internal sealed class StonithAdmin(ShellServices services)
         }
 
         string why = r.Error ?? "";
-        var (status, text) = r.Status == ControlStatus.NotConnected ? (r.Status, "Transport endpoint is not connected")
-            : why.Contains("no device can fence", StringComparison.Ordinal)
-                ? (ControlStatus.NoSuchObject, "No such device")
-            : why.Contains("did not complete within", StringComparison.Ordinal) || why.Contains("no response in time")
-                ? (ControlStatus.Timeout, "Timer expired")
-            : (1, "No data available");
+        var (status, text) = ClassifyFailure(r.Status, why);
         reply.Error($"{Name}: Couldn't {verb} {node}: {text}"
             + (why.Length > 0 && r.Status != ControlStatus.NotConnected ? $" ({why})" : ""));
         return status;
+    }
+
+    /// <summary>Returns the exit status and the error text for a failed fencing request.</summary>
+    private static (int Status, string Text) ClassifyFailure(int status, string why)
+    {
+        if (status == ControlStatus.NotConnected)
+        {
+            return (status, "Transport endpoint is not connected");
+        }
+
+        if (why.Contains("no device can fence", StringComparison.Ordinal))
+        {
+            return (ControlStatus.NoSuchObject, "No such device");
+        }
+
+        if (why.Contains("did not complete within", StringComparison.Ordinal) || why.Contains("no response in time"))
+        {
+            return (ControlStatus.Timeout, "Timer expired");
+        }
+
+        return (1, "No data available");
     }
 
     private static List<FencingReport> Reports(Func<string, (string, string)[], ControlResponse> ask) =>
@@ -314,7 +336,10 @@ internal sealed class StonithAdmin(ShellServices services)
         return 0;
     }
 
-    /// <summary>A device's agent, called with the parameters of the CIB; null: there is none of that name.</summary>
+    /// <summary>
+    /// Runs a fence device's agent with the parameters from the CIB. Returns null if the device or its agent does not
+    /// exist.
+    /// </summary>
     private (int Status, string Output, string Errors)? Device(string id, string action, ControlConnection connection)
     {
         var device = services.Source(connection).Query().Root.Descendants("primitive").FirstOrDefault(p =>
@@ -352,7 +377,7 @@ internal sealed class StonithAdmin(ShellServices services)
         }
         catch (IOException)
         {
-            // It ended without reading: its status tells.
+            // The agent exited without reading its input. Its exit status shows the result.
         }
 
         string output = p.StandardOutput.ReadToEnd();
@@ -362,7 +387,7 @@ internal sealed class StonithAdmin(ShellServices services)
 
     private static DateTimeOffset Local(long seconds) => DateTimeOffset.FromUnixTimeSeconds(seconds).ToLocalTime();
 
-    /// <summary>The answer as text or as XML.</summary>
+    /// <summary>Collects the tool's output and writes it as text or as XML.</summary>
     private sealed class StonithOutput(bool xml, string request)
     {
         private readonly StringBuilder _text = new();
@@ -394,8 +419,8 @@ internal sealed class StonithAdmin(ShellServices services)
                 string state = r.State == "success" ? "successful" : r.State;
                 string why = r.State == "failed" && r.Reason is { Length: > 0 } reason ? $" ({reason})" : "";
                 string by = r.Delegate is null ? "" : $"delegate={r.Delegate}, ";
-                string at = r.State == "pending"
-                    ? "" : $", {(verbose ? "completed" : "last-successful")}='{FencingText.Stamp(r.At)}'";
+                string timeLabel = verbose ? "completed" : "last-successful";
+                string at = r.State == "pending" ? "" : $", {timeLabel}='{FencingText.Stamp(r.At)}'";
                 _text.Append($"{what} of {r.Target} {state}{why}: {by}client={r.Client}, origin={r.Origin}{at}\n");
             }
 
@@ -417,10 +442,12 @@ internal sealed class StonithAdmin(ShellServices services)
 
             string message = status switch
             {
-                0 => "OK", ControlStatus.NotConnected => "Not connected", ControlStatus.NoSuchObject =>
-                    "No such object",
-                ControlStatus.Timeout => "Timeout occurred", ControlStatus.Usage => "Incorrect usage", _ =>
-                    "Error occurred",
+                0 => "OK",
+                ControlStatus.NotConnected => "Not connected",
+                ControlStatus.NoSuchObject => "No such object",
+                ControlStatus.Timeout => "Timeout occurred",
+                ControlStatus.Usage => "Incorrect usage",
+                _ => "Error occurred",
             };
             var root = new XElement("pacemaker-result", new XAttribute("api-version", "2.25"),
                 new XAttribute("request", request),

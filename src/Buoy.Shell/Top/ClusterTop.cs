@@ -21,17 +21,19 @@ public sealed partial class ClusterTop(ShellServices services)
 
     private readonly TrafficMeter _meter = new();
 
-    /// <summary>What one screen shows.</summary>
-    /// <param name="Summary">Null: the CIB is a file, so there is no verdict.</param>
+    /// <summary>The data for one screen.</summary>
+    /// <param name="Summary">The health verdict, or null if the CIB is a file.</param>
     public sealed record Reading(CibDocument Cib, IReadOnlyList<ServerRow> Rows, ServiceSummary? Summary = null)
     {
-        /// <summary>This node's balancer has clients, and responds.</summary>
+        /// <summary>Whether this node's balancer is the one that serves clients, and it responds.</summary>
         public bool IsActive { get; init; }
 
         public TrafficRates? Rates { get; init; }
     }
 
-    /// <summary>Without a terminal one screen is printed, without colours.</summary>
+    /// <summary>
+    /// Refreshes the screen until the user quits. Without a terminal it prints one screen, without colours.
+    /// </summary>
     public int Run(bool once, TextWriter output, TextWriter error)
     {
         once |= !services.IsTerminal() || !services.HasColour();
@@ -80,12 +82,23 @@ public sealed partial class ClusterTop(ShellServices services)
     }
 
     /// <summary>Cuts a screen off at the terminal's last row, so that its first line does not scroll away.</summary>
-    /// <param name="height">0: unknown.</param>
+    /// <param name="height">The terminal's number of rows, or 0 if it is unknown.</param>
     public static string Fit(string screen, int width, int height)
     {
         string[] lines = [.. screen.TrimEnd('\n').Split('\n').SelectMany(line => Wrap(line, width))];
-        int room = height - 1;
-        int fitting = lines.TakeWhile(line => (room -= RowsOf(line)) >= 0).Count();
+        int rowsLeft = height - 1;
+        int fitting = 0;
+        foreach (string line in lines)
+        {
+            rowsLeft -= RowsOf(line);
+            if (rowsLeft < 0)
+            {
+                break;
+            }
+
+            fitting++;
+        }
+
         if (height <= 0 || fitting == lines.Length)
         {
             return string.Join('\n', lines);
@@ -140,7 +153,7 @@ public sealed partial class ClusterTop(ShellServices services)
         };
     }
 
-    /// <summary>A rate needs two readings.</summary>
+    /// <summary>Waits for one interval and reads again, because a rate needs two readings.</summary>
     private Reading ReadAgain(ICibSource source, ControlConnection connection)
     {
         Thread.Sleep(IntervalMs);
@@ -164,7 +177,7 @@ public sealed partial class ClusterTop(ShellServices services)
         return false;
     }
 
-    /// <summary>One screen.</summary>
+    /// <summary>Renders one screen.</summary>
     public string Screen(Reading reading, bool colour)
     {
         var cib = reading.Cib;
@@ -177,19 +190,17 @@ public sealed partial class ClusterTop(ShellServices services)
         }
 
         string name = cib.Property("cluster-name") ?? "cluster";
-        b.Append($"{Paint(name, Bold)}  {services.Now().LocalDateTime:HH:mm:ss}  "
-            + (view.Status.HasQuorum ? Paint("with quorum", Green) : Paint("WITHOUT QUORUM", Red))
-            + (view.Status.MaintenanceMode ? "  " + Paint("maintenance", Yellow) : "")
+        string quorum = view.Status.HasQuorum ? Paint("with quorum", Green) : Paint("WITHOUT QUORUM", Red);
+        string maintenance = view.Status.MaintenanceMode ? "  " + Paint("maintenance", Yellow) : "";
+        b.Append($"{Paint(name, Bold)}  {services.Now().LocalDateTime:HH:mm:ss}  " + quorum + maintenance
             + Traffic(reading, BalancerState.Places(all)) + "\n\n");
         Problems(reading.Summary?.Problems ?? []);
-        Table("NODE", view.Nodes.Select(n => (n.Name, n.State, n.Online && !n.Standby ? Green : n.Online ? Yellow : Red,
+        Table("NODE", view.Nodes.Select(n => (n.Name, n.State, Colour(n),
             $"{n.ResourcesRunning} resources{(n.IsDc ? ", decides" : "")}")));
         Table("ADDRESS", all.Where(r => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
             (Address(cib, r.Id), r.Role, Colour(r), Places(r))));
         Table("RESOURCE", all.Where(r => !r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
-            (r.Id, r.Failed ? "FAILED" : r.PendingTask is { } t ? StatusPrinter.PendingLabel(t) ?? r.Role : r.Role,
-                Colour(r),
-                Places(r))));
+            (r.Id, StateOf(r), Colour(r), Places(r))));
         Table("PROBE", (reading.Summary?.Probes ?? []).Select(static probe =>
             (probe.Url.Split('?')[0], probe.Describe(), Colour(probe), $"at {probe.Address}")));
         var servers = reading.Rows.Where(s => s.IsServer).OrderBy(s => !s.IsDown).ThenBy(s => s.IsUp);
@@ -266,6 +277,16 @@ public sealed partial class ClusterTop(ShellServices services)
         _ => Yellow,
     };
 
+    private static string Colour(NodeView n)
+    {
+        if (!n.Online)
+        {
+            return Red;
+        }
+
+        return n.Standby ? Yellow : Green;
+    }
+
     private static string Colour(ResourceView r)
     {
         if (r.Failed)
@@ -279,6 +300,16 @@ public sealed partial class ClusterTop(ShellServices services)
         }
 
         return Yellow;
+    }
+
+    private static string StateOf(ResourceView r)
+    {
+        if (r.Failed)
+        {
+            return "FAILED";
+        }
+
+        return r.PendingTask is { } task ? StatusPrinter.PendingLabel(task) ?? r.Role : r.Role;
     }
 
     private static string Places(ResourceView r) => string.Join(' ', r.On.Select(o => o.Node.Name));

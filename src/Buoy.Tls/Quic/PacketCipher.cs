@@ -10,7 +10,7 @@ public unsafe struct PacketKeys
     public nint Aead, Mask;
     public fixed byte Iv[PacketCipher.IvLength];
 
-    /// <summary>Unless ngtcp2 has taken them.</summary>
+    /// <summary>Frees the contexts. Do not call it once ngtcp2 has taken them.</summary>
     public readonly void Free()
     {
         PacketCipher.Free(Aead);
@@ -23,10 +23,10 @@ public sealed unsafe class PacketCipher
 {
     public const int IvLength = 12, TagLength = 16;
 
-    /// <summary>What ngtcp2 hands back to <see cref="Mask"/>.</summary>
+    /// <summary>The kinds of header protection. ngtcp2 passes the value back to <see cref="Mask"/>.</summary>
     public const nint AesMask = 1, ChaChaMask = 2;
 
-    /// <summary>By their number in TLS, from 0x1301. AES-CCM is left out.</summary>
+    /// <summary>The cipher suites in the order of their TLS numbers, from 0x1301. AES-CCM is left out.</summary>
     private static readonly PacketCipher[] Suites =
     [
         new("AES-128-GCM", "AES-128-ECB", 16, HashAlgorithmName.SHA256),
@@ -46,7 +46,8 @@ public sealed unsafe class PacketCipher
     {
         _keyLength = keyLength;
         _hash = hash;
-        (_aead, _mask) = (EVP_CIPHER_fetch(0, aead, 0), EVP_CIPHER_fetch(0, mask, 0));
+        _aead = EVP_CIPHER_fetch(0, aead, 0);
+        _mask = EVP_CIPHER_fetch(0, mask, 0);
 
         // The lowest limits of the three suites (RFC 9001, 6.6).
         CryptoContext = new()
@@ -62,7 +63,9 @@ public sealed unsafe class PacketCipher
 
     internal static PacketCipher? Of(int suite) => Suites.ElementAtOrDefault(suite - 0x1301);
 
-    /// <summary>The keys of Initial packets, from the ID that the client sent its first one to.</summary>
+    /// <summary>
+    /// Derives the keys of Initial packets from the destination connection ID of the client's first packet.
+    /// </summary>
     public static PacketKeys InitialKeys(ReadOnlySpan<byte> id, bool sending)
     {
         Span<byte> secret = stackalloc byte[32];
@@ -76,7 +79,11 @@ public sealed unsafe class PacketCipher
     {
         Span<byte> block = stackalloc byte[48];
         Span<byte> info = stackalloc byte[11 + label.Length];
-        (info[0], info[1], info[2], info[^2], info[^1]) = (0, (byte)into.Length, (byte)(6 + label.Length), 0, 1);
+        info[0] = 0;
+        info[1] = (byte)into.Length;
+        info[2] = (byte)(6 + label.Length);
+        info[^2] = 0;
+        info[^1] = 1;
         "tls13 "u8.CopyTo(info[3..]);
         label.CopyTo(info[9..]);
         _ = CryptographicOperations.HmacData(_hash, secret, info, block);
@@ -90,7 +97,7 @@ public sealed unsafe class PacketCipher
         return DeriveAead(secret, sending) with { Mask = Keyed(_mask, key, true) };
     }
 
-    /// <param name="ofRecords">For TLS records instead of packets.</param>
+    /// <param name="ofRecords">True to derive the keys for TLS records instead of QUIC packets.</param>
     internal PacketKeys DeriveAead(ReadOnlySpan<byte> secret, bool sending, bool ofRecords = false)
     {
         Span<byte> key = stackalloc byte[_keyLength];
@@ -128,12 +135,17 @@ public sealed unsafe class PacketCipher
             && EVP_CIPHER_CTX_ctrl(aead, GetTag, TagLength, into + length) == 1;
     }
 
-    /// <summary>The length includes the tag.</summary>
+    /// <summary>Decrypts data and verifies its tag. The length includes the tag.</summary>
     public static bool Decrypt(nint aead, byte* into, byte* data, int length, byte* nonce, byte* head, int headLength)
     {
         int written;
         length -= TagLength;
-        return length >= 0 && EVP_CipherInit_ex2(aead, 0, null, nonce, 0, 0) == 1
+        if (length < 0)
+        {
+            return false;
+        }
+
+        return EVP_CipherInit_ex2(aead, 0, null, nonce, 0, 0) == 1
             && EVP_CipherUpdate(aead, null, &written, head, headLength) == 1
             && EVP_CipherUpdate(aead, into, &written, data, length) == 1
             && EVP_CIPHER_CTX_ctrl(aead, SetTag, TagLength, data + length) == 1

@@ -1,7 +1,9 @@
 namespace Buoy.Shell.Tools;
 
-/// <summary>Options as getopt_long(3) takes them: -abc, -oVALUE, -o VALUE, --name=VALUE, --name VALUE, unambiguous
-/// beginnings of long names.</summary>
+/// <summary>
+/// Parses options as getopt_long(3) does: -abc, -oVALUE, -o VALUE, --name=VALUE, --name VALUE, and unambiguous prefixes
+/// of long names.
+/// </summary>
 internal sealed class OptionReader
 {
     private readonly List<(string Name, string? Value)> _options = [];
@@ -20,8 +22,9 @@ internal sealed class OptionReader
             {
                 int eq = a.IndexOf('=');
                 string given = eq < 0 ? a[2..] : a[2..eq];
-                List<string> match = known.Contains(given) ? [given] : [.. known.Where(k => k.StartsWith(given,
-                    StringComparison.Ordinal)).Distinct()];
+                List<string> match = known.Contains(given)
+                    ? [given]
+                    : [.. known.Where(k => k.StartsWith(given, StringComparison.Ordinal)).Distinct()];
                 if (match.Count != 1)
                 {
                     Problem = match.Count == 0 ? $"unrecognized option '--{given}'"
@@ -54,7 +57,17 @@ internal sealed class OptionReader
                         continue;
                     }
 
-                    string? value = j + 1 < a.Length ? a[(j + 1)..] : ++i < args.Length ? args[i] : null;
+                    string? value;
+                    if (j + 1 < a.Length)
+                    {
+                        value = a[(j + 1)..];
+                    }
+                    else
+                    {
+                        i++;
+                        value = i < args.Length ? args[i] : null;
+                    }
+
                     Problem = value is null ? $"option requires an argument -- '{a[j]}'" : null;
                     _options.Add((name, value));
                     break;
@@ -67,10 +80,10 @@ internal sealed class OptionReader
         }
     }
 
-    /// <summary>What was wrong, in getopt's words; null where nothing was.</summary>
+    /// <summary>The error message in getopt's wording, or null if the options are valid.</summary>
     public string? Problem { get; }
 
-    /// <summary>Words that are no options.</summary>
+    /// <summary>The arguments that are not options.</summary>
     public List<string> Rest { get; } = [];
 
     public bool Has(string name) => _options.Any(o => o.Name == name);

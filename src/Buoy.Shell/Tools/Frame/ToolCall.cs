@@ -7,7 +7,9 @@ using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;
 
-/// <summary>One run of a tool: what it was asked, where it answers, and the cluster or file behind it.</summary>
+/// <summary>
+/// One run of a tool: its options, its input and output, and the cluster or CIB file that it works on.
+/// </summary>
 internal sealed class ToolCall
 {
     private CibDocument? _cib;
@@ -15,9 +17,16 @@ internal sealed class ToolCall
 
     private ToolCall(
         string tool, ShellServices services, GivenOptions options, ToolOutput output, TextReader input,
-        ControlConnection connection) =>
-        (Tool, Services, Options, Out, Input, Connection, Source) =
-            (tool, services, options, output, input, connection, services.Source(connection));
+        ControlConnection connection)
+    {
+        Tool = tool;
+        Services = services;
+        Options = options;
+        Out = output;
+        Input = input;
+        Connection = connection;
+        Source = services.Source(connection);
+    }
 
     public string Tool { get; }
 
@@ -33,18 +42,18 @@ internal sealed class ToolCall
 
     public ICibSource Source { get; }
 
-    /// <summary>The CIB as it was when first asked for.</summary>
+    /// <summary>The CIB, read on first use and then cached.</summary>
     public CibDocument Cib => _cib ??= Source.Query();
 
-    /// <summary>The state that follows from it.</summary>
+    /// <summary>The cluster status derived from <see cref="Cib"/>.</summary>
     public IStatusView View => _view ??= Services.Status(Cib, Services.Now());
 
     public CibEdits Edits => new(Source, Tool);
 
-    /// <summary>The name of this node: of the daemon, or of the machine on a CIB file.</summary>
+    /// <summary>This node's name as the daemon reports it, or the host name if the CIB is a file.</summary>
     public string ThisNode => Source.IsLive ? Connection.Membership().NodeName : HostName.Full;
 
-    /// <summary>Reads the options and runs the tool; what fails is told in Pacemaker's words.</summary>
+    /// <summary>Parses the options and runs the tool. Errors are reported in Pacemaker's wording.</summary>
     public static int Run(
         string tool, OptionText text, ShellServices services, string[] args,
         (TextReader Input, TextWriter Output, TextWriter Error) io, Func<ToolCall, int> what)
@@ -57,7 +66,8 @@ internal sealed class ToolCall
         {
             if (o.Problem is null && o.Value("output-to") is { } to and not "-")
             {
-                output = file = new StreamWriter(to);
+                file = new StreamWriter(to);
+                output = file;
             }
 
             var result = new ToolOutput($"{tool} {string.Join(' ', args)}", form == "xml", output, io.Error);
@@ -104,7 +114,7 @@ internal sealed class ToolCall
         }
     }
 
-    /// <summary>Ends the tool with a complaint about how it was called.</summary>
+    /// <summary>Prints a usage error and returns the exit status for it.</summary>
     public int Misused(string problem)
     {
         Out.Error($"{Tool}: {problem}");
