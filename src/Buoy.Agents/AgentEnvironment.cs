@@ -10,11 +10,11 @@ namespace Buoy.Agents;
 internal static class AgentEnvironment
 {
     private const string FeatureSet = "3.19.0";
-    private static readonly string[] OfTheDaemon =
+    private static readonly string[] DaemonOnlyVariables =
         ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES"];
 
     /// <summary>The variable through which the tools that agents call find this daemon.</summary>
-    private const string ForTools = "BUOY_RUN";
+    private const string RunDirectoryVariable = "BUOY_RUN";
 
     /// <summary>
     /// The balancer's variables that the operator may set. The daemon sets its other BUOY_ variables.
@@ -36,8 +36,8 @@ internal static class AgentEnvironment
             string name = (string)e.Key;
             bool isForAgents = name.StartsWith("OCF_", StringComparison.Ordinal)
                 || name.StartsWith("HA_", StringComparison.Ordinal);
-            bool isForBuoy = name.StartsWith("BUOY_", StringComparison.Ordinal) && name != ForTools;
-            if (!isForAgents && !isForBuoy && !OfTheDaemon.Contains(name))
+            bool isForBuoy = name.StartsWith("BUOY_", StringComparison.Ordinal) && name != RunDirectoryVariable;
+            if (!isForAgents && !isForBuoy && !DaemonOnlyVariables.Contains(name))
             {
                 result[name] = (string?)e.Value ?? "";
             }

@@ -86,9 +86,9 @@ internal sealed class AlertAgent(EventLoop loop, AgentExecutorOptions options) :
         {
             var user = ProcessAccounts.FindAccount(User);
             // A user namespace that maps only one user has no other user to switch to.
-            bool everybody = File.ReadAllText("/proc/self/uid_map").Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            bool mapsAllUsers = File.ReadAllText("/proc/self/uid_map").Split(' ', StringSplitOptions.RemoveEmptyEntries)
                 is ["0", "0", ..];
-            if (user is not null && everybody && Environment.IsPrivilegedProcess && File.Exists(ChangeUser))
+            if (user is not null && mapsAllUsers && Environment.IsPrivilegedProcess && File.Exists(ChangeUser))
             {
                 return [ChangeUser, $"--reuid={user.Id}", $"--regid={user.Group}", "--init-groups", "--"];
             }

@@ -96,7 +96,7 @@ public sealed class BalancerContext
     /// <summary>Sends <see cref="Probes"/> to each process whose copy is out of date.</summary>
     public void ShareProbes() => ProbesChanged?.Invoke();
 
-    internal void Know(string resource, BalancerSetup? setup)
+    internal void SetSetup(string resource, BalancerSetup? setup)
     {
         _setups.Remove(resource);
         if (setup is not null)

@@ -26,12 +26,12 @@ internal readonly record struct LaunchSettings(
 internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions options)
 {
     /// <summary>The suffix of the file in which a balancer lists the files that it has read.</summary>
-    public const string LoadedEnd = ".loaded";
+    public const string LoadedSuffix = ".loaded";
 
     /// <summary>
     /// The suffix of that list until the process listens. If the start fails, the previous process and its list remain.
     /// </summary>
-    private const string LoadingEnd = ".loading";
+    private const string LoadingSuffix = ".loading";
 
     /// <summary>
     /// HAProxy does not report when it listens, so its sockets are polled. A process without a TCP listener counts as
@@ -80,7 +80,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             End(killed ?? new Outcome(Ocf.Error, process.LastOutput.Length > 0 ? process.LastOutput : words));
         if (p.BinPath is not null)
         {
-            Look(EventLoop.Now + AliveMs);
+            PollForListener(EventLoop.Now + AliveMs);
         }
 
         return process;
@@ -109,7 +109,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             }
         }
 
-        void Look(long until) => loop.Schedule(ListenPollMs, () =>
+        void PollForListener(long until) => loop.Schedule(ListenPollMs, () =>
         {
             if (isOver || killed is not null || !process.Signal(0))
             {
@@ -122,7 +122,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             }
             else
             {
-                Look(until);
+                PollForListener(until);
             }
         });
     }
@@ -209,7 +209,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         // The next process fetches the listening sockets from this socket of the runtime API.
         string socket = PathOf(resource, ".sock");
         environment["BUOY_BALANCER_SOCKET"] = socket;
-        environment[ReferencedFiles.ListVariable] = PathOf(resource, LoadingEnd);
+        environment[ReferencedFiles.ListVariable] = PathOf(resource, LoadingSuffix);
         environment["BUOY_STANDBY"] = settings.IsStandby ? "1" : "0";
         environment["BUOY_FLOATING_IPS"] = string.Join(',',
             options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
@@ -244,12 +244,12 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
     {
         try
         {
-            File.Move(PathOf(resource, LoadingEnd), PathOf(resource, LoadedEnd), overwrite: true);
+            File.Move(PathOf(resource, LoadingSuffix), PathOf(resource, LoadedSuffix), overwrite: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // The new process could not write a list, and the previous process's list no longer applies.
-            WriteList(resource, PathOf(resource, LoadedEnd), []);
+            WriteList(resource, PathOf(resource, LoadedSuffix), []);
         }
     }
 }

@@ -343,8 +343,8 @@ internal sealed class BalancerLinks : IDisposable
 
     private sealed class Link
     {
-        public Link(EventLoop loop, int fd, Action<Link, Frame> came) =>
-            Frames = new(loop, fd, frame => loop.Contain("message", () => came(this, frame)));
+        public Link(EventLoop loop, int fd, Action<Link, Frame> onFrame) =>
+            Frames = new(loop, fd, frame => loop.Contain("message", () => onFrame(this, frame)));
 
         public FrameLink Frames { get; }
 

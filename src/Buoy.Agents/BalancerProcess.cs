@@ -27,7 +27,7 @@ internal sealed class BalancerProcess : IDisposable
     private readonly PidFd _process;
     private readonly AgentExecutorOptions _options;
     private readonly byte[] _buffer = new byte[4096];
-    private readonly HangWatch _heart;
+    private readonly HangWatch _hangWatch;
     private readonly BalancerOutput _log;
     private readonly List<int> _listeners = [];
     private EventLoop.LoopTimer? _watch, _leaving;
@@ -43,7 +43,7 @@ internal sealed class BalancerProcess : IDisposable
         _loop = loop;
         _process = process;
         _log = log;
-        _heart = new HangWatch(options.HeartbeatLimitMs);
+        _hangWatch = new HangWatch(options.HeartbeatLimitMs);
         _options = options;
         _loop.Add(process.Fd, PollEvents.Readable, _ => OnExit());
     }
@@ -90,7 +90,7 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>
     /// The milliseconds since the last heartbeat if the process hangs, or null if it is not known to hang.
     /// </summary>
-    public long? HangsForMs => _heart.Hangs ? _heart.SilentMs(EventLoop.Now) : null;
+    public long? HangsForMs => _hangWatch.Hangs ? _hangWatch.SilentMs(EventLoop.Now) : null;
 
     /// <summary>The last lines it wrote.</summary>
     public string LastOutput => StartupErrorParser.Reason(_log.LastLines);
@@ -248,7 +248,7 @@ internal sealed class BalancerProcess : IDisposable
     public void Supersede() => Send(_channel, SupervisorPacket.Superseded);
 
     /// <param name="ms">The timeout in milliseconds, or null for the default.</param>
-    public void SetHangTimeout(int? ms) => _heart.SetLimit(ms ?? _options.HeartbeatLimitMs);
+    public void SetHangTimeout(int? ms) => _hangWatch.SetLimit(ms ?? _options.HeartbeatLimitMs);
 
     /// <summary>Releases the daemon's handles. The process keeps running.</summary>
     public void Dispose()
@@ -454,8 +454,8 @@ internal sealed class BalancerProcess : IDisposable
     {
         // Each heartbeat postpones the timer, so it never fires while the balancer is healthy.
         _watch?.Cancel();
-        _watch = _loop.Schedule(_heart.FirstPollMs, Poll);
-        if (_heart.OnHeartbeat(EventLoop.Now))
+        _watch = _loop.Schedule(_hangWatch.FirstPollMs, Poll);
+        if (_hangWatch.OnHeartbeat(EventLoop.Now))
         {
             HangChanged?.Invoke(false);
         }
@@ -464,13 +464,13 @@ internal sealed class BalancerProcess : IDisposable
     private void Poll()
     {
         long now = EventLoop.Now;
-        bool known = _heart.Seen is not null;
-        bool hangs = _heart.Poll(now, () => ProcessProgress.Of(Pid));
-        if (hangs || (!known && _heart.Seen is not null))
+        bool known = _hangWatch.Seen is not null;
+        bool hangs = _hangWatch.Poll(now, () => ProcessProgress.Of(Pid));
+        if (hangs || (!known && _hangWatch.Seen is not null))
         {
             string verdict = hangs ? "it hangs" : "the machine holds it up, so it gets more time";
-            _log.Warn($"process {Pid} has sent no heartbeat for {_heart.SilentMs(now)} ms: {verdict} "
-                + $"({_heart.Seen})");
+            _log.Warn($"process {Pid} has sent no heartbeat for {_hangWatch.SilentMs(now)} ms: {verdict} "
+                + $"({_hangWatch.Seen})");
         }
 
         if (hangs)
@@ -479,7 +479,7 @@ internal sealed class BalancerProcess : IDisposable
         }
         else
         {
-            _watch = _loop.Schedule(_heart.Next(now), Poll);
+            _watch = _loop.Schedule(_hangWatch.Next(now), Poll);
         }
     }
 }

@@ -140,7 +140,7 @@ internal sealed class BalancerSupervisor(
                 return BalancerDemand.None;
             }
 
-            return node.DemandOf(resource) | (IsOnTrial(node) ? BalancerDemand.Standby : BalancerDemand.None);
+            return node.DemandOf(resource) | (NeedsTestStandby(node) ? BalancerDemand.Standby : BalancerDemand.None);
         }
     }
 
@@ -174,7 +174,7 @@ internal sealed class BalancerSupervisor(
     /// Called for each operation to record its parameters. The first call also adopts the processes that a previous
     /// daemon left.
     /// </summary>
-    public void Know(AgentRequest request, HaproxyParameters p)
+    public void OnOperation(AgentRequest request, HaproxyParameters p)
     {
         bool isFirst = _known is null;
         _known = (request, p);
@@ -183,7 +183,7 @@ internal sealed class BalancerSupervisor(
             _links = new(loop, shared, BalancerContext.NameOf(resource), launcher.PathOf(resource, ".sock"))
             {
                 Reloaded = OnReloadedElsewhere,
-                Outdated = Follow,
+                Outdated = Reconcile,
                 Changed = () => loop.Post(() => options.Addresses?.Turn()),
                 Checks = options.Addresses is { } node ? new BalancerChecks(node) : null,
             };
@@ -218,7 +218,7 @@ internal sealed class BalancerSupervisor(
             }
         }
 
-        loop.Post(Follow);
+        loop.Post(Reconcile);
         _watch ??= new ListenerWatch(loop,
             () => _current is null || _launching is not null ? [] : [.. Processes.Select(static o => o.Pid)],
             () => _listeners, text => options.Log(new AgentLogLine(resource, "monitor", true, text)));
@@ -315,7 +315,7 @@ internal sealed class BalancerSupervisor(
             {
                 Started = _current;
                 launcher.WritePidFile(resource, p, _current!.Pid);
-                Follow();
+                Reconcile();
             }
 
             end(outcome);
@@ -338,7 +338,7 @@ internal sealed class BalancerSupervisor(
         _isOutdated = true;
         _retryAt = 0;
         _retryMs = FirstRetryMs;
-        Follow();
+        Reconcile();
     }
 
     /// <summary>
@@ -401,7 +401,7 @@ internal sealed class BalancerSupervisor(
         {
             _neededAt = EventLoop.Now;
             launcher.DeletePidFile(p);
-            Follow();
+            Reconcile();
             end(new Outcome(Ocf.Ok));
             return null;
         }
@@ -437,7 +437,7 @@ internal sealed class BalancerSupervisor(
     /// <summary>
     /// Starts or stops the process that only the floating IPs need, and informs it whether it serves.
     /// </summary>
-    public void Follow()
+    public void Reconcile()
     {
         if (_isDisposed || _known is not var (request, p))
         {
@@ -505,7 +505,7 @@ internal sealed class BalancerSupervisor(
             if (needsTimer)
             {
                 long delayMs = isUnfit && _retryAt > now ? _retryAt - now : options.DrainPollMs / 10;
-                _timer = loop.Schedule(delayMs, Follow);
+                _timer = loop.Schedule(delayMs, Reconcile);
             }
         }
     }
@@ -563,8 +563,8 @@ internal sealed class BalancerSupervisor(
 
     private void OnReplaced(HaproxyParameters p, Outcome outcome, string reason, string attempt)
     {
-        bool well = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
-        options.Log(new AgentLogLine(resource, "reload", !well, well ? $"reloaded, because {reason}"
+        bool succeeded = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
+        options.Log(new AgentLogLine(resource, "reload", !succeeded, succeeded ? $"reloaded, because {reason}"
             : $"cannot {attempt}: {outcome.Reason}"));
         if (Started is { } process)
         {
@@ -576,13 +576,13 @@ internal sealed class BalancerSupervisor(
     /// Returns true if a standby should run to test this node after a failed start. The failure bans the node, and the
     /// cluster attempts no other start while clients are served. A standby that starts shows that the cause is gone.
     /// </summary>
-    private bool IsOnTrial(AddressNode node) => IsInDoubt() && !node.IsReached(resource)
+    private bool NeedsTestStandby(AddressNode node) => IsInDoubt() && !node.IsReached(resource)
         && node.Plans.Any(p => p.Value.Balancer == resource && p.Value.HasStandby && node.ServerOf(p.Key) is not null);
 
     private void OnStandbyLaunched(Outcome outcome)
     {
-        bool well = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
-        string? problem = well ? null : outcome.Reason;
+        bool succeeded = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
+        string? problem = succeeded ? null : outcome.Reason;
         if (problem is not null && problem != _problem)
         {
             options.Log(new AgentLogLine(resource, "standby", true, $"the standby balancer does not start: {problem}"));
@@ -596,8 +596,8 @@ internal sealed class BalancerSupervisor(
         // The pause also applies after a success, so that a process that keeps dying is not restarted in a tight loop.
         _problem = problem;
         _retryAt = EventLoop.Now + _retryMs;
-        _retryMs = well ? FirstRetryMs : Math.Min(2 * _retryMs, LastRetryMs);
-        if (well)
+        _retryMs = succeeded ? FirstRetryMs : Math.Min(2 * _retryMs, LastRetryMs);
+        if (succeeded)
         {
             StandbyStarted();
         }
@@ -657,15 +657,15 @@ internal sealed class BalancerSupervisor(
         {
             var process = _launching;
             _launching = null;
-            bool well = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
-            _isOutdated |= wasOutdated && !well;
-            _isOnlyTouched &= well;
-            _links?.EndLaunch(well);
-            if (well)
+            bool succeeded = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
+            _isOutdated |= wasOutdated && !succeeded;
+            _isOnlyTouched &= succeeded;
+            _links?.EndLaunch(succeeded);
+            if (succeeded)
             {
                 bool wasStarted = Started is not null;
                 _launchMs = EventLoop.Now - began;
-                Become(process!, files);
+                MakeCurrent(process!, files);
                 Started = wasStarted ? process : null;
                 if (wasStarted)
                 {
@@ -681,7 +681,7 @@ internal sealed class BalancerSupervisor(
             Action[] waiting = [.. _afterLaunch];
             _afterLaunch.Clear();
             Array.ForEach(waiting, static action => action());
-            loop.Post(Follow);
+            loop.Post(Reconcile);
             options.Addresses?.Turn();
         });
         if (settings.Replica is { } given)
@@ -693,7 +693,7 @@ internal sealed class BalancerSupervisor(
     private void Adopt(BalancerProcess process)
     {
         process.Attach();
-        Become(process, "");
+        MakeCurrent(process, "");
         if (!process.IsAttached)
         {
             _links?.AdoptEarlierRelease();
@@ -708,12 +708,12 @@ internal sealed class BalancerSupervisor(
             CloseListeners(0);
             _listeners = process.TakeListeners();
             _links?.Adopt(process.Replicate);
-            Follow();
+            Reconcile();
         }
     }
 
     /// <summary>Makes a listening process the current one, and retires the previous one.</summary>
-    private void Become(BalancerProcess process, string files)
+    private void MakeCurrent(BalancerProcess process, string files)
     {
         var former = _current;
         _current = process;
@@ -778,7 +778,7 @@ internal sealed class BalancerSupervisor(
         }
 
         WriteList();
-        Follow();
+        Reconcile();
     }
 
     private void OnHang(BalancerProcess process, bool hangs)
@@ -789,7 +789,7 @@ internal sealed class BalancerSupervisor(
             report(hangs ? Hanging(process) : new Outcome(Ocf.Ok));
         }
 
-        Follow();
+        Reconcile();
     }
 
     public static Outcome Hanging(BalancerProcess process) =>

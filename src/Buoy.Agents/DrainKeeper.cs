@@ -26,7 +26,7 @@ public static class DrainKeeper
         IReadOnlyList<string> command, string directory, string resource, IPAddress address, int link, long leftMs,
         long idleAfterMs, IEnumerable<int> balancers)
     {
-        int nowhere = ProcessControl.OpenNull();
+        int devNull = ProcessControl.OpenNull();
         try
         {
             var c = CultureInfo.InvariantCulture;
@@ -39,12 +39,12 @@ public static class DrainKeeper
             Directory.CreateDirectory(directory);
             new DrainDeadlines(EventLoop.Now + idleAfterMs, EventLoop.Now + leftMs).Write(PathOf(directory, resource));
             using var keeper = SpawnedProcess.Start(
-                command[0], arguments, AgentEnvironment.Lines(AgentEnvironment.Inherited()), nowhere, nowhere);
+                command[0], arguments, AgentEnvironment.Lines(AgentEnvironment.Inherited()), devNull, devNull);
             File.WriteAllText(PathOf(directory, resource), keeper.Pid.ToString(c));
         }
         finally
         {
-            ProcessControl.Close(nowhere);
+            ProcessControl.Close(devNull);
         }
     }
 
@@ -97,7 +97,7 @@ public static class DrainKeeper
         });
         using var sockets = new SocketTable();
         using var stack = new NetworkStack();
-        using var rules = Keep(loop, stack, sockets, args[1], address, link);
+        using var rules = OpenRules(loop, stack, sockets, args[1], address, link);
         long until = EventLoop.Now + left, idleFrom = EventLoop.Now + idleAfter;
         var idle = new IdleConnections(loop, sockets);
         using var watch = new KernelWatch(loop, _ =>
@@ -160,7 +160,7 @@ public static class DrainKeeper
     }
 
     /// <summary>Returns null if the interface or nf_tables is no longer available.</summary>
-    private static DetachedDrainRules? Keep(
+    private static DetachedDrainRules? OpenRules(
         EventLoop loop, NetworkStack stack, SocketTable sockets, string resource, IPAddress address, int link)
     {
         try

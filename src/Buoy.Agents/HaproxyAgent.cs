@@ -19,7 +19,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     /// <summary>
     /// The supervisors whose status page check has failed. Their next stop terminates the process without draining.
     /// </summary>
-    private readonly HashSet<BalancerSupervisor> _unwell = [];
+    private readonly HashSet<BalancerSupervisor> _failedStatusPages = [];
 
     public HaproxyAgent(EventLoop loop, AgentExecutorOptions options, Action<string, Outcome> report)
     {
@@ -47,7 +47,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         if (_options.Addresses is { } node)
         {
             node.Balancers = this;
-            node.Changed += () => _supervisors.Values.ToList().ForEach(static s => s.Follow());
+            node.Changed += () => _supervisors.Values.ToList().ForEach(static s => s.Reconcile());
         }
     }
 
@@ -115,8 +115,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         }
 
         var supervisor = SupervisorOf(request.ResourceId);
-        supervisor.Know(request, p);
-        Readiness.Know(request with { RefusesDamagedPem = false }, p);
+        supervisor.OnOperation(request, p);
+        Readiness.OnOperation(request with { RefusesDamagedPem = false }, p);
         if (_options.Balancers is { } balancers)
         {
             BalancerSetup? setup = null;
@@ -124,10 +124,10 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             {
                 setup = new BalancerSetup(
                     request.ResourceId, _options.BalancerCommand, p.FileArguments(),
-                    _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedEnd));
+                    _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedSuffix));
             }
 
-            balancers.Know(request.ResourceId, setup);
+            balancers.SetSetup(request.ResourceId, setup);
         }
 
         if (p.BinPath is null && request is { Task: "monitor" or "reload", IntervalMs: 0 })
@@ -151,8 +151,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             case "start":
                 return Up(supervisor, request, p, o =>
                 {
-                    bool well = o is { Rc: Ocf.Ok, Status: OperationStatus.Done };
-                    Readiness.Started(request.ResourceId, well, o.Reason);
+                    bool succeeded = o is { Rc: Ocf.Ok, Status: OperationStatus.Done };
+                    Readiness.Started(request.ResourceId, succeeded, o.Reason);
                     end(o);
                 });
             case "reload":
@@ -167,16 +167,17 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
                     end(o);
                 });
             case "stop":
-                bool keeps = request.Attributes.ContainsKey(AddressMove.Successor) && !_unwell.Contains(supervisor)
+                bool keeps = request.Attributes.ContainsKey(AddressMove.Successor)
+                    && !_failedStatusPages.Contains(supervisor)
                     && (_options.Addresses?.HasClients(request.ResourceId) == true
                         || (p.BinPath is null && Readiness.HasProblem(request.ResourceId)));
-                _unwell.Remove(supervisor);
+                _failedStatusPages.Remove(supervisor);
                 return supervisor.Stop(request, p, keeps, end);
             case "monitor" or "status":
-                return Watched(supervisor, request, p, end);
+                return Monitor(supervisor, request, p, end);
             case "reload-agent":
                 // The supervisor has taken the new parameters above.
-                return Watched(supervisor, request, p with { StatusUrl = null }, end);
+                return Monitor(supervisor, request, p with { StatusUrl = null }, end);
             case "validate-all" when BalancerTuning.Read(request.Attributes).Problem is { } problem:
                 end(new Outcome(Ocf.NotConfigured, problem));
                 return null;
@@ -327,7 +328,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         return new OperationStep { OnAbort = () => running?.Abort() };
     }
 
-    private IRunningOperation? Watched(
+    private IRunningOperation? Monitor(
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end)
     {
         if (supervisor.Started is { HangsForMs: null } && p.StatusUrl is { } url)
@@ -336,11 +337,11 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             {
                 if (outcome.Rc == Ocf.Ok)
                 {
-                    _unwell.Remove(supervisor);
+                    _failedStatusPages.Remove(supervisor);
                 }
                 else
                 {
-                    _unwell.Add(supervisor);
+                    _failedStatusPages.Add(supervisor);
                 }
 
                 end(outcome);

@@ -87,12 +87,12 @@ internal sealed class HaproxyAgentReadiness(
         if (IsInDoubt(resource))
         {
             _subjects[resource].Explained = true;
-            Plan(_subjects[resource], SettleMs);
+            ScheduleCheck(_subjects[resource], SettleMs);
         }
     }
 
     /// <summary>Called for each operation of a resource to record its parameters.</summary>
-    public void Know(AgentRequest request, HaproxyParameters parameters)
+    public void OnOperation(AgentRequest request, HaproxyParameters parameters)
     {
         if (!_subjects.TryGetValue(request.ResourceId, out var s))
         {
@@ -102,12 +102,12 @@ internal sealed class HaproxyAgentReadiness(
             // Watch the files before a start reads them, because a change after a failed start may have removed its
             // cause.
             Watch(s);
-            Plan(s, FirstMs);
+            ScheduleCheck(s, FirstMs);
         }
         else if (!s.Parameters.FileArguments().SequenceEqual(parameters.FileArguments())
             || s.Parameters.BinPath != parameters.BinPath)
         {
-            Plan(s, FirstMs);
+            ScheduleCheck(s, FirstMs);
         }
 
         s.Request = request;
@@ -116,18 +116,18 @@ internal sealed class HaproxyAgentReadiness(
 
     /// <summary>Called when a start has finished.</summary>
     /// <param name="reason">Why it failed, or why it reused a balancer that has the previous files.</param>
-    public void Started(string resource, bool well, string reason)
+    public void Started(string resource, bool succeeded, string reason)
     {
         if (!_subjects.TryGetValue(resource, out var s))
         {
             return;
         }
 
-        s.Failed = !well;
+        s.Failed = !succeeded;
         s.Explained = false;
-        if (well && reason.Length == 0)
+        if (succeeded && reason.Length == 0)
         {
-            Serves(s);
+            MarkReady(s);
             return;
         }
 
@@ -136,14 +136,14 @@ internal sealed class HaproxyAgentReadiness(
             Report(s, reason);
         }
 
-        Plan(s, FirstMs);
+        ScheduleCheck(s, FirstMs);
     }
 
     /// <summary>
     /// Clears the problem without a check, since a successful start proves more. The watch is renewed, because the
     /// configuration may name different files.
     /// </summary>
-    private void Serves(Subject s)
+    private void MarkReady(Subject s)
     {
         Report(s, null);
         s.Next?.Cancel();
@@ -158,7 +158,7 @@ internal sealed class HaproxyAgentReadiness(
     {
         if (_subjects.GetValueOrDefault(resource) is { Failed: false } s)
         {
-            Serves(s);
+            MarkReady(s);
         }
     }
 
@@ -172,12 +172,12 @@ internal sealed class HaproxyAgentReadiness(
 
         if (problem is null)
         {
-            Serves(s);
+            MarkReady(s);
         }
         else
         {
             Report(s, problem);
-            Plan(s, AgainMs);
+            ScheduleCheck(s, AgainMs);
         }
     }
 
@@ -233,7 +233,7 @@ internal sealed class HaproxyAgentReadiness(
         && !word.StartsWith("/var/run/", StringComparison.Ordinal)
         && !word.StartsWith("/dev/", StringComparison.Ordinal);
 
-    private void Plan(Subject s, int ms)
+    private void ScheduleCheck(Subject s, int ms)
     {
         s.Next?.Cancel();
         s.Next = loop.Schedule(ms, () => StartCheck(s));
@@ -249,7 +249,7 @@ internal sealed class HaproxyAgentReadiness(
 
         if (IsInstalling(s.Request.ResourceId))
         {
-            Plan(s, SettleMs);
+            ScheduleCheck(s, SettleMs);
             return;
         }
 
@@ -267,7 +267,7 @@ internal sealed class HaproxyAgentReadiness(
             if (s.CheckAgain)
             {
                 s.CheckAgain = false;
-                Plan(s, SettleMs);
+                ScheduleCheck(s, SettleMs);
                 return;
             }
 
@@ -281,7 +281,7 @@ internal sealed class HaproxyAgentReadiness(
         {
             s.Explained = true;
             Report(s, problem);
-            Plan(s, AgainMs);
+            ScheduleCheck(s, AgainMs);
             return;
         }
 
@@ -348,7 +348,7 @@ internal sealed class HaproxyAgentReadiness(
 
                 // A check that is already running read the old file. Its verdict would postpone the next check.
                 s.CheckAgain |= s.IsChecking;
-                Plan(s, SettleMs);
+                ScheduleCheck(s, SettleMs);
             }
         }
     }

@@ -57,7 +57,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
         _node.Clock = new LoopClock(loop);
         _announcers = new Announcers(loop, options, _node, (id, problem) => ReadinessChanged(id, problem));
-        _node.Deleted += id => Know(id, null);
+        _node.Deleted += id => SetGuarded(id, null);
         _node.Deleted += _announcers.Forget;
         EndLeftRoutes();
         foreach (var link in Stack.View.Links().Where(static l => l.Mac.Length == MacAddress.Bytes))
@@ -138,7 +138,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     private AddressHost? HostOf(string id) => _node?.Find(id) is { Machine: not null } host ? host : null;
 
     /// <param name="p">The parameters, or null if the resource is no longer guarded.</param>
-    private void Know(string id, IpAddressParameters? p)
+    private void SetGuarded(string id, IpAddressParameters? p)
     {
         if (_known.Remove(id, out var old) && !old.Address.Equals(p?.Address)
             && !_known.Values.Any(k => k.Address.Equals(old.Address)))
@@ -196,7 +196,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
             // If another node is known to serve, the address host refuses before it has taken over a previous daemon's
             // rules.
-            if (Places.Same(p).Count == 0)
+            if (Places.Find(p).Count == 0)
             {
                 RemoveStaleRules(id, p);
             }
@@ -213,7 +213,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     /// </summary>
     private PendingStart? Adopt(AgentRequest request, IpAddressParameters p, LinkInfo link, Action<Outcome> end)
     {
-        if (Places.Same(p).Find(a => a.Interface == link.Index) is not { } there)
+        if (Places.Find(p).Find(a => a.Interface == link.Index) is not { } there)
         {
             return null;
         }
@@ -236,12 +236,12 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         _held.GetValueOrDefault(id)?.Parameters = p;
         if (host is not null && p.Guard)
         {
-            Know(id, p);
+            SetGuarded(id, p);
             host.Settings = SettingsOf(p, host.Settings!.Announce, host.Settings.IsShared);
         }
         else if (host is { AnswersArp: true, Settings.Announce: AnnounceKind.Arp })
         {
-            Know(id, null);
+            SetGuarded(id, null);
             host.Unguard();
         }
         else if (host is not null)
@@ -250,8 +250,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         }
         else if (Places.Place(p, out var link, out byte prefix) is null && IsGuarded(p, link))
         {
-            Know(id, p);
-            return StartGuarded(request, p, link, prefix, end, answersArp: Places.Same(p).Count > 0);
+            SetGuarded(id, p);
+            return StartGuarded(request, p, link, prefix, end, answersArp: Places.Find(p).Count > 0);
         }
 
         end(new Outcome(Ocf.Ok));
@@ -346,7 +346,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     private bool PutBack(string id, IpAddressParameters p)
     {
         if (HostOf(id) is not { AnswersArp: true, SharesInterface: false } host
-            || host.Kernel is not LinuxAddressKernel { CanBeMuted: true } kernel || Places.Same(p).Count > 0)
+            || host.Kernel is not LinuxAddressKernel { CanBeMuted: true } kernel || Places.Find(p).Count > 0)
         {
             _links?.EndWait(id);
             return false;
@@ -477,7 +477,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             _node.Cluster?.SendMacs();
             foreach (var (id, held) in _held.Where(h => HostOf(h.Key) is null).ToArray())
             {
-                if (Places.Same(held.Parameters).Any(a => a.Interface == link.Index))
+                if (Places.Find(held.Parameters).Any(a => a.Interface == link.Index))
                 {
                     Announce(id, held, link, held.Parameters.ArpCount);
                 }

@@ -115,7 +115,7 @@ internal sealed partial class IpAddressAgent(
                 // script.
                 return Now(end, parameters is null ? new Outcome(Ocf.Ok) : Down(request, parameters));
             case "monitor" or "status":
-                return Watch(request, parameters, failure, end);
+                return Monitor(request, parameters, failure, end);
             case "validate-all":
                 return Now(end, BuiltInParameters.Validate(BuiltInAgents.IpAddress, request.Attributes));
             case "reload-agent":
@@ -199,7 +199,7 @@ internal sealed partial class IpAddressAgent(
 
         if (IsGuarded(p, link))
         {
-            Know(request.ResourceId, p);
+            SetGuarded(request.ResourceId, p);
             return StartGuarded(request, p, link, prefix, end);
         }
 
@@ -210,19 +210,19 @@ internal sealed partial class IpAddressAgent(
             return null;
         }
 
-        Know(request.ResourceId, null);
+        SetGuarded(request.ResourceId, null);
         HostOf(request.ResourceId)?.Remove();
         _rules?.RemoveLeft(request.ResourceId, p.Address);
-        bool there = Places.Same(p).Any(a => a.Interface == link.Index && a.PrefixLength == prefix);
+        bool there = Places.Find(p).Any(a => a.Interface == link.Index && a.PrefixLength == prefix);
         if (p is { ProbeFirst: true, IsIPv4: true } && !there && Announcer.Applies(link))
         {
-            return AskFirst(request, p, link, prefix, end);
+            return ProbeAndTake(request, p, link, prefix, end);
         }
 
         return Take(request, p, link, prefix, end);
     }
 
-    private PendingStart AskFirst(
+    private PendingStart ProbeAndTake(
         AgentRequest request, IpAddressParameters p, LinkInfo link, byte prefix, Action<Outcome> end)
     {
         var waiting = new PendingStart(end);
@@ -315,7 +315,7 @@ internal sealed partial class IpAddressAgent(
         }
 
         options.Splice?.Stopped(p.Address, request.Attributes.ContainsKey(AddressMove.Successor));
-        foreach (var address in Places.Same(p))
+        foreach (var address in Places.Find(p))
         {
             removed |= Stack.Delete(address);
         }
@@ -333,12 +333,12 @@ internal sealed partial class IpAddressAgent(
         return new Outcome(Ocf.Ok);
     }
 
-    private PendingStart? Watch(AgentRequest request, IpAddressParameters? p, Outcome failure, Action<Outcome> end)
+    private PendingStart? Monitor(AgentRequest request, IpAddressParameters? p, Outcome failure, Action<Outcome> end)
     {
         string id = request.ResourceId;
         if (_node is not null && p is { Guard: true })
         {
-            Know(id, p);
+            SetGuarded(id, p);
             ConfigureKnown(IsCurrent);
             PreviousAddress.Replace(loop, p.Address,
                 host: () => !_disposed && IsCurrent(_known.GetValueOrDefault(id)) ? HostOf(id) : null,
@@ -354,7 +354,7 @@ internal sealed partial class IpAddressAgent(
             return null;
         }
 
-        var outcome = Watched(request, p, failure);
+        var outcome = MonitorOutcome(request, p, failure);
         if (_node is not null && p is { Guard: true } && HostOf(id)?.Machine?.IsStarted != true)
         {
             if (outcome.Rc == Ocf.NotRunning)
@@ -363,7 +363,7 @@ internal sealed partial class IpAddressAgent(
             }
             else if (outcome.Rc == Ocf.Ok && !p.Announce.IsShared && _node.RunsElsewhere(id))
             {
-                Places.Same(p).ForEach(a => Stack.Delete(a));
+                Places.Find(p).ForEach(a => Stack.Delete(a));
                 RemoveStaleRules(id, p);
                 outcome = new Outcome(Ocf.NotRunning);
             }
@@ -378,7 +378,7 @@ internal sealed partial class IpAddressAgent(
         return null;
     }
 
-    private Outcome Watched(AgentRequest request, IpAddressParameters? p, Outcome failure)
+    private Outcome MonitorOutcome(AgentRequest request, IpAddressParameters? p, Outcome failure)
     {
         if (p is null)
         {
@@ -417,7 +417,7 @@ internal sealed partial class IpAddressAgent(
         }
 
         bool waits = PutBack(id, p);
-        var found = Places.Same(p);
+        var found = Places.Find(p);
         link = p.Nic is null ? null : Stack.Link(p.Nic);
         int? wanted = link?.Index;
         if (found.Count == 0)

@@ -16,12 +16,12 @@ internal sealed record OrphanedOperation(int Pid, string ResourceId, string Task
 {
     private const string Variable = "BUOY_OPERATION";
     private const string Network = "/ns/net";
-    private const char Between = '|';
+    private const char Separator = '|';
 
     /// <summary>Returns the environment variable that marks an operation's process.</summary>
     public static KeyValuePair<string, string> Marker(AgentRequest r, string stateDirectory, string path,
         DateTimeOffset now) => new(
-        Variable, string.Join(Between, now.AddMilliseconds(r.TimeoutMs).ToUnixTimeMilliseconds().ToString(
+        Variable, string.Join(Separator, now.AddMilliseconds(r.TimeoutMs).ToUnixTimeMilliseconds().ToString(
             CultureInfo.InvariantCulture), r.Task, path, stateDirectory, r.ResourceId));
 
     /// <summary>Finds the operations left by the daemon that used this state directory.</summary>
@@ -52,7 +52,7 @@ internal sealed record OrphanedOperation(int Pid, string ResourceId, string Task
 
             string? mark = ReadStrings(directory + "/environ").FirstOrDefault(static w =>
                 w.StartsWith(Variable + "=", StringComparison.Ordinal));
-            if (mark?[(Variable.Length + 1)..].Split(Between, 5) is not [var deadline, var task, var path, var state,
+            if (mark?[(Variable.Length + 1)..].Split(Separator, 5) is not [var deadline, var task, var path, var state,
                 var resource]
                 || state != stateDirectory || !long.TryParse(deadline, CultureInfo.InvariantCulture, out long ms))
             {

@@ -65,7 +65,7 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
 
         public long NotBefore { get; set; } = notBefore;
 
-        public bool Looking { get; set; }
+        public bool IsChecking { get; set; }
     }
 
     /// <summary>Records that an operation of the resource has failed with this cause.</summary>
@@ -94,9 +94,9 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     {
         foreach (var (resource, entry) in _entries.ToArray())
         {
-            if (!entry.Looking && clock() >= entry.NotBefore)
+            if (!entry.IsChecking && clock() >= entry.NotBefore)
             {
-                entry.Looking = true;
+                entry.IsChecking = true;
                 Check(resource, entry);
             }
         }
@@ -137,7 +137,7 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
         {
             entry.Failure.Check(isGone =>
             {
-                entry.Looking = false;
+                entry.IsChecking = false;
                 if (!isGone || _entries.GetValueOrDefault(resource) != entry)
                 {
                     return;
@@ -159,7 +159,7 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
         catch (Exception e) when (e is LinuxException or IOException or UnauthorizedAccessException)
         {
             // The check itself failed, so the cause is unknown. The next check may succeed.
-            entry.Looking = false;
+            entry.IsChecking = false;
         }
     }
 

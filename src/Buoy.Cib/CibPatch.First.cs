@@ -11,21 +11,21 @@ public static partial class CibPatch
 {
     private const string DiffMarker = "__crm_diff_marker__";
 
-    private static void ApplyFirst(XElement root, XElement patch)
+    private static void ApplyFormat1(XElement root, XElement patch)
     {
         XElement? comes = patch.Element("diff-added")?.Element(root.Name);
         if (patch.Element("diff-removed")?.Element(root.Name) is { } goes)
         {
-            Take(root, goes, comes);
+            ApplyRemovals(root, goes, comes);
         }
 
         if (comes is not null)
         {
-            Give(root, comes);
+            ApplyAdditions(root, comes);
         }
     }
 
-    private static void Take(XElement target, XElement goes, XElement? comes)
+    private static void ApplyRemovals(XElement target, XElement goes, XElement? comes)
     {
         foreach (XAttribute a in goes.Attributes().Where(a => a.Name != "id" && a.Name != DiffMarker
             && comes?.Attribute(a.Name) is null))
@@ -43,12 +43,12 @@ public static partial class CibPatch
             }
             else
             {
-                Take(same, child, comes is null ? null : Same(comes, child));
+                ApplyRemovals(same, child, comes is null ? null : Same(comes, child));
             }
         }
     }
 
-    private static void Give(XElement target, XElement comes)
+    private static void ApplyAdditions(XElement target, XElement comes)
     {
         foreach (XAttribute a in comes.Attributes().Where(a => a.Name != DiffMarker))
         {
@@ -59,7 +59,7 @@ public static partial class CibPatch
         {
             if (Same(target, child) is { } same)
             {
-                Give(same, child);
+                ApplyAdditions(same, child);
             }
             else
             {

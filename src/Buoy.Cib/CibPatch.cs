@@ -65,12 +65,12 @@ public static partial class CibPatch
         switch ((string?)patch.Attribute("format") ?? "1")
         {
             case "1":
-                ApplyFirst(copy.Root, patch);
+                ApplyFormat1(copy.Root, patch);
                 break;
             case "2":
                 foreach (XElement change in patch.Elements("change"))
                 {
-                    Carry(copy, change);
+                    ApplyChange(copy, change);
                 }
 
                 break;
@@ -179,7 +179,7 @@ public static partial class CibPatch
             new XElement("change-result", new XElement(now.Name, now.Attributes())));
     }
 
-    private static void Carry(CibDocument cib, XElement change)
+    private static void ApplyChange(CibDocument cib, XElement change)
     {
         string path = (string?)change.Attribute("path") ?? "";
         XElement target = cib.Select(path).FirstOrDefault()

@@ -146,7 +146,7 @@ public sealed unsafe partial class HttpHead
                 return Bad("forbidden character in a field value", i);
             }
 
-            if (!Understand(data, ref f))
+            if (!InterpretField(data, ref f))
             {
                 ErrorAt = f.Value;
                 return ParseResult.Bad;
@@ -156,7 +156,7 @@ public sealed unsafe partial class HttpHead
         }
     }
 
-    private bool Understand(byte* data, ref HeaderField f)
+    private bool InterpretField(byte* data, ref HeaderField f)
     {
         var name = Name(data, f);
         var value = Value(data, f);
@@ -200,11 +200,11 @@ public sealed unsafe partial class HttpHead
 
                 return true;
             case 14 when name.SequenceEqual("content-length"u8):
-                return Length10(value, ref f);
+                return InterpretContentLength(value, ref f);
             case 17 when name.SequenceEqual("transfer-encoding"u8):
                 // Not every server ignores the case, and would then see no body.
                 _ = System.Text.Ascii.ToLowerInPlace(new Span<byte>(data + f.Value, f.ValueLength), out _);
-                return Coding(value, ref f);
+                return ReadTransferEncoding(value, ref f);
             case 13 when name.SequenceEqual("authorization"u8):
             case 16 when name.SequenceEqual("www-authenticate"u8):
             case 18 when name.SequenceEqual("proxy-authenticate"u8):
@@ -237,7 +237,7 @@ public sealed unsafe partial class HttpHead
     /// Interprets Transfer-Encoding. Only chunked is supported. If it is the last of several codings, the request is
     /// well formed and gets status 422; otherwise the end of the body cannot be found.
     /// </summary>
-    private bool Coding(ReadOnlySpan<byte> value, ref HeaderField f)
+    private bool ReadTransferEncoding(ReadOnlySpan<byte> value, ref HeaderField f)
     {
         int comma = value.LastIndexOf((byte)',');
         bool chunked = System.Text.Ascii.EqualsIgnoreCase(Trim(value[(comma + 1)..]), "chunked"u8);
@@ -319,7 +319,7 @@ public sealed unsafe partial class HttpHead
     /// <summary>
     /// Interprets Content-Length. It may be repeated or be a list of equal numbers, of which only one is forwarded.
     /// </summary>
-    private bool Length10(ReadOnlySpan<byte> value, ref HeaderField f)
+    private bool InterpretContentLength(ReadOnlySpan<byte> value, ref HeaderField f)
     {
         long length = ReadContentLength(value, ContentLength, out var digits);
         if (length < 0)
@@ -464,7 +464,7 @@ public sealed unsafe partial class HttpHead
             return Bad("CONNECT without a port");
         }
 
-        bool own = (parts.IsAbsolute || connect) && IsOwnPort(authority[port..], connect, parts.Scheme);
+        bool own = (parts.IsAbsolute || connect) && IsDefaultPort(authority[port..], connect, parts.Scheme);
         int plain = own ? port : authority.Length;
         for (int i = 0; i < Count; i++)
         {
@@ -479,7 +479,7 @@ public sealed unsafe partial class HttpHead
                 && System.Text.Ascii.EqualsIgnoreCase(host[..Math.Min(host.Length, plain)], authority[..plain]);
             if (startsWithSameName
                 && (host.Length == plain || System.Text.Ascii.EqualsIgnoreCase(host, authority)
-                    || (!connect && IsOwnPort(host[plain..], connect, parts.Scheme))))
+                    || (!connect && IsDefaultPort(host[plain..], connect, parts.Scheme))))
             {
                 // Rewrite Host as the target spells it, without the port.
                 authority[..plain].CopyTo(new Span<byte>(data + Fields[i].Value, plain));
@@ -489,7 +489,7 @@ public sealed unsafe partial class HttpHead
             {
                 bool isPortRedundant = connect
                     ? host.EndsWith((byte)':')
-                    : IsOwnPort(host[PortAt(host)..], connect, parts.Scheme);
+                    : IsDefaultPort(host[PortAt(host)..], connect, parts.Scheme);
                 if (isPortRedundant && System.Text.Ascii.EqualsIgnoreCase(host[..PortAt(host)], authority[..plain]))
                 {
                     continue;

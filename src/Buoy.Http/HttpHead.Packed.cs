@@ -94,7 +94,7 @@ public sealed unsafe partial class HttpHead
                 }
             }
 
-            if (!Understand(data, ref f))
+            if (!InterpretField(data, ref f))
             {
                 return ParseResult.Bad;
             }

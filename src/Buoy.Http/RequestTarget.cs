@@ -93,7 +93,7 @@ internal static class RequestTarget
     /// <summary>
     /// Whether a port, given with its colon, is empty or the scheme's default. For CONNECT both 80 and 443 count.
     /// </summary>
-    public static bool IsOwnPort(ReadOnlySpan<byte> port, bool connect, ReadOnlySpan<byte> scheme)
+    public static bool IsDefaultPort(ReadOnlySpan<byte> port, bool connect, ReadOnlySpan<byte> scheme)
     {
         if (port.Length == 1)
         {

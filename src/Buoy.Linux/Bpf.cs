@@ -74,9 +74,9 @@ public static unsafe partial class Bpf
                 _ = Try(LoadCommand, a);
             }
 
-            string said = Encoding.ASCII.GetString(log).TrimEnd('\0').Trim();
-            said = said.Length > 0 ? " " + said[Math.Max(0, said.Length - 500)..] : "";
-            throw new LinuxException($"bpf(BPF_PROG_LOAD, {name}){said}", errno);
+            string verifierLog = Encoding.ASCII.GetString(log).TrimEnd('\0').Trim();
+            verifierLog = verifierLog.Length > 0 ? " " + verifierLog[Math.Max(0, verifierLog.Length - 500)..] : "";
+            throw new LinuxException($"bpf(BPF_PROG_LOAD, {name}){verifierLog}", errno);
         }
     }
 

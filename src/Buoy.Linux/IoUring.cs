@@ -259,7 +259,7 @@ public sealed unsafe partial class IoUring : IDisposable
             {
                 _submitted += (uint)n;
             }
-            else if (n < 0 && Refusal(*DataSyscalls.ErrnoLocation()) == DataSyscalls.EBUSY)
+            else if (n < 0 && ThrowUnlessTransient(*DataSyscalls.ErrnoLocation()) == DataSyscalls.EBUSY)
             {
                 // The completion ring has overflowed, and the kernel accepts nothing until there is space in it.
                 StashCompletions();
@@ -300,11 +300,11 @@ public sealed unsafe partial class IoUring : IDisposable
 
         // Nothing was submitted. If something had been, a timeout or a signal would have returned the count instead of
         // an error.
-        _ = Refusal(errno);
+        _ = ThrowUnlessTransient(errno);
     }
 
     /// <summary>Returns a transient errno, and throws for any other, because retrying would fail forever.</summary>
-    private static int Refusal(int errno)
+    private static int ThrowUnlessTransient(int errno)
     {
         if (errno is DataSyscalls.EINTR or DataSyscalls.EAGAIN or DataSyscalls.EBUSY or DataSyscalls.ETIME)
         {

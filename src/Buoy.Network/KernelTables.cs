@@ -34,7 +34,7 @@ internal sealed class KernelTables : IDisposable
 
     public IEnumerable<AddressInfo> DumpAddresses() => Dump(
         static s => NetlinkCodec.DumpAddresses(s, AddressFamily.Unspecified),
-        static m => m.Address, static a => a.Place);
+        static m => m.Address, static a => a.Key);
 
     /// <summary>
     /// Returns the default routes, the host routes with a metric as high as Buoy's own, and one route for each gateway.

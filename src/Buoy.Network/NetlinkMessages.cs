@@ -85,7 +85,7 @@ public sealed record AddressInfo(int Interface, IPAddress Address, byte PrefixLe
     public uint ValidLifetime { get; init; } = Forever;
 
     /// <summary>The key that identifies an address entry: its interface, address and prefix length.</summary>
-    internal object Place => (Interface, Address, PrefixLength);
+    internal object Key => (Interface, Address, PrefixLength);
 
     internal bool IsIPv4 => Address.AddressFamily == AddressFamily.InterNetwork;
 

@@ -110,12 +110,12 @@ public sealed class NetworkStack : IDisposable
     public void Set(AddressInfo address)
     {
         Do(s => NetlinkCodec.AddAddress(s, address, address.ValidLifetime != AddressInfo.Forever), "RTM_NEWADDR", 17);
-        Remove(address, address.Place);
+        Remove(address, address.Key);
     }
 
     /// <summary>Removes an address from all interfaces but lo, where LVS real servers keep one.</summary>
     internal void Remove(AddressInfo address, object? but = null) => View.Find(address.Address)
-        .FindAll(a => a.Interface > 1 && !a.Place.Equals(but)
+        .FindAll(a => a.Interface > 1 && !a.Key.Equals(but)
             && (!IsOnlyOfItsLink(a) || a.Interface == address.Interface)).ForEach(a => Delete(a));
 
     /// <summary>

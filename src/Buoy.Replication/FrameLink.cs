@@ -11,7 +11,7 @@ public sealed class FrameLink : IDisposable
     private const long MaxBacklog = 4L * Journal.MaxBytes;
 
     private readonly EventLoop _loop;
-    private readonly Action<Frame> _came;
+    private readonly Action<Frame> _received;
     private readonly FrameWriter _writer = new();
     private readonly FrameReader _reader = new();
     private readonly byte[] _buffer = new byte[BufferSize];
@@ -20,11 +20,11 @@ public sealed class FrameLink : IDisposable
     private int _fd;
 
     /// <param name="fd">The socket, which the link will close.</param>
-    public FrameLink(EventLoop loop, int fd, Action<Frame> came)
+    public FrameLink(EventLoop loop, int fd, Action<Frame> received)
     {
         _loop = loop;
         _fd = fd;
-        _came = came;
+        _received = received;
         _ = ProcessControl.MakeNonBlocking(fd);
         loop.Add(fd, PollEvents.Readable, _ => OnReady());
     }
@@ -95,7 +95,7 @@ public sealed class FrameLink : IDisposable
     {
         if (IsOpen)
         {
-            _came(frame);
+            _received(frame);
         }
     }
 

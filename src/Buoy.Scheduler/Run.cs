@@ -79,7 +79,7 @@ internal sealed class Run
             restarts.Prepare(run.Cluster);
             run.Plan(patterns);
             if (!guests.Find(run.Cluster) && !restarts.Find(run.Cluster)
-                && opener.Open(run.Cluster, run._synapses))
+                && opener.TryBreakCycles(run.Cluster, run._synapses))
             {
                 return run;
             }

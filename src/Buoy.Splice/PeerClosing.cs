@@ -46,9 +46,9 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
 
         bool placed = peer.Has(SideFlags.Placed);
         bool hasAll = placed && (!otherThen.Has(SideFlags.Placed) || peer.HasAllOf(otherThen));
-        bool told = _finAt is { } at ? peer.Acked == at + 1 : hasAll && otherThen.Has(SideFlags.SaidEnd);
+        bool finAcknowledged = _finAt is { } at ? peer.Acked == at + 1 : hasAll && otherThen.Has(SideFlags.SaidEnd);
         bool sentMore = peerThen.Has(SideFlags.Placed) && peer.Payload > peerThen.Payload;
-        bool timedOut = !told && now - since >= (hasAll ? TimeoutMs : InFlightMs);
+        bool timedOut = !finAcknowledged && now - since >= (hasAll ? TimeoutMs : InFlightMs);
         if (!_reset && (sentMore || timedOut))
         {
             _reset = true;
@@ -56,7 +56,7 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
         }
 
         var clock = TcpSegment.ClockFor(peer, other);
-        if (!_reset && told)
+        if (!_reset && finAcknowledged)
         {
             // The peer's own FIN may follow, and needs an ACK.
             IsDone = _ackedFin || now - since >= TimeoutMs;

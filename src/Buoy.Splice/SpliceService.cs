@@ -88,7 +88,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
                 FollowIpsec();
             }
 
-            Reach();
+            ConnectToBalancers();
         });
         _splicer.Start();
     }
@@ -120,7 +120,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     private SplicedConnections Connections => _splicer.Connections;
 
     /// <summary>Connects to the balancers whose sockets have appeared since the last call.</summary>
-    public void FindBalancers() => _splicer.Post(Reach);
+    public void FindBalancers() => _splicer.Post(ConnectToBalancers);
 
     /// <summary>Sets which connections may be protected from now on.</summary>
     public void Use(ProtectionScope fronts) => _splicer.Post(() =>
@@ -438,7 +438,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         }
     }
 
-    private void Reach()
+    private void ConnectToBalancers()
     {
         foreach (var (path, fd) in BalancerSockets.Connect(_directory, p => _balancers.Exists(b => b.Path == p)))
         {

@@ -6,7 +6,7 @@ namespace Buoy.Splice;
 /// </summary>
 public sealed class SpliceTable(SpliceKernel kernel)
 {
-    private readonly Stack<int> _given = new();
+    private readonly Stack<int> _freeSlots = new();
     private int _next;
 
     /// <summary>
@@ -34,7 +34,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
             }
             else if (_next > 0)
             {
-                _given.Push(place);
+                _freeSlots.Push(place);
             }
 
             if (state == KernelState.Learning)
@@ -55,7 +55,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
     /// <param name="tag">A number that the kernel includes in each event of this slot.</param>
     public int Learn(in SpliceRecord record, uint tag)
     {
-        if (!_given.TryPop(out int place))
+        if (!_freeSlots.TryPop(out int place))
         {
             if (_next == kernel.Capacity && !kernel.Grow())
             {
@@ -165,7 +165,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
         kernel.Switch(place, KernelState.Free);
         kernel.Remove(record.FromClient, place);
         kernel.Remove(record.FromServer, place);
-        _given.Push(place);
+        _freeSlots.Push(place);
     }
 
     /// <summary>Fills in <see cref="Side.Acked"/>, which release 0.1.0 maintained only during a handover.</summary>

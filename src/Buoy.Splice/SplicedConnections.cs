@@ -151,7 +151,7 @@ internal sealed class SplicedConnections(
 
         _ = Of(c.Record.Home).Add(c);
         Tally(c, 1);
-        Direct(c);
+        UpdateForwarding(c);
         Own(c, claim);
         if (end is { } cause)
         {
@@ -335,7 +335,7 @@ internal sealed class SplicedConnections(
         _ = isActive ? _active.Add(address) : _active.Remove(address);
         foreach (var c in Of(address))
         {
-            Direct(c);
+            UpdateForwarding(c);
         }
     }
 
@@ -350,7 +350,7 @@ internal sealed class SplicedConnections(
         changed.SymmetricExceptWith(addresses);
         foreach (var c in changed.SelectMany(Of))
         {
-            Direct(c);
+            UpdateForwarding(c);
         }
     }
 
@@ -440,9 +440,9 @@ internal sealed class SplicedConnections(
 
         foreach (var c in some)
         {
-            if (Check(c, now) && c.IsOurs && !IsDue(c, now))
+            if (Check(c, now) && c.IsOurs && !CloseIfExpired(c, now))
             {
-                Tend(c, now);
+                ProbeAndReport(c, now);
             }
         }
     }
@@ -492,7 +492,7 @@ internal sealed class SplicedConnections(
         }
     }
 
-    private void Direct(SplicedConnection c)
+    private void UpdateForwarding(SplicedConnection c)
     {
         ref var manners = ref kernel[c.Place].Manners;
         var home = c.Record.Home;
@@ -561,7 +561,7 @@ internal sealed class SplicedConnections(
     }
 
     /// <summary>Closes the connection if it has timed out or a peer is dead, and returns whether it did.</summary>
-    private bool IsDue(SplicedConnection c, long now)
+    private bool CloseIfExpired(SplicedConnection c, long now)
     {
         ref var k = ref kernel[c.Place];
 
@@ -607,7 +607,7 @@ internal sealed class SplicedConnections(
     private bool MayBeLost(in Endpoint peer, in Side side) =>
         !side.Has(SideFlags.Placed) && Colocated.Contains(peer.Address);
 
-    private void Tend(SplicedConnection c, long now)
+    private void ProbeAndReport(SplicedConnection c, long now)
     {
         ref var k = ref kernel[c.Place];
         bool placed = (k.Client.Flags & k.Server.Flags & SideFlags.Placed) != 0;

@@ -16,7 +16,7 @@ internal sealed unsafe class Splicer : IDisposable
     /// How long a stopping daemon waits for handovers, for FINs and for late packets. A peer that is missing bytes gets
     /// its RST only after <see cref="PeerClosing.InFlightMs"/>.
     /// </summary>
-    private const int FarewellMs = PeerClosing.InFlightMs + 500;
+    private const int ShutdownWaitMs = PeerClosing.InFlightMs + 500;
 
     /// <summary>
     /// The sweep interval while there are no connections. The daemon's request for the counts wakes the thread once a
@@ -24,7 +24,7 @@ internal sealed unsafe class Splicer : IDisposable
     /// </summary>
     private const int RestMs = 1100;
     private const ulong Others = 1ul << 62;
-    private const ulong Woken = ulong.MaxValue, KernelSpoke = ulong.MaxValue - 1;
+    private const ulong Woken = ulong.MaxValue, KernelEventsKey = ulong.MaxValue - 1;
     private readonly SpliceKernel _kernel;
     private readonly SpliceTable _table;
     private readonly ISpliceOwner _owner;
@@ -43,7 +43,7 @@ internal sealed unsafe class Splicer : IDisposable
     private readonly Thread _thread;
     private readonly List<RetransmitTrigger> _wakeUps = [];
     private uint _tags;
-    private long _lookedAround, _nextBatch, _turned;
+    private long _lastSweep, _nextBatch, _turned;
     private long? _stopAt;
 
     /// <param name="lookAround">Called a few times a second, on the splicer's thread.</param>
@@ -57,12 +57,12 @@ internal sealed unsafe class Splicer : IDisposable
         _poller = epoll_create1(SOCK_CLOEXEC);
         _wake = eventfd(0, SOCK_NONBLOCK | SOCK_CLOEXEC);
         Watch(_wake, Woken, EPOLLIN, EPOLL_CTL_ADD);
-        Watch(kernel.EventsFd, KernelSpoke, EPOLLIN, EPOLL_CTL_ADD);
+        Watch(kernel.EventsFd, KernelEventsKey, EPOLLIN, EPOLL_CTL_ADD);
         _barrier = new PacketBarrier(() => Post(TurnSettling));
         _injector = new PacketInjector(kernel);
         _connections = new SplicedConnections(kernel, _table, _injector, owner) { Conntrack = _conntrack };
         long now = MonotonicMs();
-        _lookedAround = now;
+        _lastSweep = now;
         foreach (int place in _table.Adopt())
         {
             bool closing = kernel[place].State == KernelState.Closing;
@@ -154,7 +154,7 @@ internal sealed unsafe class Splicer : IDisposable
     {
         Post(() =>
         {
-            _stopAt = MonotonicMs() + FarewellMs;
+            _stopAt = MonotonicMs() + ShutdownWaitMs;
             foreach (var pair in _pairs.Values.Where(static p => !p.HasSwitched).ToList())
             {
                 pair.Refuse(UnprotectedReason.Young);
@@ -182,7 +182,7 @@ internal sealed unsafe class Splicer : IDisposable
         {
             long now = MonotonicMs();
             int pause = _connections.All.Count > 0 ? SweepMs : RestMs;
-            long wait = Math.Min(_lookedAround + pause, _journal.Flush(now, all: _stopAt is not null)) - now;
+            long wait = Math.Min(_lastSweep + pause, _journal.Flush(now, all: _stopAt is not null)) - now;
             if (_due.TryPeek(out _, out long next))
             {
                 wait = Math.Min(wait, next - now);
@@ -213,9 +213,9 @@ internal sealed unsafe class Splicer : IDisposable
                 }
             }
 
-            if (now - _lookedAround >= SweepMs)
+            if (now - _lastSweep >= SweepMs)
             {
-                _lookedAround = now;
+                _lastSweep = now;
                 _connections.Sweep(now);
                 _conntrack.Turn(now);
                 _sweep(now);
@@ -291,7 +291,7 @@ internal sealed unsafe class Splicer : IDisposable
                 action();
             }
         }
-        else if (key == KernelSpoke)
+        else if (key == KernelEventsKey)
         {
             while (_kernel.Next(out var what))
             {

@@ -34,7 +34,7 @@ public sealed class CertificateStore
     public Dictionary<string, bool> UpdatesStatus { get; } = new(StringComparer.Ordinal);
 
     /// <summary>All listeners that use the store's files, including those of peers and log-forward sections.</summary>
-    public List<ListenerTlsContext> Entrances { get; } = [];
+    public List<ListenerTlsContext> Listeners { get; } = [];
 
     /// <summary>All servers that name the store's files.</summary>
     public IEnumerable<TlsClient> Clients => _clients.SelectMany(static find => find());
@@ -45,7 +45,7 @@ public sealed class CertificateStore
     public void Register(Func<IEnumerable<TlsClient>> clients) => _clients.Add(clients);
 
     /// <summary>Returns the number of listener entries and servers that present a certificate.</summary>
-    public int UsersOf(string certificate) => Entrances.Sum(e => e.Entries.Count(x => x.Paths.Contains(certificate)))
+    public int UsersOf(string certificate) => Listeners.Sum(e => e.Entries.Count(x => x.Paths.Contains(certificate)))
         + Clients.Count(c => c.Context is not null && c.Certificate == certificate);
 
     /// <summary>
@@ -310,7 +310,7 @@ public sealed class CertificateStore
         bool Listens(CertificateEntry e) =>
             e.Settings.Authorities == path || e.Settings.UntoldAuthorities == path || e.Settings.Revocations == path;
         bool Connects(TlsClient c) => c.Context is not null && (c.Authorities == path || c.Revocations == path);
-        users = Entrances.Sum(e => e.Entries.Where(Listens).Sum(static x => x.Paths.Count)) + Clients.Count(Connects);
+        users = Listeners.Sum(e => e.Entries.Where(Listens).Sum(static x => x.Paths.Count)) + Clients.Count(Connects);
         var before = Authorities(path);
         SetAuthorities(path, [pem]);
         return Renew(path, Listens, Connects, () => SetAuthorities(path, before));
@@ -322,7 +322,7 @@ public sealed class CertificateStore
     private string? Renew(
         string path, Func<CertificateEntry, bool> listens, Func<TlsClient, bool> connects, Action undo)
     {
-        var listeners = Entrances.FindAll(e => e.Entries.Any(listens));
+        var listeners = Listeners.FindAll(e => e.Entries.Any(listens));
         foreach (var listener in listeners)
         {
             if (!listener.Renew(out var wrong))

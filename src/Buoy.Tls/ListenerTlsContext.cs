@@ -85,7 +85,7 @@ public sealed unsafe class ListenerTlsContext(
     /// <summary>
     /// Generates certificates for names that have none. If it is null, such clients get the default certificate.
     /// </summary>
-    public CertificateGenerator? Forge { get; init; }
+    public CertificateGenerator? Generator { get; init; }
 
     /// <summary>
     /// Rebuilds the contexts for new connections from the store's current files. On failure it changes nothing, returns
@@ -108,7 +108,7 @@ public sealed unsafe class ListenerTlsContext(
         SSL_CTX_set_client_hello_cb(
             names.First.Pointer, (nint)(delegate* unmanaged<nint, int*, nint, int>)&OnHello, _self);
         Volatile.Write(ref _names, names);
-        Forge?.Forget();
+        Generator?.Forget();
         return true;
     }
 
@@ -121,7 +121,7 @@ public sealed unsafe class ListenerTlsContext(
 
     private TlsServerContext? Make(ReadOnlySpan<char> name)
     {
-        if (Forge is { } forge && Entries.SelectMany(static e => e.Paths).FirstOrDefault() is { } first)
+        if (Generator is { } forge && Entries.SelectMany(static e => e.Paths).FirstOrDefault() is { } first)
         {
             return forge.Find(new string(name), _store.Certificates[first], certificate => TlsServerContext.Make(
                 _settings, [certificate], _tickets, _store, out _));
@@ -141,15 +141,15 @@ public sealed unsafe class ListenerTlsContext(
     [UnmanagedCallersOnly]
     private static int OnHello(nint ssl, int* alert, nint self)
     {
-        var entrance = (ListenerTlsContext)GCHandle.FromIntPtr(self).Target!;
+        var listener = (ListenerTlsContext)GCHandle.FromIntPtr(self).Target!;
         byte* extension;
         nuint length;
         Span<char> name = stackalloc char[MaxName];
-        var names = Volatile.Read(ref entrance._names)!;
+        var names = Volatile.Read(ref listener._names)!;
         bool named = SSL_client_hello_get0_ext(ssl, ServerNameExtension, &extension, &length) == 1;
         name = named ? name[..NameIn(new ReadOnlySpan<byte>(extension, (int)length), name)] : [];
-        var found = name.Length > 0 ? names.Find(name) ?? entrance.Make(name) : null;
-        if (found is null && entrance._strict)
+        var found = name.Length > 0 ? names.Find(name) ?? listener.Make(name) : null;
+        if (found is null && listener._strict)
         {
             *alert = UnrecognizedName;
             return HelloEnds;

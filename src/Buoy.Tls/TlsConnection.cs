@@ -194,10 +194,10 @@ public sealed unsafe class TlsConnection : IDisposable
         (_keyLogLines ??= []).Clear();
         int result = OpenSsl.SSL_do_handshake(_ssl);
         IsStapled = OcspResponse.TakeResult() ?? IsStapled;
-        if (_keyLogLines is { Count: > 0 } told)
+        if (_keyLogLines is { Count: > 0 } newLines)
         {
-            Secrets = [.. Secrets, .. told];
-            told.Clear();
+            Secrets = [.. Secrets, .. newLines];
+            newLines.Clear();
         }
 
         if (notes->Refused != 0)
@@ -215,7 +215,7 @@ public sealed unsafe class TlsConnection : IDisposable
 
         if (result != 1)
         {
-            if (Why(result) == OpenSsl.ErrorWantRead)
+            if (TakeError(result) == OpenSsl.ErrorWantRead)
             {
                 return HandshakeState.Waiting;
             }
@@ -238,7 +238,7 @@ public sealed unsafe class TlsConnection : IDisposable
         int count = OpenSsl.SSL_read(_ssl, into, length);
         if (count <= 0)
         {
-            count = Why(count) switch { OpenSsl.ErrorWantRead => -1, OpenSsl.ErrorZeroReturn => 0, _ => -2 };
+            count = TakeError(count) switch { OpenSsl.ErrorWantRead => -1, OpenSsl.ErrorZeroReturn => 0, _ => -2 };
         }
 
         return _late.TakeBack(_shard.Notes) ? count : -2;
@@ -257,7 +257,7 @@ public sealed unsafe class TlsConnection : IDisposable
             int count = OpenSsl.SSL_write(_ssl, data, length);
             if (count <= 0)
             {
-                _ = Why(count);
+                _ = TakeError(count);
                 return false;
             }
 
@@ -293,7 +293,7 @@ public sealed unsafe class TlsConnection : IDisposable
     /// Returns SSL_get_error for a result, and clears the error queue. The queue belongs to the thread, and the next
     /// connection must not find this one's errors.
     /// </summary>
-    private int Why(int result)
+    private int TakeError(int result)
     {
         int meaning = OpenSsl.SSL_get_error(_ssl, result);
         if (meaning == OpenSsl.ErrorWantRead)

@@ -18,17 +18,17 @@ public sealed unsafe class TlsShard : IDisposable
     public const int MaxRecord = 16384 + 256 + 5;
 
     private const int FirstOutSize = 81920;
-    private readonly RecordBuffers* _trays;
+    private readonly RecordBuffers* _buffers;
     private readonly nint _method;
     private readonly nint _bio;
 
     /// <summary>Needs <see cref="TlsLibrary.Problem"/> to be null.</summary>
     public TlsShard()
     {
-        _trays = (RecordBuffers*)NativeMemory.AllocZeroed((nuint)sizeof(RecordBuffers));
-        _trays->In = (byte*)NativeMemory.Alloc(InSize + MaxRecord);
-        _trays->Out = (byte*)NativeMemory.Alloc(FirstOutSize);
-        _trays->OutSize = FirstOutSize;
+        _buffers = (RecordBuffers*)NativeMemory.AllocZeroed((nuint)sizeof(RecordBuffers));
+        _buffers->In = (byte*)NativeMemory.Alloc(InSize + MaxRecord);
+        _buffers->Out = (byte*)NativeMemory.Alloc(FirstOutSize);
+        _buffers->OutSize = FirstOutSize;
         fixed (byte* name = "trays"u8)
         {
             _method = BIO_meth_new(OwnType, name);
@@ -38,7 +38,7 @@ public sealed unsafe class TlsShard : IDisposable
         _ = BIO_meth_set_write(_method, (nint)(delegate* unmanaged<nint, byte*, int, int>)&Write);
         _ = BIO_meth_set_ctrl(_method, (nint)(delegate* unmanaged<nint, int, nint, nint, nint>)&Control);
         _bio = OpenSsl.BIO_new(_method);
-        BIO_set_data(_bio, (nint)_trays);
+        BIO_set_data(_bio, (nint)_buffers);
         BIO_set_init(_bio, 1);
     }
 
@@ -69,23 +69,23 @@ public sealed unsafe class TlsShard : IDisposable
     }
 
     /// <summary>The input buffer. It holds <see cref="InSize"/> bytes plus one record.</summary>
-    public byte* In => _trays->In;
+    public byte* In => _buffers->In;
 
     /// <summary>The records that OpenSSL has not read yet.</summary>
-    public ReadOnlySpan<byte> Unread => new(_trays->In + _trays->InAt, _trays->InEnd - _trays->InAt);
+    public ReadOnlySpan<byte> Unread => new(_buffers->In + _buffers->InAt, _buffers->InEnd - _buffers->InAt);
 
     /// <summary>Records that are to be sent.</summary>
-    public ReadOnlySpan<byte> Out => new(_trays->Out, _trays->OutLength);
+    public ReadOnlySpan<byte> Out => new(_buffers->Out, _buffers->OutLength);
 
     internal nint Bio => _bio;
 
-    internal RecordBuffers* Notes => _trays;
+    internal RecordBuffers* Notes => _buffers;
 
     /// <summary>Declares that <see cref="In"/> holds this many bytes.</summary>
     public void Fill(int length)
     {
-        _trays->InAt = 0;
-        _trays->InEnd = length;
+        _buffers->InAt = 0;
+        _buffers->InEnd = length;
     }
 
     /// <summary>
@@ -99,16 +99,16 @@ public sealed unsafe class TlsShard : IDisposable
     }
 
     /// <summary>Empties the output buffer, after its content has been sent or copied elsewhere.</summary>
-    public void Clear() => _trays->OutLength = 0;
+    public void Clear() => _buffers->OutLength = 0;
 
     /// <summary>Frees the buffers. All connections of the thread must be closed before.</summary>
     public void Dispose()
     {
         _ = OpenSsl.BIO_free(_bio);
         BIO_meth_free(_method);
-        NativeMemory.Free(_trays->In);
-        NativeMemory.Free(_trays->Out);
-        NativeMemory.Free(_trays);
+        NativeMemory.Free(_buffers->In);
+        NativeMemory.Free(_buffers->Out);
+        NativeMemory.Free(_buffers);
     }
 
     [UnmanagedCallersOnly]

@@ -60,8 +60,8 @@ public sealed class HeartbeatProcessTests
         packet[0] = HeartbeatWire.Routes;
         BinaryPrimitives.WriteInt32LittleEndian(packet.AsSpan(1), Interval);
         BinaryPrimitives.WriteInt32LittleEndian(packet.AsSpan(5), 1);
-        HeartbeatWire.WriteRoute(packet.AsSpan(HeartbeatWire.RoutesHead), 0, to);
-        Send(packet.AsSpan(0, HeartbeatWire.RoutesHead + HeartbeatWire.RouteSize), ring.Fd);
+        HeartbeatWire.WriteRoute(packet.AsSpan(HeartbeatWire.RoutesHeaderSize), 0, to);
+        Send(packet.AsSpan(0, HeartbeatWire.RoutesHeaderSize + HeartbeatWire.RouteSize), ring.Fd);
         Send([HeartbeatWire.Last, 99]);
         Assert.True(process.Step(0) && process.Step(0));
         byte[] into = new byte[100];

@@ -299,7 +299,7 @@ internal sealed partial class SimulatedNode
         }
 
         _simulation.OnAccepted(datagram);
-        if (LinkMessage.IsOne(_plain.AsSpan(0, length)))
+        if (LinkMessage.IsLinkMessage(_plain.AsSpan(0, length)))
         {
             if (Links is not null && LinkMessage.Decode(_plain.AsSpan(0, length)) is { } message
                 && message.Link == link)
@@ -454,7 +454,7 @@ internal sealed partial class SimulatedNode
         _quorate = Standing.Value.Quorate;
         Log.Add(new Viewed(now, view with { Quorate = _quorate }));
         _simulation.OnStanding();
-        if (_simulation.Mutation.OpensForOldViews || _sync.LetsOut(Core!.InstalledRingId))
+        if (_simulation.Mutation.OpensForOldViews || _sync.AllowsMessages(Core!.InstalledRingId))
         {
             _outbox.Open();
             Core!.OnMessageQueued(Local(now));

@@ -5,11 +5,11 @@ namespace Buoy.Agents.Balancer;
 /// <summary>The sockets on which balancers listen for a daemon: <c>PID.balancer</c> in the run directory.</summary>
 internal static class SupervisorSockets
 {
-    private const string End = ".balancer";
+    private const string Suffix = ".balancer";
     private const int OwnerOnly = 0x180, Backlog = 64;
 
     /// <param name="pid">The process's PID, or 0 if it is about to start.</param>
-    public static string PathOf(string directory, int pid) => Path.Combine(directory, $"{pid}{End}");
+    public static string PathOf(string directory, int pid) => Path.Combine(directory, $"{pid}{Suffix}");
 
     /// <summary>
     /// Creates the listener that the next process inherits. The sockets of processes that have exited are deleted
@@ -17,7 +17,7 @@ internal static class SupervisorSockets
     /// </summary>
     public static int Listen(string directory)
     {
-        foreach (string stale in Directory.GetFiles(directory, "*" + End)
+        foreach (string stale in Directory.GetFiles(directory, "*" + Suffix)
             .Where(static file => !Directory.Exists($"/proc/{Path.GetFileNameWithoutExtension(file)}")))
         {
             File.Delete(stale);

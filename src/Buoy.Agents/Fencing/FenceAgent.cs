@@ -119,7 +119,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
         private LinkedListNode<Action>? _place;
 
         /// <summary>Whether this operation holds one of the device's slots (<c>pcmk_action_limit</c>).</summary>
-        private bool _holds;
+        private bool _holdsSlot;
         private bool _ended;
         private long _deadline;
         private int _tries;
@@ -216,7 +216,7 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
         private void Work()
         {
             _place = null;
-            _holds = true;
+            _holdsSlot = true;
             if (_ended)
             {
                 Leave();
@@ -319,9 +319,9 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
             Run(_options.ActionFor(action), action == "list" ? null : Target, (int)Math.Max(1, left), r =>
             {
                 var outcome = OutcomeOf(r, Timeout(action));
-                bool well = !r.TimedOut && !r.Aborted && !r.End.Signalled
+                bool succeeded = !r.TimedOut && !r.Aborted && !r.End.Signalled
                     && (good?.Invoke(r.End.Code) ?? r.End.Code == 0);
-                if (well || r.Aborted || r.TimedOut || ++_tries >= _options.Tries(action)
+                if (succeeded || r.Aborted || r.TimedOut || ++_tries >= _options.Tries(action)
                     || EventLoop.Now + owner.Options.FenceRetryMs >= _deadline)
                 {
                     done(outcome);
@@ -434,12 +434,12 @@ internal sealed class FenceAgent(EventLoop loop, AgentExecutorOptions options) :
         /// <summary>Passes this operation's slot to the first waiting operation, or frees it.</summary>
         private void Leave()
         {
-            if (!_holds)
+            if (!_holdsSlot)
             {
                 return;
             }
 
-            _holds = false;
+            _holdsSlot = false;
             if (device.Waiting.First is { } next)
             {
                 device.Waiting.RemoveFirst();

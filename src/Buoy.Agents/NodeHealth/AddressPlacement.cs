@@ -13,7 +13,7 @@ internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Fun
     /// Returns the address's entries on all interfaces, except on the loopback interface, where LVS real servers keep
     /// one.
     /// </summary>
-    public List<AddressInfo> Same(IpAddressParameters p) =>
+    public List<AddressInfo> Find(IpAddressParameters p) =>
         stack.View.Find(p.Address).FindAll(a => (a.Interface != LoopbackIndex || p.Nic == "lo")
             && (!stack.IsOnlyOfItsLink(a) || stack.Link(a.Interface)?.Name == p.Nic));
 
@@ -23,7 +23,7 @@ internal sealed class AddressPlacement(NetworkStack stack, LinkHealth links, Fun
     /// </summary>
     public bool? Tentative(IpAddressParameters p)
     {
-        var address = Same(p).FirstOrDefault();
+        var address = Find(p).FirstOrDefault();
         if (address is null || address.Flags.HasFlag(AddressFlags.DadFailed))
         {
             return null;

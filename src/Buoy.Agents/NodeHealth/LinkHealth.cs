@@ -8,8 +8,8 @@ using Buoy.Network.NodeHealth;
 namespace Buoy.Agents.NodeHealth;
 
 /// <summary>Watches the interfaces of floating IPs, and decides when a lost carrier is a failure.</summary>
-/// <param name="lookAgain">Called when <see cref="IsUsable"/> may have changed.</param>
-internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, NetworkStack stack, Action lookAgain)
+/// <param name="recheck">Called when <see cref="IsUsable"/> may have changed.</param>
+internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, NetworkStack stack, Action recheck)
     : IDisposable
 {
     /// <summary>The ports of a switch that restarts come back within this time of each other.</summary>
@@ -70,7 +70,7 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
         {
             lost = (EventLoop.Now, isAlone);
             _carrierLost[link.Index] = lost;
-            _ = loop.Schedule(options.FlapMs, lookAgain);
+            _ = loop.Schedule(options.FlapMs, recheck);
         }
 
         if (EventLoop.Now - lost.Since < options.FlapMs)
@@ -106,7 +106,7 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
 
         if (_bareSince.TryAdd(resource, EventLoop.Now))
         {
-            _ = loop.Schedule(ConfigureMs, lookAgain);
+            _ = loop.Schedule(ConfigureMs, recheck);
         }
 
         return EventLoop.Now - _bareSince[resource] < ConfigureMs;
@@ -138,7 +138,7 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
         }
 
         _pollTimer?.Cancel();
-        _pollTimer = loop.Schedule(options.FlapMs, lookAgain);
+        _pollTimer = loop.Schedule(options.FlapMs, recheck);
         return true;
     }
 

@@ -198,7 +198,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
         _operations.End(operation, _loop.Now);
         if (!operation.Cancelled && !_disposed)
         {
-            Hand(operation, outcome);
+            Deliver(operation, outcome);
         }
 
         Wake();
@@ -231,7 +231,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
     }
 
     /// <summary>Delivers a result to the caller. A recurring operation delivers only changes.</summary>
-    private void Hand(Operation operation, Outcome outcome)
+    private void Deliver(Operation operation, Outcome outcome)
     {
         if (!operation.ShouldReport(outcome.Rc, outcome.Status))
         {
@@ -357,7 +357,7 @@ public abstract class QueuedExecutor : IDisposable, IAddressOperations
                 operation.Started = _loop.Wall.ToUniversalTime();
                 operation.StartedAt = _loop.NowMicros;
                 operation.QueueMs = 0;
-                Hand(operation, outcome);
+                Deliver(operation, outcome);
             }
         }
     }

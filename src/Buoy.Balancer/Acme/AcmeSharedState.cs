@@ -17,15 +17,15 @@ internal sealed class AcmeSharedState : IDisposable
     private DaemonListener? _listener;
 
     /// <param name="loop">The control thread's event loop.</param>
-    /// <param name="came">Called for each new secret from another balancer.</param>
-    public AcmeSharedState(EventLoop loop, Action<SharedSecret> came)
+    /// <param name="received">Called for each new secret from another balancer.</param>
+    public AcmeSharedState(EventLoop loop, Action<SharedSecret> received)
     {
         _loop = loop;
         _daemon = new SecretLinks(loop, secret =>
         {
             if (Known.Take(secret, DateTimeOffset.UtcNow))
             {
-                came(secret);
+                received(secret);
             }
         });
     }

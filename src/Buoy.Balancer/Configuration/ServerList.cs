@@ -41,17 +41,17 @@ public sealed class ServerList(IEnumerable<ServerConfig> servers) : IReadOnlyLis
     /// <inheritdoc/>
     IEnumerator IEnumerable.GetEnumerator() => _items.GetEnumerator();
 
-    internal void Add(ServerConfig server) => Become([.. _items, server]);
+    internal void Add(ServerConfig server) => Replace([.. _items, server]);
 
-    internal void Remove(ServerConfig server) => Become([.. _items.Where(s => s != server)]);
+    internal void Remove(ServerConfig server) => Replace([.. _items.Where(s => s != server)]);
 
     /// <summary>
     /// Appends a server if the index is the list's length, and otherwise replaces the deleted server at that index.
     /// </summary>
     internal void Put(int index, ServerConfig server) =>
-        Become(index == _items.Length ? [.. _items, server] : [.. _items[..index], server, .. _items[(index + 1)..]]);
+        Replace(index == _items.Length ? [.. _items, server] : [.. _items[..index], server, .. _items[(index + 1)..]]);
 
-    private void Become(ServerConfig[] items)
+    private void Replace(ServerConfig[] items)
     {
         _items = items;
         Volatile.Write(ref _version, _version + 1);

@@ -91,7 +91,7 @@ public sealed partial class ControlPlane
         }
 
         _operations.Publish(s, now);
-        _operations.Backend(s, now);
+        _operations.UpdateBackend(s, now);
         _checker.Add(s);
     }
 

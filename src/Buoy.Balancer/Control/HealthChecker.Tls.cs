@@ -24,7 +24,7 @@ public sealed partial class HealthChecker
     /// </summary>
     private static CheckEffect Broken(ServerCheck c, TlsClientSession tls, int errno)
     {
-        if (c.Shaking)
+        if (c.IsHandshaking)
         {
             return c.Run!.OnHandshakeFailed(HandshakeFailure);
         }
@@ -35,7 +35,7 @@ public sealed partial class HealthChecker
     }
 
     /// <summary>Advances the handshake. Called at its start, and whenever records have arrived.</summary>
-    private void Shake(ServerCheck c, TlsClientSession tls)
+    private void ContinueHandshake(ServerCheck c, TlsClientSession tls)
     {
         var run = c.Run!;
         var state = tls.Handshake();
@@ -51,7 +51,7 @@ public sealed partial class HealthChecker
         }
         else if (state == HandshakeState.Done)
         {
-            c.Shaking = false;
+            c.IsHandshaking = false;
             Opened(c, run);
             if (ReferenceEquals(c.Tls, tls))
             {
@@ -68,7 +68,7 @@ public sealed partial class HealthChecker
     private void Received(ServerCheck c, CheckRun run, TlsClientSession tls, ReadOnlySpan<byte> records, int errno)
     {
         tls.Put(records);
-        if (!c.Shaking)
+        if (!c.IsHandshaking)
         {
             Deliver(c, run, tls, errno);
         }
@@ -78,7 +78,7 @@ public sealed partial class HealthChecker
         }
         else
         {
-            Shake(c, tls);
+            ContinueHandshake(c, tls);
         }
     }
 

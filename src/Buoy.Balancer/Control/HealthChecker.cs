@@ -84,7 +84,7 @@ public sealed partial class HealthChecker : IDisposable
 
         for (int i = 0; i < all.Count; i++)
         {
-            Plan(all[i], shortest * i / all.Count);
+            Schedule(all[i], shortest * i / all.Count);
         }
     }
 
@@ -93,12 +93,12 @@ public sealed partial class HealthChecker : IDisposable
     {
         if (server.Config.Check)
         {
-            Plan(New(server, false), 0);
+            Schedule(New(server, false), 0);
         }
 
         if (server.Agent is not null)
         {
-            Plan(New(server, true), 0);
+            Schedule(New(server, true), 0);
         }
     }
 
@@ -119,9 +119,9 @@ public sealed partial class HealthChecker : IDisposable
     /// </summary>
     public void CheckWithin(ServerRuntime server, long milliseconds)
     {
-        if (_checks.TryGetValue(server, out var c) && !c.Under && c.DeadlineAt > EventLoop.Now + milliseconds)
+        if (_checks.TryGetValue(server, out var c) && !c.IsRunning && c.DeadlineAt > EventLoop.Now + milliseconds)
         {
-            Plan(c, milliseconds);
+            Schedule(c, milliseconds);
         }
     }
 
@@ -165,7 +165,7 @@ public sealed partial class HealthChecker : IDisposable
     private static long Next(ServerRuntime s) =>
         s.Health.NextInterval(s.Config.Inter, s.Config.FastInter, s.Config.DownInter);
 
-    private void Plan(ServerCheck c, long delay)
+    private void Schedule(ServerCheck c, long delay)
     {
         // Waking up costs more than a check, so long delays are rounded to a grid on which many servers' checks start
         // together.
@@ -228,7 +228,7 @@ public sealed partial class HealthChecker : IDisposable
         bool off = c.IsAgent ? !s.Agent!.Enabled : s.Health.InMaintenance || !s.CheckEnabled;
         if (off || (s.Address is null && s.Config.UnixPath is null))
         {
-            Plan(c, Interval(c));
+            Schedule(c, Interval(c));
             return;
         }
 
@@ -443,7 +443,7 @@ public sealed partial class HealthChecker : IDisposable
 
     private void OnReady(ServerCheck c)
     {
-        bool isHandshake = c.Tls is not null && (!c.Connected || c.Shaking);
+        bool isHandshake = c.Tls is not null && (!c.Connected || c.IsHandshaking);
         if (isHandshake && !_pacer.MayGoOn())
         {
             return;
@@ -473,9 +473,9 @@ public sealed partial class HealthChecker : IDisposable
 
             if (c.Tls is not null)
             {
-                c.Shaking = true;
+                c.IsHandshaking = true;
                 run.OnHandshake();
-                Shake(c, c.Tls);
+                ContinueHandshake(c, c.Tls);
                 return;
             }
 
@@ -712,7 +712,7 @@ public sealed partial class HealthChecker : IDisposable
         var table = c.IsAgent ? _agents : _checks;
         if (table.ContainsKey(s))
         {
-            Plan(c, Spread(c.IsAgent ? Interval(c) : Next(s)));
+            Schedule(c, Spread(c.IsAgent ? Interval(c) : Next(s)));
         }
     }
 
@@ -722,7 +722,7 @@ public sealed partial class HealthChecker : IDisposable
         c.Fd = -1;
         Close(c);
         SetRunning(c, false);
-        Plan(c, Spread(Interval(c)));
+        Schedule(c, Spread(Interval(c)));
     }
 
     /// <summary>Returns the interval, randomly lengthened or shortened according to <c>spread-checks</c>.</summary>
@@ -748,7 +748,7 @@ public sealed partial class HealthChecker : IDisposable
 
     private void CloseSocket(ServerCheck c)
     {
-        if (c is { Tls: { } tls, Fd: >= 0, Connected: true, Shaking: false, OnlyConnects: false }
+        if (c is { Tls: { } tls, Fd: >= 0, Connected: true, IsHandshaking: false, OnlyConnects: false }
             && c.Sent == c.Out.Length)
         {
             // Without close_notify the server logs an unexpected EOF. HAProxy sends none after a bare handshake.
@@ -758,7 +758,7 @@ public sealed partial class HealthChecker : IDisposable
 
         c.Tls?.Dispose();
         c.Tls = null;
-        c.Shaking = false;
+        c.IsHandshaking = false;
         if (c.Fd < 0)
         {
             return;

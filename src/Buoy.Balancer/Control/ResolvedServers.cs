@@ -216,7 +216,7 @@ internal sealed class ResolvedServers(
 
         s.UserWeight = weight;
         operations.Publish(s, now);
-        operations.Backend(s, now);
+        operations.UpdateBackend(s, now);
     }
 
     private void Release(ServerRuntime s, long now)

@@ -41,7 +41,7 @@ internal sealed class ServerCheck(ServerRuntime server, bool agent)
     public CheckConnect? Rule { get; set; }
 
     /// <summary>Whether the TLS handshake is in progress.</summary>
-    public bool Shaking { get; set; }
+    public bool IsHandshaking { get; set; }
 
     /// <summary>
     /// The address that the SOCKS4 proxy is to connect to. It is null if there is no proxy, or once it has connected.
@@ -58,5 +58,5 @@ internal sealed class ServerCheck(ServerRuntime server, bool agent)
 
     /// <summary>Whether <see cref="Run"/> is to be notified when <see cref="Out"/> has been sent.</summary>
     public bool NotifySent { get; set; }
-    public bool Under => Run is not null || Process is not null;
+    public bool IsRunning => Run is not null || Process is not null;
 }

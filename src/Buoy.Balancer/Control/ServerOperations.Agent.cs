@@ -34,7 +34,7 @@ public sealed partial class ServerOperations
         {
             s.UserWeight = (int)Math.Min(256, weight);
             Publish(s, now);
-            Backend(s, now);
+            UpdateBackend(s, now);
             if (s.Health.Draining)
             {
                 Log(s, Notice, $"{Server(s)} remains in forced drain mode.");

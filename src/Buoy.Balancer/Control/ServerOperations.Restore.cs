@@ -42,7 +42,7 @@ public sealed partial class ServerOperations
         Publish(s, now);
         string word = failed == OperationalState.Stopped ? "DOWN" : "stopping";
         Log(s, Notice, $"{Server(s)} is {word}, as in the previous process.");
-        Backend(s, now);
+        UpdateBackend(s, now);
         foreach (var tracker in s.Trackers.Where(static tracker => tracker.Health.Usable))
         {
             BeginFailed(tracker, failed, now);

@@ -33,7 +33,7 @@ public sealed partial class ServerOperations
     }
 
     /// <summary>Propagates a server's change to up, down or stopping to its trackers.</summary>
-    private void Lead(ServerRuntime s, HealthEffect effect, long now)
+    private void UpdateTrackers(ServerRuntime s, HealthEffect effect, long now)
     {
         if (effect is not (HealthEffect.WentDown or HealthEffect.WentUp or HealthEffect.WentStopping))
         {
@@ -90,7 +90,7 @@ public sealed partial class ServerOperations
                 Log(t, Notice, $"{Server(t)} enters drain state via {s.FullName}.{Online(t)}");
             }
 
-            Backend(t, now);
+            UpdateBackend(t, now);
             DrainTrackers(t, now);
         }
     }
@@ -111,7 +111,7 @@ public sealed partial class ServerOperations
                 Log(t, Notice, $"{Server(t)} is {Up(t)} (leaving forced drain).");
             }
 
-            Backend(t, now);
+            UpdateBackend(t, now);
             StopDrainOfTrackers(t, now, log);
         }
     }

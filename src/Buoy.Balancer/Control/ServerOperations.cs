@@ -145,7 +145,7 @@ public sealed partial class ServerOperations(
                 $"{Server(s)} enters drain state.{(s.Health.State == OperationalState.Stopped ? Left(s) : Online(s))}");
         }
 
-        Backend(s, now);
+        UpdateBackend(s, now);
         DrainTrackers(s, now);
     }
 
@@ -162,7 +162,7 @@ public sealed partial class ServerOperations(
             Publish(s, now);
             string up = s.Health.State == OperationalState.Stopped ? "DOWN" : "UP";
             Log(s, Notice, $"{Server(s)} is {up} (leaving forced drain).");
-            Backend(s, now);
+            UpdateBackend(s, now);
         }
 
         StopDrainOfTrackers(s, now, log: !left);
@@ -244,7 +244,7 @@ public sealed partial class ServerOperations(
     /// <summary>
     /// Updates the backend's state after a change to this server, and logs when it has lost its last usable server.
     /// </summary>
-    public void Backend(ServerRuntime s, long now)
+    public void UpdateBackend(ServerRuntime s, long now)
     {
         var b = s.Backend;
         bool has = s.Counts || b.Servers.Exists(static o => o.Counts);
@@ -287,7 +287,7 @@ public sealed partial class ServerOperations(
             Log(s, Notice, $"{Server(s)} was DOWN and now enters maintenance{why}.");
         }
 
-        Backend(s, now);
+        UpdateBackend(s, now);
         if (effect == HealthEffect.WentDown)
         {
             ShutdownSessionsOf(s);
@@ -332,7 +332,7 @@ public sealed partial class ServerOperations(
         ShutdownBackupSessions(s);
         string name = s.Fqdn is { } f && why == "resolves again" ? $" ('{f}')" : "";
         Log(s, Notice, $"{Server(s)}{name} is {Up(s)}/{(s.Health.Draining ? "DRAIN" : "READY")} ({why}).");
-        Backend(s, now);
+        UpdateBackend(s, now);
         LeaveMaintenanceOfTrackers(s, now);
         return true;
     }
@@ -362,13 +362,13 @@ public sealed partial class ServerOperations(
                 break;
         }
 
-        Backend(s, now);
+        UpdateBackend(s, now);
         if (effect == HealthEffect.WentDown)
         {
             ShutdownSessionsOf(s);
         }
 
-        Lead(s, effect, now);
+        UpdateTrackers(s, effect, now);
     }
 
     /// <summary>

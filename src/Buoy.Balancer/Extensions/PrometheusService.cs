@@ -49,7 +49,7 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
                 var head = new StoredHeaders(new(data, (int)length));
                 var request = new LocalRequest(proxy, ByteText.Of(head.First), ByteText.Of(head.Second), [], [], null)
                 {
-                    Old = _isOld,
+                    IsHttp10 = _isOld,
                 };
                 link.Shard.Context.Plane.Local!.Scrape(request, parts => link.Shard.Post(() => Take(parts)));
             }

@@ -70,7 +70,7 @@ public sealed partial class CheckRun
             return e.Pattern;
         }
 
-        byte[]? made = Made(text, e.Match == CheckMatch.Binary);
+        byte[]? made = EvaluateBytes(text, e.Match == CheckMatch.Binary);
         if (made is { Length: > 0 })
         {
             return made;
@@ -126,7 +126,7 @@ public sealed partial class CheckRun
 
     private bool HasHeader(HttpCheckReply reply, CheckExpect e)
     {
-        Know();
+        UpdateSamples();
         return reply.HasHeader(e.Name!, e.Value, full: e.Match == CheckMatch.FullHeader, Samples);
     }
 

@@ -25,7 +25,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     private bool _connected;
 
     /// <summary>Whether a TLS handshake is in progress, and whether one has succeeded.</summary>
-    private bool _shaking, _encrypted;
+    private bool _isHandshaking, _encrypted;
     private bool _closed;
     private HttpCheckReply? _http;
     private CheckExpect? _passed;
@@ -86,8 +86,8 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     public CheckEffect OnConnected()
     {
         _connected = true;
-        _encrypted = _shaking;
-        _shaking = false;
+        _encrypted = _isHandshaking;
+        _isHandshaking = false;
         _closed = false;
         _data.Clear();
         _http = null;
@@ -98,7 +98,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     /// Called when TCP has connected and a TLS handshake begins. <see cref="OnConnected"/> is called when the handshake
     /// is done.
     /// </summary>
-    public void OnHandshake() => _shaking = true;
+    public void OnHandshake() => _isHandshaking = true;
 
     /// <summary>Called when the TLS handshake has failed.</summary>
     public CheckEffect OnHandshakeFailed(string error) => Fail(CheckStatus.L6Response, 0, error + Place());
@@ -170,7 +170,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             return Passed();
         }
 
-        if (_shaking)
+        if (_isHandshaking)
         {
             return Fail(CheckStatus.L6Timeout, 0, Place());
         }
@@ -191,18 +191,18 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             {
                 case CheckConnect c:
                     _connected = false;
-                    _shaking = false;
+                    _isHandshaking = false;
                     _encrypted = false;
-                    return new(CheckAction.Connect, Fixed(c));
+                    return new(CheckAction.Connect, WithEvaluatedPort(c));
                 case CheckSetVariable set:
-                    Know();
+                    UpdateSamples();
                     Samples?.Set(set);
                     break;
                 case CheckUnsetVariable unset:
                     Samples?.Unset(unset.Name);
                     break;
                 case CheckSend { Text: { } text } s:
-                    if (Made(text, s.Hexadecimal) is not { } made)
+                    if (EvaluateBytes(text, s.Hexadecimal) is not { } made)
                     {
                         return Fail(CheckStatus.L7Response, 0,
                             FormattableString.Invariant(
@@ -231,7 +231,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     /// <summary>
     /// Evaluates the rule's port expression, if it has one. If that gives nothing or 0, the server's port is used.
     /// </summary>
-    private CheckConnect Fixed(CheckConnect rule)
+    private CheckConnect WithEvaluatedPort(CheckConnect rule)
     {
         if (rule.PortExpression is not { } expression)
         {
@@ -243,22 +243,22 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     }
 
     /// <summary>Evaluates a text to bytes. Returns null if it should be hexadecimal digits and is not.</summary>
-    private byte[]? Made(CheckText text, bool hexadecimal)
+    private byte[]? EvaluateBytes(CheckText text, bool hexadecimal)
     {
-        Know();
+        UpdateSamples();
         string made = text.Evaluate(Samples);
         return hexadecimal ? ByteText.Hex(made, out _) : ByteText.Bytes(made);
     }
 
     /// <summary>Lets expressions see what was received up to now.</summary>
-    private void Know() => Samples?.Received(_data.Memory.Span, _http);
+    private void UpdateSamples() => Samples?.Received(_data.Memory.Span, _http);
 
     /// <summary>Returns the code to report: the value of <c>status-code</c>, or else the reply's code.</summary>
     private int Code(CheckExpect e)
     {
         if (e.CodeExpression is { } expression && Samples is not null)
         {
-            Know();
+            UpdateSamples();
             _code = (int)(Samples.Number(expression) ?? _code);
         }
 
@@ -272,7 +272,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     {
         if (text?.Format is not null)
         {
-            Know();
+            UpdateSamples();
         }
 
         return text?.Evaluate(Samples);

@@ -339,14 +339,14 @@ internal sealed class BalancerProcess : IDisposable
 
     private void DumpStates()
     {
-        Say(-1, "SIGHUP received, dumping servers states.");
+        Report(-1, "SIGHUP received, dumping servers states.");
         foreach (var p in _state.Config.Proxies)
         {
             foreach (var s in p.Servers)
             {
                 int entity = _state.Counters.Server(s.Index);
                 string up = _state.Servers[s.Index].Eligible != 0 ? "UP" : "DOWN";
-                Say(p.Index, $"SIGHUP: Server {p.Name}/{s.Name} is {up}. Conn: "
+                Report(p.Index, $"SIGHUP: Server {p.Name}/{s.Name} is {up}. Conn: "
                     + $"{_state.Counters.Sum(entity, Counter.SessionsCurrent)} act, "
                     + $"{_state.Counters.Sum(entity, Counter.QueueCurrent)} pend, "
                     + $"{_state.Counters.Sum(entity, Counter.SessionsTotal)} tot.");
@@ -369,7 +369,7 @@ internal sealed class BalancerProcess : IDisposable
             }
 
             var c = _state.Counters;
-            Say(p.Index, $"SIGHUP: Proxy {p.Name} has {has}{(has.EndsWith('!') ? "" : ".")} Conn: act(FE+BE): "
+            Report(p.Index, $"SIGHUP: Proxy {p.Name} has {has}{(has.EndsWith('!') ? "" : ".")} Conn: act(FE+BE): "
                 + $"{c.Sum(c.Frontend(p.Index), Counter.SessionsCurrent)}+"
                 + $"{c.Sum(c.Backend(p.Index), Counter.SessionsCurrent)}, "
                 + $"{c.Sum(c.Backend(p.Index), Counter.QueueCurrent)} pend (0 unass), tot(FE+BE): "
@@ -377,7 +377,7 @@ internal sealed class BalancerProcess : IDisposable
                 + $"{c.Sum(c.Backend(p.Index), Counter.SessionsTotal)}.");
         }
 
-        void Say(int proxy, string text)
+        void Report(int proxy, string text)
         {
             _messages.Write(Severity.Warning, text);
             _control.Logs.Message(proxy, Warning, text);

@@ -363,13 +363,13 @@ public static class BalancerProgram
             ProcessControl.Close(role.Former);
         }
 
-        plane.Adopt([.. Given()]);
+        plane.Adopt([.. InheritedSockets()]);
     }
 
     /// <summary>
     /// Returns the listening sockets that the cluster's daemon has kept open for a balancer that died.
     /// </summary>
-    private static IEnumerable<ListeningSocket> Given()
+    private static IEnumerable<ListeningSocket> InheritedSockets()
     {
         const string Variable = "BUOY_LISTENER_FDS";
         string? given = Environment.GetEnvironmentVariable(Variable);
@@ -399,7 +399,7 @@ public static class BalancerProgram
             return failures;
         }
 
-        Tell(ProcessControl.SigTtou);
+        SignalOlder(ProcessControl.SigTtou);
         for (int i = 0; i < Tries && failures.Count > 0; i++)
         {
             // There is no notification when another process closes a socket, so poll.
@@ -409,12 +409,12 @@ public static class BalancerProgram
 
         if (failures.Count > 0)
         {
-            Tell(ProcessControl.SigTtin);
+            SignalOlder(ProcessControl.SigTtin);
         }
 
         return failures;
 
-        void Tell(int signal)
+        void SignalOlder(int signal)
         {
             foreach (int pid in older)
             {

@@ -61,8 +61,8 @@ public static class Limits
     /// </summary>
     internal static BalancerConfig? Apply(BalancerConfig config, int? maxConn, int? proxyMaxConn, Messages messages)
     {
-        long most = config.Global.Tuning.Files > 0 ? config.Global.Tuning.Files : MaxFiles;
-        long hard = Math.Min(config.Global.UlimitN ?? ProcessControl.OpenFilesHardLimit(), most);
+        long maxFiles = config.Global.Tuning.Files > 0 ? config.Global.Tuning.Files : MaxFiles;
+        long hard = Math.Min(config.Global.UlimitN ?? ProcessControl.OpenFilesHardLimit(), maxFiles);
         int shards = config.Global.NbThread ?? Environment.ProcessorCount;
         int checks = config.Servers.Count(s => s.Check);
         long own = Spare + (PerShard * shards) + config.Binds.Count + checks;
@@ -86,7 +86,7 @@ public static class Limits
         // of ulimit-n, as far as the hard limit allows.
         long copies = (shards - 1L) * config.Binds.Count(b => b.Quic is not null
             || Engine.ListenerFactory.PerShard(config, b));
-        long ceiling = Math.Min(ProcessControl.OpenFilesHardLimit(), most);
+        long ceiling = Math.Min(ProcessControl.OpenFilesHardLimit(), maxFiles);
         long room = Math.Clamp(ceiling - copies, hard - copies, hard) - own;
 
         // The control thread's descriptors come on top too, so that they never keep a configuration from starting.

@@ -321,8 +321,8 @@ internal static unsafe class ProxyProtocol
                     return false;
                 }
 
-                uint said = BinaryPrimitives.ReadUInt32BigEndian(header[(at + 3)..]);
-                if (said != Crc32C.Of(header[..(at + 3)], 4, header[end..]))
+                uint checksum = BinaryPrimitives.ReadUInt32BigEndian(header[(at + 3)..]);
+                if (checksum != Crc32C.Of(header[..(at + 3)], 4, header[end..]))
                 {
                     return false;
                 }

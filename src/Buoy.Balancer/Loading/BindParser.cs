@@ -263,12 +263,12 @@ internal static class BindParser
                 throw new ConfigurationException(
                     $"{head} : 'mss' : expects an MSS with and absolute value between 1 and 65535");
             case "tcp-ut":
-                if (context.Time(value, out int patience, out _) != Units.TimeError.None)
+                if (context.Time(value, out int timeoutMs, out _) != Units.TimeError.None)
                 {
                     throw new ConfigurationException($"{head} : 'tcp-ut' : expects a positive delay in milliseconds");
                 }
 
-                return bind with { TcpUserTimeout = patience };
+                return bind with { TcpUserTimeout = timeoutMs };
             case "guid-prefix":
                 return bind with { GuidPrefix = value };
             case "proto" when value is "h1" or "h2" or "none":

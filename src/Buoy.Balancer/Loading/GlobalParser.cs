@@ -389,7 +389,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
 
     private void BufferSize(string a)
     {
-        const int Least = 1024, MaxCount = 256 << 20;
+        const int MinSize = 1024, MaxCount = 256 << 20;
         int size = context.Size(a);
         if (size <= 0)
         {
@@ -397,7 +397,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             return;
         }
 
-        _global = _global with { BufferSize = Math.Clamp(size, Least, MaxCount) };
+        _global = _global with { BufferSize = Math.Clamp(size, MinSize, MaxCount) };
         if (size != _global.BufferSize)
         {
             context.Advise($"config : parsing [{context.Place}] : 'tune.bufsize' is set to {_global.BufferSize}; "

@@ -153,7 +153,7 @@ internal static class LogFormatParser
                 places = SamplePlaces.FrontendHttpRequest | (proxy.HasBackend ? SamplePlaces.BackendHttpRequest : 0);
             }
 
-            var among = new SampleContext
+            var sampleContext = new SampleContext
             {
                 Places = places,
                 What = what switch
@@ -169,7 +169,7 @@ internal static class LogFormatParser
                 Pending = context.Rules.Pending,
                 FindAcl = new RuleParsers.RuleSection(context, proxy, s, namedDefaults: false).FindAcl,
             };
-            var format = LogFormat.Parse(text.Text, among, out string error);
+            var format = LogFormat.Parse(text.Text, sampleContext, out string error);
             if (format is null)
             {
                 context.Add(

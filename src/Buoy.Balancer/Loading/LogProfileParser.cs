@@ -83,12 +83,12 @@ internal sealed class LogProfileParser
 
     private LogFormat? Format(string text)
     {
-        var among = new SampleContext
+        var sampleContext = new SampleContext
         {
             Places = SamplePlaces.Log, What = "log-profile", Place = _context.Place, Patterns = _context.Patterns,
             Pending = _context.Rules.Pending, Added = _context.Samples,
         };
-        var format = LogFormat.Parse(text, among, out string error);
+        var format = LogFormat.Parse(text, sampleContext, out string error);
         if (format is null)
         {
             _context.Alert($"failed to parse the format : {error}.");

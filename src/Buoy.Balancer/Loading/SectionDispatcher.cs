@@ -12,7 +12,7 @@ namespace Buoy.Balancer.Loading;
 /// </summary>
 internal sealed class SectionDispatcher(LoadingContext context, GlobalParser global)
 {
-    private Action? _line;
+    private Action? _parseLine;
     private bool _refusedSection;
 
     public ProxySections Proxies { get; } = new(context, global);
@@ -29,7 +29,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
     /// <summary>Closes the current section, because a section cannot continue in the next file.</summary>
     public void BeginFile()
     {
-        _line = null;
+        _parseLine = null;
         _refusedSection = false;
         context.Section = "";
     }
@@ -43,19 +43,19 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
             if (_refusedSection)
             {
                 context.NotSupported($"{k} section");
-                _line = null;
+                _parseLine = null;
                 return;
             }
 
-            _line = null;
+            _parseLine = null;
             context.Section = context[1].Length > 0 && k != "global" ? context[1] : k;
             Section(k);
             return;
         }
 
-        if (_line is not null)
+        if (_parseLine is not null)
         {
-            _line();
+            _parseLine();
         }
         else if (!_refusedSection)
         {
@@ -75,10 +75,10 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         {
             case "global":
                 context.AtMost(0);
-                _line = global.Parse;
+                _parseLine = global.Parse;
                 break;
             case "defaults":
-                _line = Proxies.Defaults(name);
+                _parseLine = Proxies.Defaults(name);
                 break;
             case "resolvers":
                 BeginResolvers(name);
@@ -87,7 +87,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
                 BeginUserList(name);
                 break;
             case "http-errors":
-                _line = new HttpErrorsParser(context, name).Parse;
+                _parseLine = new HttpErrorsParser(context, name).Parse;
                 break;
             case "ring":
                 BeginRing(name);
@@ -108,19 +108,19 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
                 BeginProgram(name);
                 break;
             case "crt-store" when context.AtMost(1):
-                _line = new TlsParsers.CertificateStoreParser(context, name).Parse;
+                _parseLine = new TlsParsers.CertificateStoreParser(context, name).Parse;
                 break;
             case "healthcheck":
-                _line = new CheckParsers.HealthCheckParser(context).Begin(name);
+                _parseLine = new CheckParsers.HealthCheckParser(context).Begin(name);
                 break;
             case "log-profile":
-                _line = new LogProfileParser(context, name).Parse;
+                _parseLine = new LogProfileParser(context, name).Parse;
                 break;
             case "acme":
                 BeginAcme(name);
                 break;
             default:
-                _line = context.FromExtensions(static e => e.BeginSection()) ?? Proxies.Proxy(k, name);
+                _parseLine = context.FromExtensions(static e => e.BeginSection()) ?? Proxies.Proxy(k, name);
                 break;
         }
     }
@@ -148,12 +148,12 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
 
         var parser = new ResolversParser(context, name, context.Place);
         Resolvers.Add(parser);
-        _line = parser.Parse;
+        _parseLine = parser.Parse;
     }
 
     private void BeginRing(string name)
     {
-        _line = static () => { };
+        _parseLine = static () => { };
         if (name.Length == 0)
         {
             context.Alert("missing ring name.");
@@ -169,18 +169,18 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         if (Rings.Exists(r => r.Name == name))
         {
             context.Alert($"sink named '{name}' already exists.");
-            _line = () => context.Alert($"'{context.Keyword}' directive not usable with this type of sink.");
+            _parseLine = () => context.Alert($"'{context.Keyword}' directive not usable with this type of sink.");
             return;
         }
 
         var ring = new RingParser(context, name);
         Rings.Add(ring);
-        _line = ring.Parse;
+        _parseLine = ring.Parse;
     }
 
     private void BeginLogForward(string name)
     {
-        _line = static () => { };
+        _parseLine = static () => { };
         if (name.Length == 0)
         {
             context.Abort("missing name for ip-forward section.");
@@ -201,12 +201,12 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
 
         var forward = new LogForwardParser(context, name, () => global.Logs);
         LogForwards.Add(forward);
-        _line = forward.Parse;
+        _parseLine = forward.Parse;
     }
 
     private void BeginPeers(string name)
     {
-        _line = static () => { };
+        _parseLine = static () => { };
         if (name.Length == 0)
         {
             context.Alert("missing name for peers section.");
@@ -234,12 +234,12 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
 
         var peers = new PeersParser(context, name);
         Peers.Add(peers);
-        _line = peers.Parse;
+        _parseLine = peers.Parse;
     }
 
     private void BeginProgram(string name)
     {
-        _line = static () => { };
+        _parseLine = static () => { };
         if (name.Length == 0)
         {
             context.Alert("'program' expects an <id> argument");
@@ -252,13 +252,13 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         {
             var program = new ProgramParser(context, name);
             Programs.Add(program);
-            _line = program.Parse;
+            _parseLine = program.Parse;
         }
     }
 
     private void BeginAcme(string name)
     {
-        _line = static () => { };
+        _parseLine = static () => { };
         if (name.Length == 0)
         {
             context.Alert("missing name for acme section.");
@@ -271,13 +271,13 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         {
             var authority = new AcmeParser(context, name);
             Acme.Add(authority);
-            _line = authority.Parse;
+            _parseLine = authority.Parse;
         }
     }
 
     private void BeginMailers(string name)
     {
-        _line = static () => { };
+        _parseLine = static () => { };
         if (name.Length == 0)
         {
             context.Alert("missing name for mailers section.");
@@ -300,12 +300,12 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
 
         var mailers = new MailersParser(context, name);
         Mailers.Add(mailers);
-        _line = mailers.Parse;
+        _parseLine = mailers.Parse;
     }
 
     private void BeginCache(string name)
     {
-        _line = static () => { };
+        _parseLine = static () => { };
         if (name.Length == 0)
         {
             context.Alert("'cache' expects a <name> argument");
@@ -325,14 +325,14 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
 
         var cache = new CacheParser(context, name);
         Caches.Add(cache);
-        _line = cache.Parse;
+        _parseLine = cache.Parse;
     }
 
     private void BeginUserList(string name)
     {
         if (!context.AtMost(1))
         {
-            _line = static () => { };
+            _parseLine = static () => { };
             return;
         }
 
@@ -351,6 +351,6 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
             UserLists.Add(parser);
         }
 
-        _line = parser.Parse;
+        _parseLine = parser.Parse;
     }
 }

@@ -26,7 +26,7 @@ internal sealed class ServiceLines(LoadingContext context)
     {
         string[] words = ["bind", text, .. options];
         bool isUdp = kind == LineKind.Datagrams;
-        var holder = NewOwner(section);
+        var owner = NewOwner(section);
         var addresses = Named(() => text.Split(',', StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty("")
             .SelectMany(one => BindParser.Addresses(context, Blank, isUdp ? AsTcp(one) : one)
                 .Select(address => CheckAddress(address, one)))
@@ -38,8 +38,8 @@ internal sealed class ServiceLines(LoadingContext context)
         }
 
         var line = binds[0] with { Text = text };
-        holder.Binds.Add(Named(() => With(words, () => BindParser.WithCertificates(context, line))));
-        _encrypted.Add((new LinkTls(), holder));
+        owner.Binds.Add(Named(() => With(words, () => BindParser.WithCertificates(context, line))));
+        _encrypted.Add((new LinkTls(), owner));
         return binds.ConvertAll(b => b with { LinkTls = _encrypted[^1].Link });
 
         BindConfig CheckAddress(BindConfig address, string addressText)
@@ -80,10 +80,10 @@ internal sealed class ServiceLines(LoadingContext context)
 
     public ServerConfig ServerOptions(LineKind kind, string section, string name, IEnumerable<string> options)
     {
-        var holder = NewOwner(section);
+        var owner = NewOwner(section);
         return Read(kind, Keywords.Server, options,
-            holder.Settings.DefaultServer with { Name = name, Place = context.Place },
-            (server, ref i) => ServerParser.Option(context, holder, server, isDefault: false, ref i));
+            owner.Settings.DefaultServer with { Name = name, Place = context.Place },
+            (server, ref i) => ServerParser.Option(context, owner, server, isDefault: false, ref i));
     }
 
     /// <summary>Returns the connection settings of a server that <see cref="ServerOptions"/> has parsed.</summary>

@@ -365,11 +365,11 @@ internal sealed unsafe partial class LogFormat
 
     private static void Encode(ref LogText into, in Part p, in LogContext context, in SessionLog log, long logNumber)
     {
-        byte[] room = System.Buffers.ArrayPool<byte>.Shared.Rent(SessionLine.MaxLength);
-        var plain = new LogText(room);
+        byte[] buffer = System.Buffers.ArrayPool<byte>.Shared.Rent(SessionLine.MaxLength);
+        var plain = new LogText(buffer);
         Variable(ref plain, p, LogFlags.Argument, context, log, logNumber);
         LogEncoding.Write(ref into, p.Flags, p.Variable, plain.Written, p.Label.Type);
-        System.Buffers.ArrayPool<byte>.Shared.Return(room);
+        System.Buffers.ArrayPool<byte>.Shared.Return(buffer);
     }
 
     private static void Date(ref LogText into, in Part p, in SessionLog log)

@@ -26,7 +26,7 @@ internal sealed class BuoyMetrics(ControlPlane plane) : IMetricSource
             p => p.Info.Sum(Counter.BytesSplicedUp)),
         (new("buoy_balancer_hedged_connections_total", MetricKind.Counter,
             "Connections that went to another server, since the process started, because the first did not answer."),
-            p => p.State.Reach?.Replacements ?? 0),
+            p => p.State.Latency?.Replacements ?? 0),
         (new("buoy_balancer_regex_limits_total", MetricKind.Counter,
             "Regular expressions that reached PCRE2's step or memory limit, and so counted as no match."),
             _ => Linux.Pcre2Pattern.LimitsReached),

@@ -8,7 +8,7 @@ internal sealed class OcspUpdateSettings(IReadOnlyDictionary<string, string> kep
     public bool IsDisabled { get; } = kept.GetValueOrDefault("ocsp-update.disable") == "on";
 
     /// <summary>True if updates are on for certificates that have no <c>ocsp-update</c> setting of their own.</summary>
-    public bool IsUsual { get; } = kept.GetValueOrDefault("ocsp-update.mode") == "on";
+    public bool IsOnByDefault { get; } = kept.GetValueOrDefault("ocsp-update.mode") == "on";
 
     /// <summary>A bound on the interval between two OCSP requests for a certificate, in seconds.</summary>
     public int MinDelay => Seconds("mindelay", 300);

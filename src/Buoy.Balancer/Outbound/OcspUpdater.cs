@@ -40,7 +40,7 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
     private Queue<OcspUpdateState> _due = [];
 
     /// <summary>True if the configuration enables updates.</summary>
-    public bool IsOn => !_settings.IsDisabled && (_settings.IsUsual || _store.UpdatesStatus.ContainsValue(true))
+    public bool IsOn => !_settings.IsDisabled && (_settings.IsOnByDefault || _store.UpdatesStatus.ContainsValue(true))
         && _store.Certificates.Count > 0;
 
     /// <summary>The certificates currently in the store whose OCSP responses are updated.</summary>
@@ -54,7 +54,7 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
             }
 
             return _store.Certificates.Keys
-                .Where(path => _store.UpdatesStatus.GetValueOrDefault(path, _settings.IsUsual))
+                .Where(path => _store.UpdatesStatus.GetValueOrDefault(path, _settings.IsOnByDefault))
                 .Select(Of).Where(static u => u.Query is not null);
         }
     }

@@ -83,7 +83,7 @@ internal sealed class PeerSession
 
     public void SendHeartbeat() => SendControl(PeerControlType.Heartbeat);
 
-    private void SendControl(PeerControlType word) => Out.AddRange([Control, (byte)word]);
+    private void SendControl(PeerControlType type) => Out.AddRange([Control, (byte)type]);
 
     /// <summary>
     /// Starts sending all entries. Only the first slice is written now. With <paramref name="finish"/>, they are
@@ -125,9 +125,9 @@ internal sealed class PeerSession
             _lesson = null;
         }
 
-        if (walk.IsOver && end is { } word)
+        if (walk.IsOver && end is { } type)
         {
-            SendControl(word);
+            SendControl(type);
         }
     }
 
@@ -253,20 +253,20 @@ internal sealed class PeerSession
         return false;
     }
 
-    private bool OnMessage(PeerControlType word, long now)
+    private bool OnMessage(PeerControlType type, long now)
     {
-        switch (word)
+        switch (type)
         {
             case PeerControlType.ResyncRequest:
                 TeachAll(now, finish: true);
                 return true;
             case PeerControlType.ResyncFinished or PeerControlType.ResyncPartial:
-                Taught |= word == PeerControlType.ResyncFinished;
+                Taught |= type == PeerControlType.ResyncFinished;
                 Asked = false;
                 SendControl(PeerControlType.ResyncConfirm);
                 return true;
             case PeerControlType.ResyncConfirm or PeerControlType.Heartbeat:
-                Confirmed |= word == PeerControlType.ResyncConfirm;
+                Confirmed |= type == PeerControlType.ResyncConfirm;
                 return true;
             default:
                 return Refuse();

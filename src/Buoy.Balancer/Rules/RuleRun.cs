@@ -51,7 +51,7 @@ internal sealed unsafe class RuleRun : IDisposable
     public List<byte[]> Hints { get; } = [];
 
     /// <summary>True if the client sent <c>Expect: 100-continue</c> and must get a 100 Continue.</summary>
-    public bool GoOn { get; set; }
+    public bool SendsContinue { get; set; }
 
     /// <summary>
     /// Set by <c>tcp-response content close</c>. The response is forwarded, and the server connection is then closed.
@@ -88,7 +88,7 @@ internal sealed unsafe class RuleRun : IDisposable
         AddressChanged = false;
         Hints.Clear();
         ClosesServer = false;
-        GoOn = false;
+        SendsContinue = false;
         ReplyWritten = false;
         ReplyHeader = null;
     }

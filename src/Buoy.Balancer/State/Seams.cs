@@ -108,7 +108,7 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
     /// Tracks how fast servers accept connections, and which are unresponsive. Null if hedged connects (trying a second
     /// server while the first has not answered) are turned off.
     /// </summary>
-    public ServerLatency? Reach { get; } = ServerLatency.Open(Servers.Count);
+    public ServerLatency? Latency { get; } = ServerLatency.Open(Servers.Count);
 }
 
 /// <summary>A listening socket that is passed from one process to another.</summary>
@@ -233,7 +233,7 @@ public sealed record LocalRequest(
     public bool Admin { get; init; }
 
     /// <summary>The request came in HTTP/1.0, which has no chunked encoding.</summary>
-    public bool Old { get; init; }
+    public bool IsHttp10 { get; init; }
 }
 
 /// <summary>

@@ -21,12 +21,12 @@ public sealed class ServerLatency(int room)
     private const int MinDelayMs = 30;
 
     /// <summary>The wait before a second server is tried if the first has never answered yet, in ms.</summary>
-    private const int First = 300;
+    private const int InitialDelayMs = 300;
 
     /// <summary>
     /// The kernel retransmits a SYN after this many ms, so a slower connect does not show the network's latency.
     /// </summary>
-    private const int Repeated = 1000;
+    private const int SynRetransmitMs = 1000;
 
     /// <summary>For this many ms, an unresponsive server is tried only if the balancing algorithm picks it.</summary>
     private const int SilenceMs = 5000;
@@ -65,7 +65,7 @@ public sealed class ServerLatency(int room)
             return Math.Max(MinDelayMs, RoundTrips * usual);
         }
 
-        return First;
+        return InitialDelayMs;
     }
 
     /// <summary>
@@ -86,7 +86,7 @@ public sealed class ServerLatency(int room)
         // All times below this bound give the minimum delay. Rounding them up avoids writing the shared value again and
         // again.
         int seen = (int)Math.Max(after, MinDelayMs / RoundTrips);
-        if (seen != known && after < Repeated)
+        if (seen != known && after < SynRetransmitMs)
         {
             // The estimate rises at once and falls gradually.
             Volatile.Write(

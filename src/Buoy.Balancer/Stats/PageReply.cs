@@ -36,7 +36,7 @@ internal static class PageReply
         var (header, before, after) = request switch
         {
             { Method: "HEAD" } => ("", "", ""),
-            { Old: true } => ($"content-length: {length}\r\n", "", ""),
+            { IsHttp10: true } => ($"content-length: {length}\r\n", "", ""),
             _ => ("transfer-encoding: chunked\r\n", $"{length:X}\r\n", length == 0 ? "\r\n" : "\r\n0\r\n\r\n"),
         };
         string headers = $"HTTP/1.1 200 OK\r\ncache-control: no-cache\r\ncontent-type: {type}\r\n{more}{header}"

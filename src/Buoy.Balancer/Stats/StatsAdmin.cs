@@ -111,7 +111,7 @@ internal static class StatsAdmin
             if (found.Servers.Find(s => s.Config.Name == name) is { } server)
             {
                 known++;
-                if (Concerns(action, server))
+                if (AppliesTo(action, server))
                 {
                     plane.Cli.Run(Command(action, server.FullName)!);
                     done++;
@@ -144,7 +144,7 @@ internal static class StatsAdmin
     /// Returns whether the action applies to the server: it has health checks or agent checks, or is not yet in the
     /// requested state.
     /// </summary>
-    private static bool Concerns(string action, ServerRuntime server) => action switch
+    private static bool AppliesTo(string action, ServerRuntime server) => action switch
     {
         "enable" or "disable" => server.Health.InMaintenance == (action == "enable"),
         "dhlth" or "ehlth" => server.Config.Check,

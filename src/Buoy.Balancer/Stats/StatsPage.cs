@@ -106,19 +106,19 @@ internal static class StatsPage
         }
 
         s.Append(
-            $"<title>Statistics Report for {Text(info["Name"] + node)}</title>\n<style>{Style}</style></head><body>\n");
+            $"<title>Statistics Report for {EscapeHtml(info["Name"] + node)}</title>\n<style>{Style}</style></head><body>\n");
         s.Append(
-            $"<h1>{Text(info["Name"] + version)}: statistics report for pid {Text(info["Pid"])}{Text(node)}</h1>\n");
+            $"<h1>{EscapeHtml(info["Name"] + version)}: statistics report for pid {EscapeHtml(info["Pid"])}{EscapeHtml(node)}</h1>\n");
         if (stats.ShowDescription is not null)
         {
             s.Append(
-                "<p>" + Text(stats.ShowDescription.Length > 0 ? stats.ShowDescription
+                "<p>" + EscapeHtml(stats.ShowDescription.Length > 0 ? stats.ShowDescription
                     : plane.State.Config.Global.Description ?? "") + "</p>\n");
         }
 
         s.Append(StatsService.PanelOf(plane, stats) is null ? "" : Cluster);
         Facts(s, info);
-        string uri = Text(stats.Uri);
+        string uri = EscapeHtml(stats.Uri);
         s.Append($"<nav><a href=\"{uri}\">Refresh now</a>");
         if (stats.Refresh is > 0)
         {
@@ -163,7 +163,7 @@ internal static class StatsPage
         s.Append("<div class=\"facts\">");
         foreach (var (title, field) in facts)
         {
-            s.Append($"<span>{title} <b>{Text(info[field])}</b></span>");
+            s.Append($"<span>{title} <b>{EscapeHtml(info[field])}</b></span>");
         }
 
         s.Append("</div>\n");
@@ -172,14 +172,14 @@ internal static class StatsPage
     private static void Table(StringBuilder s, IReadOnlyList<StatRow> rows, StatsConfig stats, bool form)
     {
         var p = rows[0].Proxy;
-        s.Append($"<h2 id=\"{Text(p.Name)}\">{Text(p.Name)}</h2>\n");
+        s.Append($"<h2 id=\"{EscapeHtml(p.Name)}\">{EscapeHtml(p.Name)}</h2>\n");
         if (stats.ShowLegends)
         {
             string balance = p.HasBackend ? ", balance " + p.Balance.Algorithm : "";
             s.Append(
                 CultureInfo.InvariantCulture,
                     $"<div class=\"facts\">mode {p.Mode.ToString().ToLowerInvariant()}, ").Append(
-                    CultureInfo.InvariantCulture, $"id #{p.Id}{Text(balance)}</div>\n");
+                    CultureInfo.InvariantCulture, $"id #{p.Id}{EscapeHtml(balance)}</div>\n");
         }
 
         s.Append(form ? "<form method=\"post\">" : "").Append("<div class=\"wrap\"><table><tr><th rowspan=\"2\"></th>");
@@ -197,15 +197,16 @@ internal static class StatsPage
         s.Append("</tr>\n");
         foreach (var r in rows)
         {
-            s.Append($"<tr class=\"{Class(r)}\"><td{Legend(r, stats)}>{(form ? Box(r) : "")}{Text(Name(r))}</td>");
+            s.Append(
+                $"<tr class=\"{Class(r)}\"><td{Legend(r, stats)}>{(form ? Box(r) : "")}{EscapeHtml(Name(r))}</td>");
             foreach (var (_, field) in Groups.SelectMany(g => g.Columns))
             {
                 s.Append(field == "status" ? "<td class=\"s\"" : "<td");
                 if (Value(r, field) is { Length: > 0 } value)
                 {
-                    s.Append(StatTooltips.Of(r, field) is { Length: > 0 } tip ? $" title=\"{Text(tip)}\">" : ">")
+                    s.Append(StatTooltips.Of(r, field) is { Length: > 0 } tip ? $" title=\"{EscapeHtml(tip)}\">" : ">")
                         .Append(
-                        Text(value));
+                        EscapeHtml(value));
                 }
                 else
                 {
@@ -241,8 +242,8 @@ internal static class StatsPage
             return "";
         }
 
-        return $"<input class='{Text(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" "
-            + $"value=\"{Text(r["svname"]!)}\">";
+        return $"<input class='{EscapeHtml(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" "
+            + $"value=\"{EscapeHtml(r["svname"]!)}\">";
     }
 
     private static string Name(StatRow r) => r.Type switch
@@ -270,7 +271,7 @@ internal static class StatsPage
     {
         if (stats.ShowLegends && r["addr"] is { } a)
         {
-            return $" title=\"{Text(a)}, id #{r.Id.ToString(CultureInfo.InvariantCulture)}\"";
+            return $" title=\"{EscapeHtml(a)}, id #{r.Id.ToString(CultureInfo.InvariantCulture)}\"";
         }
 
         return "";
@@ -318,7 +319,7 @@ internal static class StatsPage
     }
 
     /// <summary>Escapes the characters that are special in HTML. Bytes beyond ASCII stay as they are.</summary>
-    private static string Text(string s)
+    private static string EscapeHtml(string s)
     {
         if (s.AsSpan().IndexOfAny("&<>\"'") < 0)
         {

@@ -80,7 +80,7 @@ internal sealed class StickTable
             }
 
             Touch(stripe, e, now);
-            Note(e);
+            MarkChanged(e);
             server = e.ServerKey;
             return e.ServerId;
         }
@@ -139,7 +139,7 @@ internal sealed class StickTable
         }
     }
 
-    private void Note(StickEntry e)
+    private void MarkChanged(StickEntry e)
     {
         if (Changed is { } changed)
         {
@@ -207,7 +207,7 @@ internal sealed class StickTable
         {
             if (own)
             {
-                Note(e);
+                MarkChanged(e);
             }
             else
             {
@@ -233,7 +233,7 @@ internal sealed class StickTable
         lock (e.Stripe.Gate)
         {
             visitor.Visit(e, Layout, now);
-            Note(e);
+            MarkChanged(e);
         }
     }
 
@@ -244,7 +244,7 @@ internal sealed class StickTable
         lock (stripe.Gate)
         {
             Layout.EndConnection(e);
-            Note(e);
+            MarkChanged(e);
             e.LastUse = now;
             e.Expires = ExpiryOf(now);
             if (--e.Users == 0)

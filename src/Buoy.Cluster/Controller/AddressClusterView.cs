@@ -93,7 +93,7 @@ internal sealed class AddressClusterView
         {
             // The plans are recomputed at once: they may count on a vote that is gone, and the loss of another node
             // would keep the CIB exchange from finishing.
-            Foresee();
+            PlanEarlyTakeovers();
         }
 
         if (members.All(id => id == _node.Node || _macs.Knows(id)))
@@ -108,7 +108,7 @@ internal sealed class AddressClusterView
         _node.Yield.MayBeOutvoted = !quorate
             && (_node.Yield.MayBeOutvoted || (_quorate && ClusterProperties.AlwaysServesAlone(_controller.Cib)));
         _quorate = quorate;
-        Judge();
+        UpdateLeaseDenial();
     }
 
     /// <summary>Called when a node has reported different MAC addresses.</summary>
@@ -146,7 +146,7 @@ internal sealed class AddressClusterView
             _foreseenAt = _node.Clock.Now;
             _mayMoveHere.Clear();
             _node.SetPlans(WithBars(_node.Plans));
-            Foresee();
+            PlanEarlyTakeovers();
         }
     }
 
@@ -156,7 +156,7 @@ internal sealed class AddressClusterView
     public void Poll()
     {
         _awake.Tick(_node.Clock.Now);
-        Judge();
+        UpdateLeaseDenial();
         OnTurn();
         if (!_controller.Syncing && _node.Plans.Any(p => p.Value.ChecksServers != ChecksServers(p.Key, p.Value)))
         {
@@ -215,7 +215,7 @@ internal sealed class AddressClusterView
             EarlyTakeoverPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall);
     }
 
-    private void Judge()
+    private void UpdateLeaseDenial()
     {
         if (_quorate || _controller.KeepsWithoutQuorum)
         {
@@ -254,7 +254,7 @@ internal sealed class AddressClusterView
             });
     }
 
-    private void Foresee()
+    private void PlanEarlyTakeovers()
     {
         if (_node.Plans.Values.All(static p => !p.HasStandby))
         {

@@ -126,7 +126,8 @@ internal sealed class WitnessCoordinator : IAddressQuorum
         _viewing = true;
         bool answered = _guard?.Hosts.SelectMany(static h => h.Peers)
             .Any(p => !members.Contains(p.Node) && p.Status.Role == AddressRole.Active) == true;
-        Feed(new WitnessView(members, nodes.Length, Without, inOrder) { StillOwnedAddress = answered }, now);
+        Feed(new WitnessView(members, nodes.Length, QuorateWithoutWitness, inOrder) { StillOwnedAddress = answered },
+            now);
         _viewing = false;
         return view with { Quorate = Client.IsQuorate };
     }
@@ -135,7 +136,7 @@ internal sealed class WitnessCoordinator : IAddressQuorum
     public void OnQuorum(bool quorate, long now)
     {
         _ringQuorate = quorate;
-        Feed(new BaseQuorumChanged(Without), now);
+        Feed(new BaseQuorumChanged(QuorateWithoutWitness), now);
     }
 
     /// <summary>Checks whether the configuration has changed, or the witness client's timer is due.</summary>
@@ -149,7 +150,7 @@ internal sealed class WitnessCoordinator : IAddressQuorum
             _majority.Applies = !_controller.KeepsWithoutQuorum && !_controller.IgnoresQuorum;
             Feed(new WitnessConfigured(HostOf(_controller.Cib) is not null && _signs(_other) is not null,
                 Option(_controller.Cib, Lost) == "stop"), now);
-            Feed(new BaseQuorumChanged(Without), now);
+            Feed(new BaseQuorumChanged(QuorateWithoutWitness), now);
         }
 
         if (Client.NextAt <= now)
@@ -191,7 +192,7 @@ internal sealed class WitnessCoordinator : IAddressQuorum
     /// on a lost quorum whatever no-quorum-policy says. So with "ignore" this reports quorum, to keep the behaviour of
     /// a cluster without a witness.
     /// </summary>
-    private bool Without => _ringQuorate
+    private bool QuorateWithoutWitness => _ringQuorate
         || (HostOf(_controller.Cib) is not null && _controller.IgnoresQuorum);
 
     private static string? Option(XElement cib, string name)

@@ -27,7 +27,7 @@ internal sealed class WitnessHost : IDisposable
     private IWitnessLink? _link;
     private string? _name, _key, _authority;
     private string _state = "";
-    private ReportReach? _untold;
+    private ReportReach? _unsentReport;
     private bool _disposed;
 
     /// <param name="send">Multicasts a message on the ring.</param>
@@ -182,9 +182,9 @@ internal sealed class WitnessHost : IDisposable
     /// </summary>
     private void NotifyMembers()
     {
-        if (_untold is { } word && _controller.AllKnow)
+        if (_unsentReport is { } word && _controller.AllKnow)
         {
-            _untold = null;
+            _unsentReport = null;
             _send(WitnessReachMessage.Write(word));
         }
     }
@@ -251,7 +251,7 @@ internal sealed class WitnessHost : IDisposable
                 _link?.Ask(a.Request);
                 break;
             case ReportReach t:
-                _untold = t;
+                _unsentReport = t;
                 NotifyMembers();
                 ReportState(t.Reaches ? $"witness {_name}: reached" : $"witness {_name}: not reached for a while");
                 break;

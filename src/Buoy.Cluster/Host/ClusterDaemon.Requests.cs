@@ -100,7 +100,7 @@ public sealed partial class ClusterDaemon
 
             if (_options.Addresses?.NotifyDraining(resource, new LimitChanged(ms)) != true)
             {
-                return Nothing(resource);
+                return NothingIsDraining(resource);
             }
         }
 
@@ -108,7 +108,7 @@ public sealed partial class ClusterDaemon
             && _options.Addresses?.NotifyDraining(
                 r.Arguments.GetValueOrDefault("resource"), new CloseIdleRequested()) != true)
         {
-            return Nothing(r.Arguments.GetValueOrDefault("resource"));
+            return NothingIsDraining(r.Arguments.GetValueOrDefault("resource"));
         }
 
         var drains = _options.Addresses?.Draining().Select(d =>
@@ -117,7 +117,7 @@ public sealed partial class ClusterDaemon
         return new ControlResponse(ControlStatus.Ok,
             JsonSerializer.Serialize(drains, ControlJson.Default.ListDrainReport));
 
-        static ControlResponse Nothing(string? resource) => new(ControlStatus.NoSuchObject, "",
+        static ControlResponse NothingIsDraining(string? resource) => new(ControlStatus.NoSuchObject, "",
             $"this node has no draining connections{(resource is null ? "" : $" of {resource}")}");
     }
 

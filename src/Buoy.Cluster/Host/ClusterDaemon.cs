@@ -34,7 +34,7 @@ namespace Buoy.Cluster.Host;
 public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDisposable
 {
     /// <summary>The time in ms after which the program's pages that only the start-up needed are released.</summary>
-    private const long StartIsOver = 3000;
+    private const long ReleasePagesAfterMs = 3000;
 
     /// <summary>Exit status after a fault of this program.</summary>
     private const int Faulted = 1;
@@ -127,7 +127,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             OnRequest,
             id => Feed(new ControlClientGone(id)), text => Log.Control(_log, text));
         _services = new DaemonServices(
-            loop, engine, options.RunDirectory, options.ConfigurationKeys, EndAtOnce, text => Log.Control(_log, text));
+            loop, engine, options.RunDirectory, options.ConfigurationKeys, ExitImmediately,
+            text => Log.Control(_log, text));
         _guard = options.Addresses is null ? null : new GuardHost(
             loop, engine, options.Addresses, _controller, _core.Macs,
             Path.Combine(options.StateDirectory, "..", "stations"), OnGuardProblem);
@@ -238,7 +239,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             }
 
             _ = new DaemonHeapTrimmer(_loop);
-            _loop.Schedule(StartIsOver, ProcessMemory.ReleaseProgramPages);
+            _loop.Schedule(ReleasePagesAfterMs, ProcessMemory.ReleaseProgramPages);
             _exits.Begin();
             _engine.Start(this);
             _options.Starting?.Invoke(_loop);
@@ -556,7 +557,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     /// <summary>
     /// Exits without stopping any resource, because an operator on another node has asked to kill this node.
     /// </summary>
-    private void EndAtOnce(string why)
+    private void ExitImmediately(string why)
     {
         Log.Fatal(_log, why);
         _core.Abort(Faulted);

@@ -42,7 +42,7 @@ public sealed class ControlServer : IDisposable
         public Socket Socket { get; } = socket;
         public int Fd { get; } = (int)socket.Handle;
         public byte[] In { get; set; } = new byte[4096];
-        public int Have { get; set; }
+        public int BufferedBytes { get; set; }
         public byte[] Out { get; set; } = [];
         public int Sent { get; set; }
         public long? Request { get; set; }
@@ -52,7 +52,7 @@ public sealed class ControlServer : IDisposable
 
         /// <summary>A sequence number that orders the clients by when they last connected or sent data.</summary>
         public long LastActivity { get; set; }
-        public bool Ended { get; set; }
+        public bool IsClosed { get; set; }
 
         public bool OnlyReads { get; init; }
     }
@@ -227,22 +227,22 @@ public sealed class ControlServer : IDisposable
 
         // While a request is in progress, the socket is read only to notice a disconnect. Pipelined requests wait in
         // the buffer, up to the size of one message.
-        if (c.Have + (long)n > ControlClient.MaxMessage + 4L)
+        if (c.BufferedBytes + (long)n > ControlClient.MaxMessage + 4L)
         {
             Close(c, "more was sent than a message may hold");
             return;
         }
 
-        if (c.Have + n > c.In.Length)
+        if (c.BufferedBytes + n > c.In.Length)
         {
-            byte[] larger = new byte[Math.Max(c.In.Length * 2, c.Have + n)];
-            c.In.AsSpan(0, c.Have).CopyTo(larger);
+            byte[] larger = new byte[Math.Max(c.In.Length * 2, c.BufferedBytes + n)];
+            c.In.AsSpan(0, c.BufferedBytes).CopyTo(larger);
             c.In = larger;
         }
 
         c.LastActivity = ++_activity;
-        _scratch.AsSpan(0, n).CopyTo(c.In.AsSpan(c.Have));
-        c.Have += n;
+        _scratch.AsSpan(0, n).CopyTo(c.In.AsSpan(c.BufferedBytes));
+        c.BufferedBytes += n;
         if (c.Request is null && c.Sent == c.Out.Length)
         {
             Parse(c);
@@ -251,7 +251,7 @@ public sealed class ControlServer : IDisposable
 
     private void Parse(Client c)
     {
-        if (c.Ended || c.Have < 4)
+        if (c.IsClosed || c.BufferedBytes < 4)
         {
             return;
         }
@@ -263,7 +263,7 @@ public sealed class ControlServer : IDisposable
             return;
         }
 
-        if (c.Have < 4 + length)
+        if (c.BufferedBytes < 4 + length)
         {
             return;
         }
@@ -285,11 +285,11 @@ public sealed class ControlServer : IDisposable
             return;
         }
 
-        int left = c.Have - 4 - length;
+        int left = c.BufferedBytes - 4 - length;
         byte[] rest = left > 4096 ? new byte[left] : new byte[4096];
         c.In.AsSpan(4 + length, left).CopyTo(rest);
         c.In = rest;
-        c.Have = left;
+        c.BufferedBytes = left;
         c.Request = ++_lastRequest;
         _byRequest.Add(_lastRequest, c);
         if (c.OnlyReads ? !Caller.Reads(request) : !c.Peer.May(request))
@@ -362,12 +362,12 @@ public sealed class ControlServer : IDisposable
 
     private void Close(Client c, string? problem)
     {
-        if (c.Ended)
+        if (c.IsClosed)
         {
             return;
         }
 
-        c.Ended = true;
+        c.IsClosed = true;
         if (problem is not null)
         {
             _onProblem($"client refused: {problem}");

@@ -22,7 +22,7 @@ internal sealed class DaemonHeapTrimmer
     private const long Burst = 16 << 20;
 
     /// <summary>A burst is over when not even one nursery was filled in this many milliseconds.</summary>
-    private const long Rest = 2000;
+    private const long QuietPeriodMs = 2000;
 
     private readonly EventLoop _loop;
     private long _collectedAt;
@@ -60,19 +60,19 @@ internal sealed class DaemonHeapTrimmer
         _nursery = Math.Clamp(GC.GetTotalMemory(forceFullCollection: false) / 3, Nursery, 4 * Nursery);
         if (!_waits && allocated - _returnedAt >= Burst)
         {
-            AwaitRest();
+            AwaitQuietPeriod();
         }
     }
 
-    private void AwaitRest()
+    private void AwaitQuietPeriod()
     {
         _waits = true;
         long before = _collectedAt;
-        _loop.Schedule(Rest, () =>
+        _loop.Schedule(QuietPeriodMs, () =>
         {
             if (_collectedAt != before)
             {
-                AwaitRest();
+                AwaitQuietPeriod();
                 return;
             }
 

@@ -21,7 +21,7 @@ public static class DaemonPriority
         string? moved = settings.RootGroup == RootGroupUse.Yes ? MoveToRootGroup() : null;
         if (settings.RoundRobin != true)
         {
-            if (Be(settings.Nice))
+            if (TrySetNice(settings.Nice))
             {
                 return moved;
             }
@@ -42,12 +42,12 @@ public static class DaemonPriority
         }
 
         // Fall back to the highest normal priority, as Corosync does.
-        _ = Be(SystemSettings.MinNice);
+        _ = TrySetNice(SystemSettings.MinNice);
         return $"sched_rr: {new LinuxException("sched_setscheduler", errno).Message}; a nice value of "
             + $"{SystemSettings.MinNice} takes its place; {moved}".TrimEnd(' ', ';');
     }
 
-    private static bool Be(int nice) => ProcessControl.GoFirst(nice);
+    private static bool TrySetNice(int nice) => ProcessControl.RaisePriority(nice);
 
     private static string? MoveToRootGroup()
     {

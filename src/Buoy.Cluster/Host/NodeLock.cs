@@ -13,7 +13,7 @@ internal sealed class NodeLock : IDisposable
     /// How long to wait for a killed daemon to release the lock, so that whoever restarts it need not wait for its
     /// exit.
     /// </summary>
-    private const int LastBreathMs = 2000;
+    private const int ExitWaitMs = 2000;
 
     private const int PollMs = 10;
 
@@ -49,7 +49,7 @@ internal sealed class NodeLock : IDisposable
 
     private static FileStream Lock(string path, string runDirectory)
     {
-        long until = Environment.TickCount64 + LastBreathMs;
+        long until = Environment.TickCount64 + ExitWaitMs;
         while (true)
         {
             try

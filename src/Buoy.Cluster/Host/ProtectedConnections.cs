@@ -52,14 +52,14 @@ internal sealed class ProtectedConnections(
     /// records that any other member keeps, or 0 if there is no other member.
     /// </summary>
     internal static IReadOnlyList<ProtectionReport> Report(
-        IReadOnlyDictionary<uint, AddressCounts[]> told, IReadOnlySet<uint> members, Func<uint, string> name)
+        IReadOnlyDictionary<uint, AddressCounts[]> countsByNode, IReadOnlySet<uint> members, Func<uint, string> name)
     {
         var reports = new List<ProtectionReport>();
-        foreach (var (node, figures) in told)
+        foreach (var (node, figures) in countsByNode)
         {
             foreach (var f in figures.Where(static f => f.Holds && f.Spliced + f.WithSockets > 0))
             {
-                int[] kept = [.. told.Where(t => t.Key != node && members.Contains(t.Key))
+                int[] kept = [.. countsByNode.Where(t => t.Key != node && members.Contains(t.Key))
                     .Select(t => t.Value.FirstOrDefault(k => !k.Holds && k.Address.Equals(f.Address)).Spliced)];
                 reports.Add(new ProtectionReport(f.Address.ToString(), name(node),
                     Math.Min(f.Spliced, kept.Length == 0 ? 0 : kept.Min()), f.Spliced + f.WithSockets));

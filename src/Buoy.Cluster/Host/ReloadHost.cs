@@ -58,7 +58,7 @@ internal sealed class ReloadHost(
             executor.Reload(resource, refusesDamagedPem: true, results =>
             {
                 asked.Responses[engine.LocalNodeName] = [.. results];
-                reply(id, Sum(asked));
+                reply(id, Summarize(asked));
             });
             return;
         }
@@ -82,26 +82,26 @@ internal sealed class ReloadHost(
     /// <summary>Handles a reload request or a response from the ring.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
-        if (JsonSerializer.Deserialize(message[1..], ReloadJson.Default.ReloadMessage) is not { } word)
+        if (JsonSerializer.Deserialize(message[1..], ReloadJson.Default.ReloadMessage) is not { } reload)
         {
             return;
         }
 
-        if (word.Results is null)
+        if (reload.Results is null)
         {
-            executor.Reload(word.Resource, refusesDamagedPem: true,
-                results => Send(word with { Node = engine.LocalNodeName, Results = [.. results] }));
+            executor.Reload(reload.Resource, refusesDamagedPem: true,
+                results => Send(reload with { Node = engine.LocalNodeName, Results = [.. results] }));
         }
-        else if (word.Origin == engine.LocalNodeId && _open.TryGetValue(word.Id, out var asked))
+        else if (reload.Origin == engine.LocalNodeId && _open.TryGetValue(reload.Id, out var asked))
         {
-            asked.Responses[word.Node ?? ""] = word.Results;
+            asked.Responses[reload.Node ?? ""] = reload.Results;
             asked.Missing.Remove(sender);
-            EndWhenAll(word.Id, asked);
+            EndWhenAll(reload.Id, asked);
         }
     }
 
-    private void Send(ReloadMessage word) =>
-        send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(word, ReloadJson.Default.ReloadMessage)]);
+    private void Send(ReloadMessage reload) =>
+        send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(reload, ReloadJson.Default.ReloadMessage)]);
 
     private void EndWhenAll(long id, PendingReload asked)
     {
@@ -115,7 +115,7 @@ internal sealed class ReloadHost(
     {
         if (_open.Remove(id, out var asked))
         {
-            reply(id, Sum(asked));
+            reply(id, Summarize(asked));
         }
     }
 
@@ -123,7 +123,7 @@ internal sealed class ReloadHost(
     /// Builds the response, with a line for each node. It is an error if a node could not reload, or none knows the
     /// resource.
     /// </summary>
-    private static ControlResponse Sum(PendingReload asked)
+    private static ControlResponse Summarize(PendingReload asked)
     {
         const int Ok = 0, NotRunning = 7;
         var good = new List<string>();

@@ -31,7 +31,7 @@ internal sealed class ReplicaHost
         _send = send;
         _chunk[0] = KindByte;
         hub.Self = engine.LocalNodeId;
-        hub.HasOutput = () => Plan(0);
+        hub.HasOutput = () => ScheduleSend(0);
     }
 
     /// <summary>Whether a message from the ring is a replication chunk.</summary>
@@ -54,10 +54,10 @@ internal sealed class ReplicaHost
         }
 
         _isUnderWay = false;
-        Plan(message.Length == _chunk.Length ? PauseMs : 0);
+        ScheduleSend(message.Length == _chunk.Length ? PauseMs : 0);
     }
 
-    private void Plan(int ms)
+    private void ScheduleSend(int ms)
     {
         if (!_isUnderWay && _timer is not { Pending: true })
         {

@@ -50,7 +50,7 @@ internal sealed class ServiceServer : IDisposable
 
         /// <summary>The start of a frame whose rest has not arrived yet.</summary>
         public byte[] In { get; set; } = new byte[4];
-        public int Have { get; set; }
+        public int BufferedBytes { get; set; }
         public ChunkQueue Out { get; } = output;
         public bool Dirty { get; set; }
         public bool Full { get; set; }
@@ -217,7 +217,7 @@ internal sealed class ServiceServer : IDisposable
         }
 
         var data = _scratch.AsSpan(0, n);
-        if (c.Have > 0)
+        if (c.BufferedBytes > 0)
         {
             data = data[Complete(c, data)..];
         }
@@ -249,18 +249,18 @@ internal sealed class ServiceServer : IDisposable
         int taken = 0;
         while (!c.Closed)
         {
-            int want = c.Have < 4 ? 4 : 4 + Length(c, c.In);
-            if (c.Closed || (c.Have == want && want > 4))
+            int want = c.BufferedBytes < 4 ? 4 : 4 + Length(c, c.In);
+            if (c.Closed || (c.BufferedBytes == want && want > 4))
             {
                 break;
             }
 
             Grow(c, want);
-            int n = Math.Min(want - c.Have, data.Length - taken);
-            data.Slice(taken, n).CopyTo(c.In.AsSpan(c.Have));
-            c.Have += n;
+            int n = Math.Min(want - c.BufferedBytes, data.Length - taken);
+            data.Slice(taken, n).CopyTo(c.In.AsSpan(c.BufferedBytes));
+            c.BufferedBytes += n;
             taken += n;
-            if (c.Have < want)
+            if (c.BufferedBytes < want)
             {
                 return taken;
             }
@@ -268,8 +268,8 @@ internal sealed class ServiceServer : IDisposable
 
         if (!c.Closed)
         {
-            int end = c.Have;
-            c.Have = 0;
+            int end = c.BufferedBytes;
+            c.BufferedBytes = 0;
             OnFrame(c, c.In.AsSpan(4, end - 4));
             if (c.In.Length > KeptFrame)
             {
@@ -285,7 +285,7 @@ internal sealed class ServiceServer : IDisposable
     {
         Grow(c, data.Length < 4 ? 4 : 4 + BinaryPrimitives.ReadInt32LittleEndian(data));
         data.CopyTo(c.In);
-        c.Have = data.Length;
+        c.BufferedBytes = data.Length;
     }
 
     private static void Grow(Client c, int size)
@@ -293,7 +293,7 @@ internal sealed class ServiceServer : IDisposable
         if (c.In.Length < size)
         {
             var larger = new byte[size];
-            c.In.AsSpan(0, c.Have).CopyTo(larger);
+            c.In.AsSpan(0, c.BufferedBytes).CopyTo(larger);
             c.In = larger;
         }
     }

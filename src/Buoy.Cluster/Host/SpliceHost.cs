@@ -264,7 +264,7 @@ internal sealed class SpliceHost : IDisposable
             Record();
         }
 
-        Use();
+        UpdateScope();
         _drain.Release(address => _ledger.IsContinued(address, _engine.LocalNodeId));
 
         // The first release logs each message that it does not know, and the members' releases are known only after the
@@ -309,7 +309,7 @@ internal sealed class SpliceHost : IDisposable
         }
     }
 
-    private void Use()
+    private void UpdateScope()
     {
         if (_service is null)
         {
@@ -433,11 +433,11 @@ internal sealed class SpliceHost : IDisposable
             // all.
             if (!here || _held.Count <= FewAddresses || EventLoop.Now - _usedAt >= GatherMs)
             {
-                Use();
+                UpdateScope();
             }
             else if (_gathering is not { Pending: true })
             {
-                _gathering = _loop.Schedule(GatherMs, Use);
+                _gathering = _loop.Schedule(GatherMs, UpdateScope);
             }
         }
     }

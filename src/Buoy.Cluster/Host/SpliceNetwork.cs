@@ -96,12 +96,12 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
             return route;
         }
 
-        route = stack.RouteTo(peer, source, mark) ?? stack.RouteTo(peer, Beside(source), mark);
+        route = stack.RouteTo(peer, source, mark) ?? stack.RouteTo(peer, OwnAddressInSubnetOf(source), mark);
         _known[(peer, source, mark)] = route;
         return route;
     }
 
-    private IPAddress? Beside(IPAddress floating) =>
+    private IPAddress? OwnAddressInSubnetOf(IPAddress floating) =>
         _subnets.Find(s => s.Subnet.Contains(floating) && !s.Own.Equals(floating)).Own;
 
     /// <inheritdoc/>

@@ -78,7 +78,7 @@ internal sealed class ProbeHost(
             return "[]";
         }
 
-        Follow();
+        SyncWithCib();
         var results = await Task.WhenAll(request.Probes.Select(RunOrRecall).ToList());
         return JsonSerializer.Serialize([.. results], ControlJson.Default.ListProbeResult);
 
@@ -110,7 +110,7 @@ internal sealed class ProbeHost(
         _timer = loop.ScheduleAligned(TickMs, Tick);
         loop.Contain(Part, () =>
         {
-            Follow();
+            SyncWithCib();
             var due = _watches.Where(static entry => entry.Value.DueAt < EventLoop.Now + (TickMs / 2));
             foreach (var (probe, _) in due.OrderBy(static entry => entry.Value.DueAt).Take(MaxStartsPerTick))
             {
@@ -125,7 +125,7 @@ internal sealed class ProbeHost(
     {
         _trials.AddRange(probes);
         _version = null;
-        Follow();
+        SyncWithCib();
         loop.Schedule((probes.Max(static probe => probe.Timeout) + Probe.DefaultTimeout) * 1000, () =>
         {
             probes.ToList().ForEach(probe => _trials.Remove(probe));
@@ -133,7 +133,7 @@ internal sealed class ProbeHost(
         });
     }
 
-    private void Follow()
+    private void SyncWithCib()
     {
         var version = CibDocument.Over(controller.Cib).Version;
         if (version == _version)

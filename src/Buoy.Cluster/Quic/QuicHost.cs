@@ -25,7 +25,7 @@ internal sealed class QuicHost : IDisposable
     private readonly Action<byte[]> _send;
     private readonly Action<string> _problem;
     private readonly QuicLedger _ledger;
-    private readonly Dictionary<QuicClient, bool> _untold = [];
+    private readonly Dictionary<QuicClient, bool> _unsent = [];
     private EventLoop.LoopTimer? _pollTimer;
 
     /// <summary>
@@ -70,7 +70,7 @@ internal sealed class QuicHost : IDisposable
     {
         if (view.Came.Count > 0)
         {
-            _untold.Clear();
+            _unsent.Clear();
             _replaces = true;
             SendChanges(Opened(Links.All));
         }
@@ -81,7 +81,7 @@ internal sealed class QuicHost : IDisposable
         if (sender != _node.Node)
         {
             _ledger.Receive(sender, QuicChange.Read(message[2..]), replaces: message[1] == 1);
-            Plan();
+            SchedulePoll();
         }
     }
 
@@ -110,32 +110,33 @@ internal sealed class QuicHost : IDisposable
         // The opening and the closing of a client between two polls cancel out, so nothing is sent for it.
         foreach (var (client, isOpen) in changes)
         {
-            if (!_untold.Remove(client))
+            if (!_unsent.Remove(client))
             {
-                _untold.TryAdd(client, isOpen);
+                _unsent.TryAdd(client, isOpen);
             }
         }
 
-        Plan();
+        SchedulePoll();
     }
 
-    private void Plan() => _pollTimer ??= _loop.ScheduleAligned(PollMs, () => _loop.Contain(FaultReport.Quic, Poll));
+    private void SchedulePoll() =>
+        _pollTimer ??= _loop.ScheduleAligned(PollMs, () => _loop.Contain(FaultReport.Quic, Poll));
 
     private void Poll()
     {
         _pollTimer = null;
-        List<QuicChange> told = [.. _untold.Take(InOneMessage).Select(static c => new QuicChange(c.Key, c.Value))];
-        told.ForEach(c => _untold.Remove(c.Client));
-        if (told.Count > 0 && _node.Nodes.Count > 1)
+        List<QuicChange> batch = [.. _unsent.Take(InOneMessage).Select(static c => new QuicChange(c.Key, c.Value))];
+        batch.ForEach(c => _unsent.Remove(c.Client));
+        if (batch.Count > 0 && _node.Nodes.Count > 1)
         {
-            _send([KindByte, (byte)(_replaces ? 1 : 0), .. QuicChange.Write(told)]);
+            _send([KindByte, (byte)(_replaces ? 1 : 0), .. QuicChange.Write(batch)]);
             _replaces = false;
         }
 
         Reset(_ledger.Due(EventLoop.Now));
-        if (!_ledger.IsEmpty || _untold.Count > 0)
+        if (!_ledger.IsEmpty || _unsent.Count > 0)
         {
-            Plan();
+            SchedulePoll();
         }
     }
 

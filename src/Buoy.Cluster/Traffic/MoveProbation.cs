@@ -81,7 +81,7 @@ internal sealed class MoveProbation
         _ = _ports.RemoveWhere(p => here is null || now >= _until || StateOf(here, p) == PortState.Served
             || (impairments.Count > 0 && here.IsServed));
         if (_ports.Where(p => StateOf(here, p) > PortState.Served).ToList() is [var failing, ..] lost
-            && UseOf(lost) >= UseOf(_failedThere.Where(p => StateOf(here, p) == PortState.Served)))
+            && TrafficOf(lost) >= TrafficOf(_failedThere.Where(p => StateOf(here, p) == PortState.Served)))
         {
             _ports.Clear();
             Rollback = (_from, failing);
@@ -95,7 +95,7 @@ internal sealed class MoveProbation
     /// Weighs ports by their traffic on the previous node, so that a move that saved the main port is not rolled back
     /// for a statistics page.
     /// </summary>
-    private long UseOf(IEnumerable<int> ports) => ports.Sum(p => _use.GetValueOrDefault(p));
+    private long TrafficOf(IEnumerable<int> ports) => ports.Sum(p => _use.GetValueOrDefault(p));
 
     private static PortState StateOf(TrafficReport? report, int port) =>
         report?.Ports?.FirstOrDefault(p => p.Port == port)?.State ?? PortState.Idle;

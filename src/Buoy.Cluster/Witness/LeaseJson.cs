@@ -25,8 +25,8 @@ public static class LeaseJson
             throw new FormatException($"the Lease is held by '{name}', expected one that no other program uses");
         }
 
-        return new LeaseState(version, new LeaseSpec(owner, int.TryParse(Note(lease, Token), out int ms) ? ms : 0,
-            owner != 0 && Note(lease, Long) == "true", Note(lease, Wanted) == "true"));
+        return new LeaseState(version, new LeaseSpec(owner, int.TryParse(Annotation(lease, Token), out int ms) ? ms : 0,
+            owner != 0 && Annotation(lease, Long) == "true", Annotation(lease, Wanted) == "true"));
     }
 
     /// <summary>The merge patch of a write. Duration and time are for people: no node reads them.</summary>
@@ -52,7 +52,7 @@ public static class LeaseJson
     /// <exception cref="FormatException">The Lease belongs to another cluster.</exception>
     public static JsonObject Reserve(JsonObject lease, string cluster)
     {
-        if (Note(lease, Cluster) is { } other && other != cluster)
+        if (Annotation(lease, Cluster) is { } other && other != cluster)
         {
             throw new FormatException($"the Lease belongs to the cluster {other}, and this is {cluster}: give each "
                 + $"its own, or remove the annotation {Cluster}");
@@ -105,5 +105,5 @@ public static class LeaseJson
         return new() { ["metadata"] = new JsonObject { ["resourceVersion"] = version, ["annotations"] = notes } };
     }
 
-    private static string? Note(JsonObject lease, string name) => Text(lease, "metadata", "annotations", name);
+    private static string? Annotation(JsonObject lease, string name) => Text(lease, "metadata", "annotations", name);
 }

@@ -12,22 +12,22 @@ internal static class WitnessReachMessage
 
     public static byte[] Write(ReportReach report)
     {
-        byte[] word = new byte[Bytes];
-        word[0] = KindByte;
-        word[1] = report.Reaches ? (byte)1 : (byte)0;
-        BinaryPrimitives.WriteInt32BigEndian(word.AsSpan(TokenAt), report.TokenMs);
-        return word;
+        byte[] message = new byte[Bytes];
+        message[0] = KindByte;
+        message[1] = report.Reaches ? (byte)1 : (byte)0;
+        BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(TokenAt), report.TokenMs);
+        return message;
     }
 
     /// <summary>Returns null if the message is too short.</summary>
-    public static MemberReaches? Read(uint sender, ReadOnlySpan<byte> word)
+    public static MemberReaches? Read(uint sender, ReadOnlySpan<byte> message)
     {
-        if (word.Length < TokenAt)
+        if (message.Length < TokenAt)
         {
             return null;
         }
 
-        return new(sender, word[1] == 1,
-            word.Length < Bytes ? 0 : BinaryPrimitives.ReadInt32BigEndian(word[TokenAt..]));
+        return new(sender, message[1] == 1,
+            message.Length < Bytes ? 0 : BinaryPrimitives.ReadInt32BigEndian(message[TokenAt..]));
     }
 }

@@ -299,7 +299,7 @@ public sealed class HeaderValidator(int limit)
         }
 
         EndFields(key);
-        int start = IsTooLong ? -1 : Front();
+        int start = IsTooLong ? -1 : PrependStartAndHost();
         return start < 0 ? default : _packed.AsSpan(start, _at - start);
     }
 
@@ -429,7 +429,7 @@ public sealed class HeaderValidator(int limit)
     /// Writes the start line and Host directly before the fields. Returns the offset at which they begin, or -1 if they
     /// do not fit.
     /// </summary>
-    private int Front()
+    private int PrependStartAndHost()
     {
         var host = (_seen & Pseudo.Authority) != 0 ? _pseudo.AsSpan(_authority) : Host;
         var method = IsUpgrade ? "GET"u8 : _pseudo.AsSpan(_method);

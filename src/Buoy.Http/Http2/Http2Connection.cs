@@ -32,7 +32,7 @@ public sealed class Http2Connection
     private readonly FieldBlock _block = new();
     private readonly StreamTable _streams = new();
     private readonly ReceiveWindows _windows;
-    private FrameFloodBudget _idle;
+    private FrameFloodBudget _floodBudget;
     private PeerSettings _peer = new();
 
     /// <summary>The number of bytes of the preface that are still to come.</summary>
@@ -58,7 +58,7 @@ public sealed class Http2Connection
         _limits = tools.Limits;
         _newStream = newStream;
         _seed = seed;
-        _idle = new FrameFloodBudget(_limits, now);
+        _floodBudget = new FrameFloodBudget(_limits, now);
         if (client)
         {
             _preface = 0;
@@ -207,7 +207,7 @@ public sealed class Http2Connection
             case FrameType.Continuation:
                 return TakeContinuation(frame, payload);
             default:
-                return Spare(); // unknown frame types are ignored (5.5)
+                return CountOverheadFrame(); // unknown frame types are ignored (5.5)
         }
     }
 
@@ -215,18 +215,18 @@ public sealed class Http2Connection
     /// Charges an overhead frame to the flood budget, and returns false if that is exceeded. Servers are not limited,
     /// because the operator has chosen them.
     /// </summary>
-    private bool AllowsSpare() => _client || _idle.Take(_limits, _now);
+    private bool AllowsOverheadFrame() => _client || _floodBudget.Take(_limits, _now);
 
-    private bool AllowsUpdate() => _idle.TakeUpdate() || AllowsSpare();
+    private bool AllowsUpdate() => _floodBudget.TakeUpdate() || AllowsOverheadFrame();
 
     /// <summary>Whether the peer has exceeded its <see cref="FrameFloodBudget"/>.</summary>
-    public bool IsFlooded => _idle.IsExceeded;
+    public bool IsFlooded => _floodBudget.IsExceeded;
 
     /// <summary>Counts a frame that produces no event, and fails the connection if the peer is flooding.</summary>
-    private Http2Event Spare() => AllowsSpare() ? default : Fail(ErrorCode.EnhanceYourCalm);
+    private Http2Event CountOverheadFrame() => AllowsOverheadFrame() ? default : Fail(ErrorCode.EnhanceYourCalm);
 
     /// <summary>Returns the event. If there is none, the frame counts as overhead.</summary>
-    private Http2Event Unless(Http2Event met) => met.Kind == Http2EventKind.None ? Spare() : met;
+    private Http2Event EventOrOverhead(Http2Event met) => met.Kind == Http2EventKind.None ? CountOverheadFrame() : met;
 
     /// <summary>Handles a connection error (RFC 9113, 5.4.1).</summary>
     private Http2Event Fail(ErrorCode code)
@@ -246,7 +246,7 @@ public sealed class Http2Connection
             Remove(stream, byPeer: false);
         }
 
-        if (!AllowsSpare())
+        if (!AllowsOverheadFrame())
         {
             return Fail(ErrorCode.EnhanceYourCalm);
         }
@@ -402,12 +402,12 @@ public sealed class Http2Connection
 
         if (_client || id <= _streams.Highest)
         {
-            return Unless(OnClosed(frame, mayBeLate: false));
+            return EventOrOverhead(OnClosed(frame, mayBeLate: false));
         }
 
         if (id >= _end)
         {
-            return Spare(); // the GOAWAY has told the peer that this stream will be ignored (6.8)
+            return CountOverheadFrame(); // the GOAWAY has told the peer that this stream will be ignored (6.8)
         }
 
         _streams.Use(id);
@@ -560,7 +560,7 @@ public sealed class Http2Connection
                 met = Refuse(stream.Id, stream, code);
             }
 
-            return payload.IsEmpty ? Unless(met) : met;
+            return payload.IsEmpty ? EventOrOverhead(met) : met;
         }
 
         bool ended = frame.Has(FrameFlags.EndStream);
@@ -583,7 +583,7 @@ public sealed class Http2Connection
         stream.RemoteEnded = ended;
         RemoveEnded(stream);
         _windows.Take(stream, frame.Length - payload.Length); // padding counts as consumed at once
-        if (payload.IsEmpty && !ended && !AllowsSpare())
+        if (payload.IsEmpty && !ended && !AllowsOverheadFrame())
         {
             return Fail(ErrorCode.EnhanceYourCalm);
         }
@@ -615,7 +615,7 @@ public sealed class Http2Connection
 
         _peerLeaves = true;
         LastServed = BinaryPrimitives.ReadInt32BigEndian(payload) & int.MaxValue;
-        if (AllowsSpare())
+        if (AllowsOverheadFrame())
         {
             return new Http2Event(Http2EventKind.Leaving);
         }
@@ -643,7 +643,7 @@ public sealed class Http2Connection
 
         if (error == ErrorCode.NoError)
         {
-            return Spare();
+            return CountOverheadFrame();
         }
 
         // An idle stream cannot be reset.
@@ -682,7 +682,8 @@ public sealed class Http2Connection
             _streams.NotePeersReset(frame.Stream);
         }
 
-        if (met.Kind == Http2EventKind.Failed || _now - stream?.OpenedAt >= Http2Stream.RapidResetMs || AllowsSpare())
+        if (met.Kind == Http2EventKind.Failed || _now - stream?.OpenedAt >= Http2Stream.RapidResetMs
+            || AllowsOverheadFrame())
         {
             return met;
         }
@@ -712,7 +713,7 @@ public sealed class Http2Connection
             Output.WriteGoAway(_streams.Highest, ErrorCode.NoError);
         }
 
-        return Spare();
+        return CountOverheadFrame();
     }
 
     private Http2Event TakeWindowUpdate(FrameHeader frame, ReadOnlySpan<byte> payload)
@@ -800,7 +801,7 @@ public sealed class Http2Connection
         if (frame.Has(FrameFlags.Ack))
         {
             _windows.Settle(Streams);
-            return Spare();
+            return CountOverheadFrame();
         }
 
         int before = _peer.Window;
@@ -813,7 +814,7 @@ public sealed class Http2Connection
 
         _settled = true;
         Output.Write(FrameType.Settings, FrameFlags.Ack, 0, default);
-        if (!AllowsSpare())
+        if (!AllowsOverheadFrame())
         {
             return Fail(ErrorCode.EnhanceYourCalm);
         }
@@ -895,7 +896,7 @@ public sealed class Http2Connection
     {
         stream.SendWindow -= data.Length;
         SendWindow -= data.Length;
-        _idle.ExpectUpdates(data.Length);
+        _floodBudget.ExpectUpdates(data.Length);
         _ = Output.Reserve(data.Length + ((1 + (data.Length / MaxFrame)) * FrameHeader.Size));
         do
         {
@@ -903,7 +904,7 @@ public sealed class Http2Connection
             data = data[part.Length..];
             Output.Write(
                 FrameType.Data, ended && data.IsEmpty ? FrameFlags.EndStream : FrameFlags.None, stream.Id, part);
-            _idle.Earn(_limits);
+            _floodBudget.Earn(_limits);
         }
         while (!data.IsEmpty);
         if (ended)
@@ -914,7 +915,7 @@ public sealed class Http2Connection
 
     private void EndSending(Http2Stream stream)
     {
-        _idle.Earn(_limits);
+        _floodBudget.Earn(_limits);
         stream.LocalEnded = true;
         RemoveEnded(stream);
     }

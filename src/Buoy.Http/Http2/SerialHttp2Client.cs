@@ -9,7 +9,7 @@ namespace Buoy.Http.Http2;
 public sealed class SerialHttp2Client(Http2Scratch tools, bool secure) : ITranslatedExchange
 {
     private readonly Http2Connection _connection = new(tools, static () => new Http2Stream(), 0, 0, client: true);
-    private readonly ByteQueue _came = new();
+    private readonly ByteQueue _response = new();
     private byte[] _unread = [];
 
     /// <summary>Whether the response is complete or has failed, so that no more of it will come.</summary>
@@ -45,14 +45,14 @@ public sealed class SerialHttp2Client(Http2Scratch tools, bool secure) : ITransl
 
             if (met.Kind is Http2EventKind.Answer or Http2EventKind.Data)
             {
-                _came.Append(met.Kind == Http2EventKind.Answer ? Lines(new StoredHeaders(met.Bytes)) : met.Bytes);
+                _response.Append(met.Kind == Http2EventKind.Answer ? Lines(new StoredHeaders(met.Bytes)) : met.Bytes);
                 _connection.Take(met.Stream!, met.Kind == Http2EventKind.Data ? met.Bytes.Length : 0);
             }
         }
 
         _unread = input.ToArray();
-        byte[] text = _came.Bytes.ToArray();
-        _came.Clear();
+        byte[] text = _response.Bytes.ToArray();
+        _response.Clear();
         reply = TakeOutput();
         return text;
     }

@@ -72,7 +72,7 @@ internal sealed unsafe partial class Inotify
     {
         byte* buffer = stackalloc byte[BufferSize];
         nint n = read(_fd, buffer, BufferSize);
-        var told = new List<(FileChanges User, string Path)>();
+        var changes = new List<(FileChanges User, string Path)>();
         for (nint at = 0; at + HeaderSize <= n;)
         {
             // struct inotify_event: wd, mask, cookie, length of the name, the name filled up with zeros.
@@ -86,11 +86,11 @@ internal sealed unsafe partial class Inotify
             {
                 if ((what & Overflow) != 0)
                 {
-                    told.Add((user, ""));
+                    changes.Add((user, ""));
                 }
                 else if (user.Directories.TryGetValue(id, out string? directory))
                 {
-                    told.Add((user, name.Length == 0 ? directory : Path.Combine(directory, name)));
+                    changes.Add((user, name.Length == 0 ? directory : Path.Combine(directory, name)));
                     if ((what & Ignored) != 0)
                     {
                         user.Directories.Remove(id);
@@ -99,7 +99,7 @@ internal sealed unsafe partial class Inotify
             }
         }
 
-        foreach (var (user, path) in told.Distinct().Where(change => _users.Contains(change.User)))
+        foreach (var (user, path) in changes.Distinct().Where(change => _users.Contains(change.User)))
         {
             user.Report(path);
         }

@@ -48,13 +48,15 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     /// Opens a socket for notifications about interfaces and addresses. Its buffer holds those of thousands of
     /// containers.
     /// </summary>
-    public static NetlinkSocket OpenLinkNotices() => OpenAs(Route, GroupInterfaces).Keeping(SoRcvBufForce, 32 << 20);
+    public static NetlinkSocket OpenLinkNotices() =>
+        OpenAs(Route, GroupInterfaces).WithBufferSize(SoRcvBufForce, 32 << 20);
 
     /// <summary>
     /// Opens a socket whose <see cref="Discard"/> shows whether a route may have changed. Its buffer is as small as
     /// possible.
     /// </summary>
-    public static NetlinkSocket OpenChangeFlag() => OpenAs(Route, GroupInterfaces | GroupRoutes).Keeping(SoRcvBuf, 1);
+    public static NetlinkSocket OpenChangeFlag() =>
+        OpenAs(Route, GroupInterfaces | GroupRoutes).WithBufferSize(SoRcvBuf, 1);
 
     /// <summary>
     /// Opens a non-blocking socket that is notified only when a route is removed from the table "local" or 198. Throws
@@ -64,20 +66,20 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     {
         var socket = OpenAs(Route, GroupRoutes);
         // RTM_DELROUTE is 25; byte 20 is rtm_table.
-        return socket.Only(
+        return socket.WithFilter(
             PacketSocket.Filter(0x30, 0, 0, 4), PacketSocket.Filter(0x15, 0, 4, 25),
             PacketSocket.Filter(0x30, 0, 0, 20), PacketSocket.Filter(0x15, 1, 0, 198),
             PacketSocket.Filter(0x15, 0, 1, 255), PacketSocket.Filter(0x06, 0, 0, uint.MaxValue),
                 PacketSocket.Filter(0x06, 0, 0, 0));
     }
 
-    private NetlinkSocket Keeping(int option, int bytes)
+    private NetlinkSocket WithBufferSize(int option, int bytes)
     {
         _ = setsockopt(Fd, SolSocket, option, &bytes, sizeof(int));
         return this;
     }
 
-    private NetlinkSocket Only(params ReadOnlySpan<ulong> program)
+    private NetlinkSocket WithFilter(params ReadOnlySpan<ulong> program)
     {
         try
         {

@@ -335,7 +335,7 @@ public static unsafe partial class ProcessControl
     /// like a dead one. Programs that it starts get normal priority. Returns false if that is not allowed.
     /// </summary>
     /// <param name="to">The nice value, from -20 (highest priority) to 19.</param>
-    public static bool GoFirst(int to = -15)
+    public static bool RaisePriority(int to = -15)
     {
         int nice = getpriority(0, 0);
         if (setpriority(0, 0, to) != 0)
@@ -344,7 +344,7 @@ public static unsafe partial class ProcessControl
         }
 
         OrdinaryNice ??= nice;
-        GoFirstAsSession(to);
+        RaiseSessionPriority(to);
         return true;
     }
 
@@ -353,7 +353,7 @@ public static unsafe partial class ProcessControl
     /// nice value counts only within its session. A session that another process leads is left alone, and programs that
     /// this process starts get a new one.
     /// </summary>
-    private static void GoFirstAsSession(int to)
+    private static void RaiseSessionPriority(int to)
     {
         const string Group = "/proc/self/autogroup";
         if (getsid(0) != Environment.ProcessId || !File.Exists(Group))
@@ -372,7 +372,7 @@ public static unsafe partial class ProcessControl
     }
 
     /// <summary>
-    /// Returns the calling thread to normal priority, if it has inherited that of <see cref="GoFirst"/>.
+    /// Returns the calling thread to normal priority, if it has inherited that of <see cref="RaisePriority"/>.
     /// </summary>
     public static void MakeThreadOrdinary() => MakeOrdinary(0);
 

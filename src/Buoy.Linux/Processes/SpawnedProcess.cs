@@ -59,13 +59,14 @@ public static unsafe partial class SpawnedProcess
         int actionsMade = posix_spawn_file_actions_init(actions);
         try
         {
-            Must(attributesMade, "posix_spawnattr_init");
-            Must(actionsMade, "posix_spawn_file_actions_init");
+            ThrowOnError(attributesMade, "posix_spawnattr_init");
+            ThrowOnError(actionsMade, "posix_spawn_file_actions_init");
             _ = sigemptyset(signals);
-            Must(posix_spawnattr_setsigmask(attributes, signals), "posix_spawnattr_setsigmask");
+            ThrowOnError(posix_spawnattr_setsigmask(attributes, signals), "posix_spawnattr_setsigmask");
             _ = sigfillset(signals);
-            Must(posix_spawnattr_setsigdefault(attributes, signals), "posix_spawnattr_setsigdefault");
-            Must(posix_spawnattr_setflags(attributes, SetSigDef | SetSigMask | SetSid), "posix_spawnattr_setflags");
+            ThrowOnError(posix_spawnattr_setsigdefault(attributes, signals), "posix_spawnattr_setsigdefault");
+            ThrowOnError(
+                posix_spawnattr_setflags(attributes, SetSigDef | SetSigMask | SetSid), "posix_spawnattr_setflags");
 
             if (stdin is { } input)
             {
@@ -73,7 +74,7 @@ public static unsafe partial class SpawnedProcess
             }
             else
             {
-                Must(posix_spawn_file_actions_addopen(actions, 0, "/dev/null", 0, 0),
+                ThrowOnError(posix_spawn_file_actions_addopen(actions, 0, "/dev/null", 0, 0),
                     "posix_spawn_file_actions_addopen");
             }
 
@@ -122,7 +123,7 @@ public static unsafe partial class SpawnedProcess
                     }
                 }
 
-                Must(error, $"posix_spawn {path}");
+                ThrowOnError(error, $"posix_spawn {path}");
             }
 
             if (!setsOwnLimit)
@@ -153,7 +154,7 @@ public static unsafe partial class SpawnedProcess
     {
         if (AddCloseFrom != 0)
         {
-            Must(((delegate* unmanaged<byte*, int, int>)AddCloseFrom)(actions, first),
+            ThrowOnError(((delegate* unmanaged<byte*, int, int>)AddCloseFrom)(actions, first),
                 "posix_spawn_file_actions_addclosefrom_np");
             return;
         }
@@ -164,7 +165,7 @@ public static unsafe partial class SpawnedProcess
         {
             if (int.TryParse(name, out int fd) && fd >= first)
             {
-                Must(posix_spawn_file_actions_addclose(actions, fd), "posix_spawn_file_actions_addclose");
+                ThrowOnError(posix_spawn_file_actions_addclose(actions, fd), "posix_spawn_file_actions_addclose");
             }
         }
     }
@@ -183,7 +184,7 @@ public static unsafe partial class SpawnedProcess
             moved.Add(copy);
         }
 
-        Must(posix_spawn_file_actions_adddup2(actions, copy, target), "posix_spawn_file_actions_adddup2");
+        ThrowOnError(posix_spawn_file_actions_adddup2(actions, copy, target), "posix_spawn_file_actions_adddup2");
     }
 
     private static nint[] Vector(IReadOnlyList<string> values, List<nint> strings, string? zero)
@@ -199,7 +200,7 @@ public static unsafe partial class SpawnedProcess
         return vector;
     }
 
-    private static void Must(int error, string call)
+    private static void ThrowOnError(int error, string call)
     {
         if (error != 0)
         {

@@ -72,7 +72,7 @@ public sealed unsafe partial class DatagramIo : IDisposable
     public const int MaxSegments = 64, MaxBytes = 65000;
 
     private const int InfoV4 = 8, AskInfoV6 = 49, InfoV6 = 50, Udp = 17, UdpSegment = 103, Truncated = 0x20, EIO = 5;
-    private const int ControlHead = 16, ControlSize = 128;
+    private const int ControlHeaderSize = 16, ControlSize = 128;
 
     private readonly int _count, _size;
     private readonly Message* _messages;
@@ -137,9 +137,9 @@ public sealed unsafe partial class DatagramIo : IDisposable
 
     private static void ReadDestination(byte* control, nint length, ref DatagramAddress local)
     {
-        for (byte* at = control; at + ControlHead < control + length; at += (*(nint*)at + 7) & ~7)
+        for (byte* at = control; at + ControlHeaderSize < control + length; at += (*(nint*)at + 7) & ~7)
         {
-            byte* data = at + ControlHead;
+            byte* data = at + ControlHeaderSize;
             switch (*(int*)(at + 8), *(int*)(at + 12))
             {
                 case (IPPROTO_IP, InfoV4) when !local.IsV6:
@@ -179,7 +179,7 @@ public sealed unsafe partial class DatagramIo : IDisposable
         // Each cmsghdr is its length, then level and type, then data padded to eight bytes.
         ulong* control = stackalloc ulong[8];
         bool six = path.Local.IsV6;
-        control[0] = ControlHead + (six ? 20u : 12u);
+        control[0] = ControlHeaderSize + (six ? 20u : 12u);
         control[1] = six ? IPPROTO_IPV6 | ((ulong)InfoV6 << 32) : (ulong)InfoV4 << 32;
         control[2] = six ? path.Local.V6First : (ulong)path.Local.V4 << 32;
         control[3] = path.Local.V6Last;
@@ -187,7 +187,7 @@ public sealed unsafe partial class DatagramIo : IDisposable
         int words = six ? 5 : 4;
         if (segment > 0)
         {
-            control[words++] = ControlHead + sizeof(ushort);
+            control[words++] = ControlHeaderSize + sizeof(ushort);
             control[words++] = Udp | ((ulong)UdpSegment << 32);
             control[words++] = (ulong)segment;
         }

@@ -18,7 +18,7 @@ public static unsafe partial class DescriptorPassing
     private const int SocketType = 3;
 
     /// <summary>sizeof(struct cmsghdr): length, level, type.</summary>
-    private const int ControlHead = 16;
+    private const int ControlHeaderSize = 16;
 
     /// <summary>
     /// A pair of connected stream sockets that children do not inherit. Throws <see cref="LinuxException"/>.
@@ -40,13 +40,13 @@ public static unsafe partial class DescriptorPassing
     public static int Send(int fd, ReadOnlySpan<byte> data, ReadOnlySpan<int> descriptors)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(descriptors.Length, MaxPerMessage);
-        int length = ControlHead + (descriptors.Length * sizeof(int)), space = (length + 7) & ~7;
+        int length = ControlHeaderSize + (descriptors.Length * sizeof(int)), space = (length + 7) & ~7;
         byte* control = stackalloc byte[space];
         new Span<byte>(control, space).Clear();
         *(nint*)control = length;
         *(int*)(control + 8) = SolSocket;
         *(int*)(control + 12) = Rights;
-        descriptors.CopyTo(new Span<int>(control + ControlHead, descriptors.Length));
+        descriptors.CopyTo(new Span<int>(control + ControlHeaderSize, descriptors.Length));
         fixed (byte* bytes = data)
         {
             Vector v = new() { Base = bytes, Length = data.Length };
@@ -70,7 +70,7 @@ public static unsafe partial class DescriptorPassing
     /// <returns>Bytes received, 0 at the end, or a negated errno.</returns>
     public static int Receive(int fd, Span<byte> into, List<int> descriptors, bool all = false)
     {
-        const int Space = ControlHead + ((MaxPerMessage + 1) * sizeof(int));
+        const int Space = ControlHeaderSize + ((MaxPerMessage + 1) * sizeof(int));
         byte* control = stackalloc byte[Space];
         fixed (byte* bytes = into)
         {
@@ -87,17 +87,17 @@ public static unsafe partial class DescriptorPassing
                 }
             }
 
-            for (nint at = 0; at + ControlHead <= m.ControlLength;)
+            for (nint at = 0; at + ControlHeaderSize <= m.ControlLength;)
             {
                 nint length = *(nint*)(control + at);
-                if (length < ControlHead)
+                if (length < ControlHeaderSize)
                 {
                     break;
                 }
 
                 if (*(int*)(control + at + 8) == SolSocket && *(int*)(control + at + 12) == Rights)
                 {
-                    for (nint i = ControlHead; i + sizeof(int) <= length; i += sizeof(int))
+                    for (nint i = ControlHeaderSize; i + sizeof(int) <= length; i += sizeof(int))
                     {
                         descriptors.Add(*(int*)(control + at + i));
                     }

@@ -43,7 +43,7 @@ public static unsafe partial class TcpSequenceState
             }
         }
 
-        Leave(fd, OffWithoutProbe);
+        LeaveRepairMode(fd, OffWithoutProbe);
         return good;
     }
 
@@ -57,7 +57,7 @@ public static unsafe partial class TcpSequenceState
     {
         if (Set(fd, TCP_REPAIR, On) == 0)
         {
-            Leave(fd, Off);
+            LeaveRepairMode(fd, Off);
         }
     }
 
@@ -170,7 +170,7 @@ public static unsafe partial class TcpSequenceState
         };
     }
 
-    private static void Leave(int fd, int how)
+    private static void LeaveRepairMode(int fd, int how)
     {
         _ = Set(fd, TCP_REPAIR, how);
         // Leaving repair mode clears SO_REUSEADDR. Without it, the next listener could not bind while this connection

@@ -15,7 +15,8 @@ internal sealed partial class CorosyncConfigReader
         var found = new Dictionary<int, InterfaceSettings>();
         foreach (var s in totem.Sections.Where(s => s.Name == "interface"))
         {
-            Known(s, ["ringnumber", "linknumber", "bindnetaddr", "mcastaddr", "mcastport", "ttl", "broadcast", "member",
+            WarnOfUnknown(
+                s, ["ringnumber", "linknumber", "bindnetaddr", "mcastaddr", "mcastport", "ttl", "broadcast", "member",
                 "knet_link_priority", "knet_ping_interval", "knet_ping_timeout", "knet_ping_precision",
                 "knet_pong_count", "knet_transport"], []);
             if (s.Find("knet_transport") is { } over && OneOf(over, "udp", "sctp") == "sctp")
@@ -48,13 +49,13 @@ internal sealed partial class CorosyncConfigReader
                 BindNetAddr = s.Find("bindnetaddr")?.Value ?? before.BindNetAddr,
                 McastAddr = Address(s, "mcastaddr") ?? before.McastAddr,
                 Broadcast = s.Find("broadcast") is { } broadcast ? broadcast.Value == "yes" : before.Broadcast,
-                McastPort = Given(s, "mcastport", before.McastPort, 1, 65535),
+                McastPort = NumberOrDefault(s, "mcastport", before.McastPort, 1, 65535),
                 Ttl = Number(s, "ttl", before.Ttl, 0, 255),
                 Priority = Number(s, "knet_link_priority", before.Priority, 0, 255),
                 PingInterval = Number(s, "knet_ping_interval", before.PingInterval, 0),
                 PingTimeout = Number(s, "knet_ping_timeout", before.PingTimeout, 0),
-                PingPrecision = Given(s, "knet_ping_precision", before.PingPrecision, 1),
-                PongCount = Given(s, "knet_pong_count", before.PongCount, 1),
+                PingPrecision = NumberOrDefault(s, "knet_ping_precision", before.PingPrecision, 1),
+                PongCount = NumberOrDefault(s, "knet_pong_count", before.PongCount, 1),
                 Line = s.Line,
             };
         }
@@ -82,7 +83,7 @@ internal sealed partial class CorosyncConfigReader
             }
         }
 
-        CheckCasting(given, transport, nodes);
+        CheckMulticastOptions(given, transport, nodes);
         if (nodes.FirstOrDefault(n => !Linked(n).SequenceEqual(Linked(nodes[0]))) is { } odd)
         {
             throw Error(odd.Line, $"links {string.Join(' ', Linked(odd))}, where node '{nodes[0].Label}' has "
@@ -128,7 +129,7 @@ internal sealed partial class CorosyncConfigReader
     /// <summary>
     /// Checks the interface options that are valid only with multicast, and that mcastaddr is a multicast address.
     /// </summary>
-    private void CheckCasting(
+    private void CheckMulticastOptions(
         Dictionary<int, InterfaceSettings> given, TransportKind transport, IReadOnlyList<NodeSettings> nodes)
     {
         foreach (var s in given.Values)

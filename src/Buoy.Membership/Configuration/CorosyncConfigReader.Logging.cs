@@ -30,13 +30,13 @@ internal sealed partial class CorosyncConfigReader
             return new LoggingSettings();
         }
 
-        Known(s, [.. Targets, "timestamp", "fileline", "function_name", "blackbox"], ["logger_subsys"]);
+        WarnOfUnknown(s, [.. Targets, "timestamp", "fileline", "function_name", "blackbox"], ["logger_subsys"]);
         foreach (var sub in s.Sections.Where(sub => sub.Name == "logger_subsys"))
         {
             string name = sub.Find("subsys")?.Value ?? throw Error(sub.Line, "logger_subsys without subsys",
                 "subsys: NAME");
             var own = ReadTargets(sub);
-            Known(sub, [.. Targets, "subsys", "timestamp", "fileline", "function_name"], []);
+            WarnOfUnknown(sub, [.. Targets, "subsys", "timestamp", "fileline", "function_name"], []);
             if (own.Debug || sub.Entries.Exists(e => e.Key is not ("subsys" or "debug")))
             {
                 Warn(sub.Line, $"logger_subsys {name} has no effect here: the log is not divided by subsystems");
@@ -86,7 +86,7 @@ internal sealed partial class CorosyncConfigReader
             return new SystemSettings();
         }
 
-        Known(
+        WarnOfUnknown(
             s,
             ["qb_ipc_type", "sched_rr", "priority", "move_to_root_cgroup", "allow_knet_handle_fallback", "state_dir"],
             []);

@@ -15,10 +15,11 @@ internal sealed partial class CorosyncConfigReader
             return nodes;
         }
 
-        Known(list, [], ["node"]);
+        WarnOfUnknown(list, [], ["node"]);
         foreach (var s in list.Sections.Where(s => s.Name == "node"))
         {
-            Known(s, [.. Enumerable.Range(0, MaxLinks).Select(AddressKey), "nodeid", "name", "quorum_votes"], []);
+            WarnOfUnknown(
+                s, [.. Enumerable.Range(0, MaxLinks).Select(AddressKey), "nodeid", "name", "quorum_votes"], []);
             if (s.Entries.Find(e => e.Key is ['r', 'i', 'n', 'g', > '7', '_', 'a', 'd', 'd', 'r']) is { } beyond)
             {
                 throw Error(beyond.Line, beyond.Key, "ring0_addr to ring7_addr");
@@ -86,7 +87,7 @@ internal sealed partial class CorosyncConfigReader
             return new QuorumSettings { ExpectedVotes = listed, Enabled = false };
         }
 
-        Known(s, ["provider", "expected_votes", "votes", "two_node", "wait_for_all", "last_man_standing",
+        WarnOfUnknown(s, ["provider", "expected_votes", "votes", "two_node", "wait_for_all", "last_man_standing",
             "last_man_standing_window", "auto_tie_breaker", "auto_tie_breaker_node", "allow_downscale",
             "expected_votes_tracking"], ["device"]);
         if (s.Find("provider") is not { } provider)
@@ -179,7 +180,7 @@ internal sealed partial class CorosyncConfigReader
             TwoNode = twoNode,
             WaitForAll = waitForAll,
             LastManStanding = lastMan,
-            LastManStandingWindow = Given(s, "last_man_standing_window", 10_000, 1),
+            LastManStandingWindow = NumberOrDefault(s, "last_man_standing_window", 10_000, 1),
             AutoTieBreaker = tie,
             AllowDownscale = downscale,
             ExpectedVotesTracking = downscale || Switch(s, "expected_votes_tracking", false),
@@ -191,7 +192,7 @@ internal sealed partial class CorosyncConfigReader
     /// <summary>Reads quorum.device, as described in corosync-qdevice(8).</summary>
     private (Qnetd.QdeviceSettings Settings, int Votes) ReadDevice(ConfigSection s, List<NodeSettings> nodes)
     {
-        Known(s, ["model", "votes", "timeout", "sync_timeout"], ["net", "heuristics"]);
+        WarnOfUnknown(s, ["model", "votes", "timeout", "sync_timeout"], ["net", "heuristics"]);
         if (s.Find("model") is not { Value: "net" } model)
         {
             throw Error(s.Find("model")?.Line ?? s.Line, $"model: {s.Find("model")?.Value}", "model: net");
@@ -205,7 +206,7 @@ internal sealed partial class CorosyncConfigReader
 
         var net = s.Sections.Find(static inner => inner.Name == "net")
             ?? throw Error(model.Line, "a device without net", "net { host: NAME }");
-        Known(net, ["host", "port", "tls", "algorithm", "tie_breaker", "connect_timeout", "force_ip_version",
+        WarnOfUnknown(net, ["host", "port", "tls", "algorithm", "tie_breaker", "connect_timeout", "force_ip_version",
             "keep_active_partition_tie_breaker"], []);
         string algorithm = net.Find("algorithm")?.Value ?? "ffsplit";
         bool halves = algorithm == "ffsplit";
@@ -221,7 +222,7 @@ internal sealed partial class CorosyncConfigReader
                 "an even number of nodes with one vote each, and votes: 1");
         }
 
-        int timeout = Given(s, "timeout", 10_000, 1250);
+        int timeout = NumberOrDefault(s, "timeout", 10_000, 1250);
         string breaker = net.Find("tie_breaker")?.Value ?? "lowest";
         return (new Qnetd.QdeviceSettings
         {
@@ -245,8 +246,8 @@ internal sealed partial class CorosyncConfigReader
             },
             KeepsPartition = net.Find("keep_active_partition_tie_breaker")?.Value is not ("off" or "no" or "0"),
             TimeoutMs = timeout,
-            SyncTimeoutMs = Given(s, "sync_timeout", 30_000, 1250),
-            ConnectTimeoutMs = Given(net, "connect_timeout", timeout * 8 / 10, 1000),
+            SyncTimeoutMs = NumberOrDefault(s, "sync_timeout", 30_000, 1250),
+            ConnectTimeoutMs = NumberOrDefault(net, "connect_timeout", timeout * 8 / 10, 1000),
         }, votes);
     }
 

@@ -13,7 +13,8 @@ internal sealed partial class CorosyncConfigReader
     private const int MaxSize = 1_000_000_000;
 
     /// <summary>Warns of unknown keys and sections. They have no effect, as in Corosync, but may be typos.</summary>
-    private void Known(ConfigSection section, IReadOnlyCollection<string> keys, IReadOnlyCollection<string> sections)
+    private void WarnOfUnknown(
+        ConfigSection section, IReadOnlyCollection<string> keys, IReadOnlyCollection<string> sections)
     {
         foreach (var entry in section.Entries.Where(e => !keys.Contains(e.Key)))
         {
@@ -60,7 +61,7 @@ internal sealed partial class CorosyncConfigReader
     }
 
     /// <summary>Reads a number for which 0 means the default.</summary>
-    private int Given(ConfigSection s, string key, int fallback, int min, int max = MaxSize)
+    private int NumberOrDefault(ConfigSection s, string key, int fallback, int min, int max = MaxSize)
     {
         if (s.Find(key) is { } entry && entry.Value.Length > 0 && entry.Value.Trim('0', '+').Length == 0)
         {
@@ -73,9 +74,9 @@ internal sealed partial class CorosyncConfigReader
     /// <summary>
     /// Reads a number that Corosync accepts at any size. A value outside the usable range is clamped, with a warning.
     /// </summary>
-    private int Nearest(ConfigSection s, string key, int fallback, int min, int max)
+    private int ClampedNumber(ConfigSection s, string key, int fallback, int min, int max)
     {
-        int value = Given(s, key, fallback, 0);
+        int value = NumberOrDefault(s, key, fallback, 0);
         if (value == fallback)
         {
             return fallback;
@@ -97,7 +98,7 @@ internal sealed partial class CorosyncConfigReader
     /// <summary>
     /// Reads an on/off option of totem {}. Only the given keyword inverts the default, and any other value keeps it.
     /// </summary>
-    private bool Turned(ConfigSection s, string key, string word, bool fallback)
+    private bool TotemSwitch(ConfigSection s, string key, string word, bool fallback)
     {
         if (s.Find(key) is not { } entry)
         {

@@ -69,7 +69,7 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
 
         var totem = root.All("totem") ?? throw Error(1, "no section 'totem'", "totem { version: 2 ... }");
         var nodes = ReadNodes(root.All("nodelist"));
-        Known(totem, TotemKeys, ["interface"]);
+        WarnOfUnknown(totem, TotemKeys, ["interface"]);
         foreach (var entry in totem.Entries)
         {
             if (TotemWithoutEffect.TryGetValue(entry.Key, out string? why))
@@ -87,7 +87,7 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
         var given = ReadInterfaces(totem);
         var transport = ReadTransport(totem, given.GetValueOrDefault(0), nodes);
         CheckKeywords(totem);
-        int netMtu = Nearest(totem, "netmtu", transport is TransportKind.Knet ? 65536 : 1500, 576, 65536);
+        int netMtu = ClampedNumber(totem, "netmtu", transport is TransportKind.Knet ? 65536 : 1500, 576, 65536);
         var parameters = ReadParameters(totem, nodes.Count, netMtu);
         var links = ReadLinks(totem, given, transport, nodes, parameters.Token);
         return new CorosyncConfig
@@ -102,17 +102,17 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
             LinkMode = ReadLinkMode(totem),
             ConfigVersion = ReadVersion(totem),
             IpVersion = ReadIpVersion(totem, transport),
-            KnetMtu = Nearest(totem, "knet_mtu", 0, 576, 65535),
-            PmtudInterval = 1000 * Given(totem, "knet_pmtud_interval", 30, 1, 1_000_000),
+            KnetMtu = ClampedNumber(totem, "knet_mtu", 0, 576, 65535),
+            PmtudInterval = 1000 * NumberOrDefault(totem, "knet_pmtud_interval", 30, 1, 1_000_000),
             Nodes = nodes,
             Totem = parameters,
             Heartbeat = ReadHeartbeat(totem),
             HasSpareLink = totem.Find("spare_link") is not { } spare || OneOf(spare, "on", "off") == "on",
-            DownCheck = Given(totem, "downcheck", 1000, 30),
+            DownCheck = NumberOrDefault(totem, "downcheck", 1000, 30),
             NetMtu = netMtu,
             IpDscp = Number(totem, "ip_dscp", 0, 0, 63),
-            ClearNodeHighBit = Turned(totem, "clear_node_high_bit", "yes", false),
-            BlockUnlistedIps = Turned(totem, "block_unlisted_ips", "no", true),
+            ClearNodeHighBit = TotemSwitch(totem, "clear_node_high_bit", "yes", false),
+            BlockUnlistedIps = TotemSwitch(totem, "block_unlisted_ips", "no", true),
             Quorum = ReadQuorum(root.All("quorum"), nodes),
             Device = _device,
             Scheduling = system,
@@ -219,7 +219,7 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     private TotemParameters ReadParameters(ConfigSection totem, int nodes, int netMtu)
     {
         int usual = DefaultToken(ReadHeartbeat(totem));
-        int token = Given(totem, "token", usual, 30);
+        int token = NumberOrDefault(totem, "token", usual, 30);
 
         // Scale Corosync's default coefficient with the default token, so that a third node does not make a short
         // timeout long again.
@@ -236,8 +236,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
                     + $"dead one");
         }
 
-        int before = Given(totem, "token_retransmits_before_loss_const", 4, 1);
-        int retransmit = Given(totem, "token_retransmit", (int)(token / (before + 0.2)), 0);
+        int before = NumberOrDefault(totem, "token_retransmits_before_loss_const", 4, 1);
+        int retransmit = NumberOrDefault(totem, "token_retransmit", (int)(token / (before + 0.2)), 0);
         if (retransmit < 30)
         {
             throw Error(
@@ -247,14 +247,14 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
                     "30 or more: a larger token or fewer token_retransmits_before_loss_const");
         }
 
-        int hold = Given(totem, "hold", (int)((retransmit * 0.8) - 10), 0);
+        int hold = NumberOrDefault(totem, "hold", (int)((retransmit * 0.8) - 10), 0);
         if (hold < 14)
         {
             throw Error(totem.Find("hold")?.Line ?? totem.Line, $"hold of {hold} ms", "14 or more");
         }
 
-        int join = Given(totem, "join", 50, 30);
-        int consensus = Given(totem, "consensus", (int)(token * 12L / 10), 30);
+        int join = NumberOrDefault(totem, "join", 50, 30);
+        int consensus = NumberOrDefault(totem, "consensus", (int)(token * 12L / 10), 30);
         if (consensus < join)
         {
             throw Error(totem.Find("consensus")!.Line, $"consensus of {consensus} ms", $"at least join, {join} ms");
@@ -266,8 +266,8 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
                 $"consensus of {consensus} ms is less than 1.2 times token, {token * 12L / 10} ms");
         }
 
-        int maxMessages = Nearest(totem, "max_messages", 17, 1, 16384);
-        _ = Given(totem, "max_network_delay", 50, 30);
+        int maxMessages = ClampedNumber(totem, "max_messages", 17, 1, 16384);
+        _ = NumberOrDefault(totem, "max_network_delay", 50, 30);
         return new TotemParameters
         {
             Token = token,
@@ -277,14 +277,14 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
             Consensus = consensus,
             TokenWarningPercent = Number(totem, "token_warning", 75, 0, 100),
             SendJoin = Number(totem, "send_join", 0, 0),
-            Merge = Given(totem, "merge", 200, 30),
-            FailRecvConst = Given(totem, "fail_recv_const", 2500, 1),
-            SeqnoUnchangedConst = Given(totem, "seqno_unchanged_const", 30, 1),
-            WindowSize = Given(totem, "window_size", 50, 1, 16384),
+            Merge = NumberOrDefault(totem, "merge", 200, 30),
+            FailRecvConst = NumberOrDefault(totem, "fail_recv_const", 2500, 1),
+            SeqnoUnchangedConst = NumberOrDefault(totem, "seqno_unchanged_const", 30, 1),
+            WindowSize = NumberOrDefault(totem, "window_size", 50, 1, 16384),
             MaxMessages = maxMessages,
             MessageUnits = Math.Max(1, Math.Min(netMtu, TotemLimits.VisitBytes / maxMessages) / TotemLimits.FlowUnit),
-            MissCountConst = Given(totem, "miss_count_const", 5, 1),
-            CancelTokenHoldOnRetransmit = Turned(totem, "cancel_token_hold_on_retransmit", "yes", false),
+            MissCountConst = NumberOrDefault(totem, "miss_count_const", 5, 1),
+            CancelTokenHoldOnRetransmit = TotemSwitch(totem, "cancel_token_hold_on_retransmit", "yes", false),
         };
     }
 
@@ -295,7 +295,7 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
     /// </summary>
     private CryptoSettings ReadCrypto(ConfigSection totem)
     {
-        bool secauth = Turned(totem, "secauth", "on", false);
+        bool secauth = TotemSwitch(totem, "secauth", "on", false);
         string defaultCipher = secauth ? "aes256" : "none";
         string cipher = totem.Find("crypto_cipher") is { } c
             ? OneOf(c, "none", "aes128", "aes192", "aes256", "aes128-gcm", "aes192-gcm", "aes256-gcm")

@@ -28,7 +28,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
     /// <summary>
     /// The size of the message header: kind (1 byte), view sequence number (8), view representative (4).
     /// </summary>
-    private const int HeadSize = 13;
+    private const int HeaderSize = 13;
 
     /// <summary>
     /// The most bytes that may be queued behind Corosync's flow control. Beyond this, TrySend returns false.
@@ -384,18 +384,18 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
                 }
 
                 break;
-            case KindApplication when message.Length >= HeadSize:
+            case KindApplication when message.Length >= HeaderSize:
                 bool mine = nodeId == LocalNodeId && processId == (uint)Environment.ProcessId;
                 if (IsOfThisView(message))
                 {
-                    Deliver(nodeId, message[HeadSize..]);
+                    Deliver(nodeId, message[HeaderSize..]);
                 }
                 else
                 {
                     Count("overtaken");
                     if (mine)
                     {
-                        _overtaken.Add(message[HeadSize..].ToArray());
+                        _overtaken.Add(message[HeaderSize..].ToArray());
                     }
                 }
 
@@ -523,7 +523,7 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
 
     private CorosyncStatus Multicast(byte kind, ReadOnlySpan<byte> body)
     {
-        Span<byte> head = stackalloc byte[HeadSize];
+        Span<byte> head = stackalloc byte[HeaderSize];
         head[0] = kind;
         BinaryPrimitives.WriteUInt64LittleEndian(head[1..], _views.View.Seq);
         BinaryPrimitives.WriteUInt32LittleEndian(head[9..], _views.View.Rep);

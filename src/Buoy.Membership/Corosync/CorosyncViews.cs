@@ -76,7 +76,7 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
     /// <summary>Called when the group's processes have changed.</summary>
     public void OnGroup(long now, IEnumerable<GroupMember> members, IEnumerable<GroupMember> left)
     {
-        Disturb(now);
+        InvalidateView(now);
         _members = new SortedSet<GroupMember>(members, s_order);
         foreach (var gone in left)
         {
@@ -91,7 +91,7 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
     {
         if (ring != _ring)
         {
-            Disturb(now);
+            InvalidateView(now);
             _ring = ring;
         }
     }
@@ -140,10 +140,10 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
         ulong first = _ring.Seq << RoundBits;
         ulong round = _records.Values.Select(r => r.ViewedRing.Seq)
             .Where(seq => seq >> RoundBits == first >> RoundBits).Append(first).Max() + 1;
-        return Give(new RingId(round, _ring.Rep), [.. _records.Values]);
+        return InstallView(new RingId(round, _ring.Rep), [.. _records.Values]);
     }
 
-    private ClusterView Give(RingId id, IReadOnlyList<SyncRecord> records)
+    private ClusterView InstallView(RingId id, IReadOnlyList<SyncRecord> records)
     {
         var joined = SyncRecord.JoinedOf(id, records);
         var members = records.Select(r => new ViewMember(r.Quorum.NodeId, r.Name, joined[r.Quorum.NodeId])).ToList();
@@ -162,7 +162,7 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
     }
 
     /// <summary>Marks the last view as no longer valid.</summary>
-    private void Disturb(long now)
+    private void InvalidateView(long now)
     {
         if (Synced || _firstSign == 0)
         {

@@ -81,7 +81,7 @@ public sealed class HeartbeatProcess : IDisposable
     {
         if (realTime != 0)
         {
-            _ = ProcessControl.GoFirst();
+            _ = ProcessControl.RaisePriority();
         }
 
         Span<byte> packet = stackalloc byte[9];
@@ -138,7 +138,8 @@ public sealed class HeartbeatProcess : IDisposable
         _routes = new (int, UdpEndpoint)[count];
         for (int i = 0; i < count; i++)
         {
-            _routes[i] = HeartbeatWire.ReadRoute(packet[(HeartbeatWire.RoutesHead + (i * HeartbeatWire.RouteSize))..]);
+            _routes[i] =
+                HeartbeatWire.ReadRoute(packet[(HeartbeatWire.RoutesHeaderSize + (i * HeartbeatWire.RouteSize))..]);
         }
 
         foreach (int fd in _passed)

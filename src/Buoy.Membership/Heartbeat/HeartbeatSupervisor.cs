@@ -14,7 +14,7 @@ namespace Buoy.Membership.Heartbeat;
 internal sealed class HeartbeatSupervisor : IDisposable
 {
     /// <summary>The delay before the process is started again, in ms.</summary>
-    private const int AgainMs = 1000;
+    private const int RestartDelayMs = 1000;
 
     /// <summary>
     /// How long, in ms, other nodes must tolerate missing heartbeats from a process without real-time priority. This
@@ -115,7 +115,7 @@ internal sealed class HeartbeatSupervisor : IDisposable
         {
             ProcessControl.Close(mine);
             _log(true, $"heartbeat: {e.Message}: a daemon that stalls for {_parameters.Token} ms will look dead");
-            _timer = _loop.Schedule(AgainMs, Start);
+            _timer = _loop.Schedule(RestartDelayMs, Start);
             return;
         }
         finally
@@ -142,7 +142,7 @@ internal sealed class HeartbeatSupervisor : IDisposable
         {
             _log(true, $"heartbeat: process {Pid} exited: starting another one");
             Forget();
-            _timer = _loop.Schedule(AgainMs, Start);
+            _timer = _loop.Schedule(RestartDelayMs, Start);
         }
     }
 
@@ -175,20 +175,20 @@ internal sealed class HeartbeatSupervisor : IDisposable
         if (_key != _crypto.Current)
         {
             _key = _crypto.Current;
-            SendSealed(HeartbeatWire.Last, 0, new HeartbeatMessage(_self, 0, IsLast: true));
+            SendProtected(HeartbeatWire.Last, 0, new HeartbeatMessage(_self, 0, IsLast: true));
             plan.Renew();
         }
 
         var (first, count) = plan.Owed(EventLoop.Now);
         for (int i = 0; i < count; i++)
         {
-            SendSealed(HeartbeatWire.HeartbeatKind, first + i, new HeartbeatMessage(_self, _graceMs, IsLast: false));
+            SendProtected(HeartbeatWire.HeartbeatKind, first + i, new HeartbeatMessage(_self, _graceMs, IsLast: false));
         }
 
         _timer = _loop.Schedule(plan.PollMs, Poll);
     }
 
-    private void SendSealed(byte kind, long slot, HeartbeatMessage voucher)
+    private void SendProtected(byte kind, long slot, HeartbeatMessage voucher)
     {
         int head = kind == HeartbeatWire.HeartbeatKind ? 9 : 1;
         _packet[0] = kind;
@@ -214,14 +214,15 @@ internal sealed class HeartbeatSupervisor : IDisposable
             }
 
             HeartbeatWire.WriteRoute(
-                _packet.AsSpan(HeartbeatWire.RoutesHead + (count++ * HeartbeatWire.RouteSize)), sockets.IndexOf(fd),
+                _packet.AsSpan(HeartbeatWire.RoutesHeaderSize + (count++ * HeartbeatWire.RouteSize)),
+                sockets.IndexOf(fd),
                 to);
         }
 
         _packet[0] = HeartbeatWire.Routes;
         BinaryPrimitives.WriteInt32LittleEndian(_packet.AsSpan(1), _parameters!.ProbeInterval);
         BinaryPrimitives.WriteInt32LittleEndian(_packet.AsSpan(5), count);
-        int length = HeartbeatWire.RoutesHead + (count * HeartbeatWire.RouteSize);
+        int length = HeartbeatWire.RoutesHeaderSize + (count * HeartbeatWire.RouteSize);
         bool sent = DescriptorPassing.Send(_socket, _packet.AsSpan(0, length), [.. sockets]) > 0;
         _routes = sent ? _transport.Generation : -1;
     }

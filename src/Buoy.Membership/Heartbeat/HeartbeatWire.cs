@@ -20,7 +20,7 @@ internal static class HeartbeatWire
         Granted = (byte)'G';
 
     /// <summary>The bytes before the first route, and the size of each route.</summary>
-    public const int RoutesHead = 9, RouteSize = 24;
+    public const int RoutesHeaderSize = 9, RouteSize = 24;
 
     /// <summary>Large enough for routes over eight links to the maximum number of members, with a margin.</summary>
     public const int MaxPacket = 96 * 1024;

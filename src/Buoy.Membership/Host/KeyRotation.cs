@@ -32,7 +32,7 @@ internal sealed class KeyRotation(RingNode node, DatagramCrypto seal, TotemHost 
             return;
         }
 
-        EndOldKey();
+        DiscardOldKey();
         _next = key;
         seal.Accept(key);
         Announce();
@@ -75,12 +75,12 @@ internal sealed class KeyRotation(RingNode node, DatagramCrypto seal, TotemHost 
         {
             if (!node.IsClosed && ReferenceEquals(_old, old))
             {
-                EndOldKey();
+                DiscardOldKey();
             }
         });
     }
 
-    private void EndOldKey()
+    private void DiscardOldKey()
     {
         if (_old is { } old)
         {

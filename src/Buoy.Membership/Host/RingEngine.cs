@@ -175,11 +175,11 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         }
 
         return _parts.Quorum.Votes.RefusesExpected(votes)
-            ?? Order(EngineChannel.ExpectedVotes, BitConverter.GetBytes(votes));
+            ?? SendToMembers(EngineChannel.ExpectedVotes, BitConverter.GetBytes(votes));
     }
 
     /// <inheritdoc/>
-    public string? CancelWaitForAll() => _parts is null ? NotUp : Order(EngineChannel.CancelWaitForAll, []);
+    public string? CancelWaitForAll() => _parts is null ? NotUp : SendToMembers(EngineChannel.CancelWaitForAll, []);
 
     /// <summary>Called by the quorum device's provider to report its vote.</summary>
     public void SetDevice(QuorumDevice device) => Running?.Views.SetDevice(device);
@@ -195,7 +195,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
 
     /// <summary>Validates this node's corosync.conf, and then has every member reload its own file.</summary>
     public string? Reload() => _files.ReadFresh(_parts is not null).Error
-        ?? (Running is { IsSynced: true } ? Order(EngineChannel.Reload, []) : ReloadHere(_node.Id));
+        ?? (Running is { IsSynced: true } ? SendToMembers(EngineChannel.Reload, []) : ReloadHere(_node.Id));
 
     /// <inheritdoc/>
     public void Leave()
@@ -284,7 +284,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     }
 
     /// <summary>Sends a command to all members in total order. Returns an error for the operator, or null.</summary>
-    private string? Order(EngineChannel channel, byte[] what)
+    private string? SendToMembers(EngineChannel channel, byte[] what)
     {
         if (_parts!.Totem.Send(channel, what))
         {

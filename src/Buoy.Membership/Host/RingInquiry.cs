@@ -128,7 +128,7 @@ public sealed class RingInquiry
         {
             byte[] ping = new byte[LinkMessage.Size];
             _ = new LinkMessage(false, link.Number, 0).Encode(ping);
-            byte[] datagram = Sealed(ping);
+            byte[] datagram = Protect(ping);
             if (!link.Multicast(datagram, datagram.Length))
             {
                 link.Peers.Keys.Except([_id]).ToList().ForEach(node => link.SendTo(node, datagram, datagram.Length));
@@ -141,11 +141,11 @@ public sealed class RingInquiry
         if (_peers[node] is { IsComplete: false } peer)
         {
             byte[] request = new InquiryMessage(false, peer.Description.Count, 0, []).Encode();
-            _transport.SendOn(peer.Link, node, Sealed(request), whole: false);
+            _transport.SendOn(peer.Link, node, Protect(request), whole: false);
         }
     }
 
-    private byte[] Sealed(byte[] message)
+    private byte[] Protect(byte[] message)
     {
         byte[] datagram = new byte[message.Length + _crypto.Overhead];
         return datagram[.._crypto.Protect(message, datagram)];

@@ -212,7 +212,7 @@ internal sealed class TotemHost : IDisposable
             return;
         }
 
-        if (LinkMessage.IsOne(plain))
+        if (LinkMessage.IsLinkMessage(plain))
         {
             Links.OnMessage(now, link, sender.Id, plain);
         }

@@ -87,7 +87,7 @@ internal sealed class ViewHost(
 
         var view = Sync.Install(EventLoop.Now);
         quorum.OnView();
-        if (Sync.LetsOut(totem.Core.InstalledRingId))
+        if (Sync.AllowsMessages(totem.Core.InstalledRingId))
         {
             totem.Packer.Open();
             totem.Core.OnMessageQueued(EventLoop.Now);

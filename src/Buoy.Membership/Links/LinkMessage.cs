@@ -26,12 +26,12 @@ public readonly record struct LinkMessage(bool IsPong, int Link, ulong Number)
     }
 
     /// <summary>Returns true if the bytes have the type of a ping or pong, even if they are malformed.</summary>
-    public static bool IsOne(ReadOnlySpan<byte> from) => from.Length > 0 && from[0] is PingType or PongType;
+    public static bool IsLinkMessage(ReadOnlySpan<byte> from) => from.Length > 0 && from[0] is PingType or PongType;
 
     /// <summary>Decodes a message. Returns null if it is malformed.</summary>
     public static LinkMessage? Decode(ReadOnlySpan<byte> from)
     {
-        if (from.Length < Size || !IsOne(from) || from[1] > 7)
+        if (from.Length < Size || !IsLinkMessage(from) || from[1] > 7)
         {
             return null;
         }

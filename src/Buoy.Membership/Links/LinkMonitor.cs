@@ -176,12 +176,12 @@ public sealed class LinkMonitor
             return;
         }
 
-        path.Row++;
-        if (!path.IsUp && path.Row >= local.Parameters.PongCount && local.Here)
+        path.ConsecutivePongs++;
+        if (!path.IsUp && path.ConsecutivePongs >= local.Parameters.PongCount && local.Here)
         {
             path.IsUp = true;
             path.UpCount++;
-            _effects.Add(new LinkChanged(link, from, true, $"{path.Row} responses in a row"));
+            _effects.Add(new LinkChanged(link, from, true, $"{path.ConsecutivePongs} responses in a row"));
             StartSearch(now, path);
         }
     }
@@ -224,7 +224,7 @@ public sealed class LinkMonitor
         {
             if (path.IsUp && path.SearchAt <= now)
             {
-                GoOnSearching(now, path);
+                ContinueSearch(now, path);
             }
         }
     }
@@ -341,7 +341,7 @@ public sealed class LinkMonitor
 
     private void Down(LinkPath path, string reason)
     {
-        path.Row = 0;
+        path.ConsecutivePongs = 0;
         if (path.IsUp)
         {
             path.IsUp = false;
@@ -370,7 +370,7 @@ public sealed class LinkMonitor
         }
     }
 
-    private void GoOnSearching(long now, LinkPath path)
+    private void ContinueSearch(long now, LinkPath path)
     {
         int max = _links[path.Link].Mtu;
         var (good, bad, trying, tries) = path.Search ?? (Math.Min(MinMtu, max), max + 1, max, 0);
@@ -409,7 +409,7 @@ public sealed class LinkMonitor
         }
 
         path.Search = (good, search.Bad, good + ((search.Bad - good) / 2), 0);
-        GoOnSearching(now, path);
+        ContinueSearch(now, path);
     }
 
     private void FinishSearch(long now, LinkPath path, int mtu)

@@ -19,7 +19,7 @@ public sealed class LinkPath(int link, uint nodeId)
     public bool IsUp { get; internal set; }
 
     /// <summary>The number of consecutive pongs since the path was last down.</summary>
-    public int Row { get; internal set; }
+    public int ConsecutivePongs { get; internal set; }
 
     /// <summary>When the last pong arrived, in ms. It is far in the past if none has.</summary>
     public long LastPong { get; internal set; } = long.MinValue / 2;

@@ -52,14 +52,14 @@ public enum QnetdList : byte
 public sealed class QnetdMessage(QnetdType type)
 {
     /// <summary>Bytes before the options.</summary>
-    public const int HeadBytes = 6;
+    public const int HeaderBytes = 6;
 
     /// <summary>
     /// The maximum size of a message, including its header, until both sides have agreed on a larger one.
     /// </summary>
     public const int MaxBytes = 32_768;
 
-    private const int OptionHead = 4, RingBytes = 12;
+    private const int OptionHeaderBytes = 4, RingBytes = 12;
     private readonly List<(QnetdOption Option, byte[] Value)> _options = [];
 
     public QnetdType Type => type;
@@ -104,7 +104,7 @@ public sealed class QnetdMessage(QnetdType type)
             inner.Add(QnetdOption.NodeState, state, 1);
         }
 
-        return Add(QnetdOption.Node, inner.Encode()[HeadBytes..]);
+        return Add(QnetdOption.Node, inner.Encode()[HeaderBytes..]);
     }
 
     /// <summary>Adds an option as bytes.</summary>
@@ -151,17 +151,17 @@ public sealed class QnetdMessage(QnetdType type)
 
     public byte[] Encode()
     {
-        int length = _options.Sum(static o => OptionHead + o.Value.Length);
-        byte[] bytes = new byte[HeadBytes + length];
+        int length = _options.Sum(static o => OptionHeaderBytes + o.Value.Length);
+        byte[] bytes = new byte[HeaderBytes + length];
         BinaryPrimitives.WriteUInt16BigEndian(bytes, (ushort)type);
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(2), length);
-        int at = HeadBytes;
+        int at = HeaderBytes;
         foreach (var (option, value) in _options)
         {
             BinaryPrimitives.WriteUInt16BigEndian(bytes.AsSpan(at), (ushort)option);
             BinaryPrimitives.WriteUInt16BigEndian(bytes.AsSpan(at + 2), (ushort)value.Length);
-            value.CopyTo(bytes, at + OptionHead);
-            at += OptionHead + value.Length;
+            value.CopyTo(bytes, at + OptionHeaderBytes);
+            at += OptionHeaderBytes + value.Length;
         }
 
         return bytes;
@@ -175,24 +175,24 @@ public sealed class QnetdMessage(QnetdType type)
     public static QnetdMessage? Read(ReadOnlySpan<byte> from, out int used)
     {
         used = 0;
-        if (from.Length < HeadBytes)
+        if (from.Length < HeaderBytes)
         {
             return null;
         }
 
         int length = BinaryPrimitives.ReadInt32BigEndian(from[2..]);
-        if (length is < 0 or > MaxBytes - HeadBytes)
+        if (length is < 0 or > MaxBytes - HeaderBytes)
         {
             throw new IOException($"a message of {(uint)length} bytes, expected at most {MaxBytes}");
         }
 
-        if (from.Length < HeadBytes + length)
+        if (from.Length < HeaderBytes + length)
         {
             return null;
         }
 
-        used = HeadBytes + length;
-        return ReadOptions((QnetdType)BinaryPrimitives.ReadUInt16BigEndian(from), from[HeadBytes..used])
+        used = HeaderBytes + length;
+        return ReadOptions((QnetdType)BinaryPrimitives.ReadUInt16BigEndian(from), from[HeaderBytes..used])
             ?? throw new IOException("a message whose options end in the middle");
     }
 
@@ -201,16 +201,16 @@ public sealed class QnetdMessage(QnetdType type)
         var message = new QnetdMessage(type);
         while (from.Length > 0)
         {
-            if (from.Length < OptionHead
-                || from.Length < OptionHead + BinaryPrimitives.ReadUInt16BigEndian(from[2..]))
+            if (from.Length < OptionHeaderBytes
+                || from.Length < OptionHeaderBytes + BinaryPrimitives.ReadUInt16BigEndian(from[2..]))
             {
                 return null;
             }
 
             int length = BinaryPrimitives.ReadUInt16BigEndian(from[2..]);
             message.Add((QnetdOption)BinaryPrimitives.ReadUInt16BigEndian(from),
-                from.Slice(OptionHead, length).ToArray());
-            from = from[(OptionHead + length)..];
+                from.Slice(OptionHeaderBytes, length).ToArray());
+            from = from[(OptionHeaderBytes + length)..];
         }
 
         return message;

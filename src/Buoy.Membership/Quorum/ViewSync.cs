@@ -35,7 +35,7 @@ internal sealed class ViewSync(uint myId, VoteQuorum quorum)
     /// would travel on the next ring, whose members accept none before its view.
     /// </summary>
     /// <param name="installed">The ring the core is on.</param>
-    public bool LetsOut(RingId installed) => IsSynced && _ring == installed;
+    public bool AllowsMessages(RingId installed) => IsSynced && _ring == installed;
 
     /// <summary>
     /// Handles a configuration change. For a regular configuration, returns the record to send before all other

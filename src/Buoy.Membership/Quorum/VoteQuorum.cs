@@ -155,7 +155,7 @@ public sealed class VoteQuorum
         {
             backers.Add(member);
             at = At(member);
-            if (Suffice(backers))
+            if (WouldBeQuorate(backers))
             {
                 break;
             }
@@ -166,9 +166,10 @@ public sealed class VoteQuorum
 
     /// <summary>The members that could each be lost without the remaining ones losing quorum.</summary>
     public IEnumerable<uint> Dispensable =>
-        _present.Where(lost => Quorate && Suffice([.. _present.Except([lost])])).Select(static lost => lost.NodeId);
+        _present.Where(lost => Quorate && WouldBeQuorate([.. _present.Except([lost])]))
+            .Select(static lost => lost.NodeId);
 
-    private bool Suffice(List<QuorumRecord> members)
+    private bool WouldBeQuorate(List<QuorumRecord> members)
     {
         int votes = members.Sum(static m => m.Votes) + (DeviceCounts ? _settings.DeviceVotes : 0);
         uint[] Ids(IEnumerable<QuorumRecord> of) => [.. of.Select(static m => m.NodeId)];

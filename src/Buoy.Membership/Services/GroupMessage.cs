@@ -51,11 +51,11 @@ internal static class GroupMessage
     /// <summary>cpg_name: 128 bytes.</summary>
     public const int MaxName = 128;
 
-    private const int HeadSize = 7;
+    private const int HeaderSize = 7;
 
     public static byte[] Encode(byte kind, uint process, ReadOnlySpan<byte> group, ReadOnlySpan<byte> payload)
     {
-        var bytes = new byte[HeadSize + group.Length + payload.Length];
+        var bytes = new byte[HeaderSize + group.Length + payload.Length];
         Encode(kind, process, group, payload, ref bytes);
         return bytes;
     }
@@ -64,7 +64,7 @@ internal static class GroupMessage
     public static ReadOnlySpan<byte> Encode(
         byte kind, uint process, ReadOnlySpan<byte> group, ReadOnlySpan<byte> payload, ref byte[] buffer)
     {
-        int length = HeadSize + group.Length + payload.Length;
+        int length = HeaderSize + group.Length + payload.Length;
         if (buffer.Length < length)
         {
             buffer = new byte[length];
@@ -75,8 +75,8 @@ internal static class GroupMessage
         bytes[1] = kind;
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[2..], process);
         bytes[6] = (byte)group.Length;
-        group.CopyTo(bytes[HeadSize..]);
-        payload.CopyTo(bytes[(HeadSize + group.Length)..]);
+        group.CopyTo(bytes[HeaderSize..]);
+        payload.CopyTo(bytes[(HeaderSize + group.Length)..]);
         return bytes;
     }
 
@@ -88,15 +88,15 @@ internal static class GroupMessage
         process = 0;
         group = default;
         payload = default;
-        if (from.Length < HeadSize || from[0] != KindByte || from.Length < HeadSize + from[6] || from[6] > MaxName)
+        if (from.Length < HeaderSize || from[0] != KindByte || from.Length < HeaderSize + from[6] || from[6] > MaxName)
         {
             return false;
         }
 
         kind = from[1];
         process = BinaryPrimitives.ReadUInt32LittleEndian(from[2..]);
-        group = from.Slice(HeadSize, from[6]);
-        payload = from[(HeadSize + from[6])..];
+        group = from.Slice(HeaderSize, from[6]);
+        payload = from[(HeaderSize + from[6])..];
         return true;
     }
 

@@ -15,7 +15,7 @@ public sealed class MessageAssembler
     /// <summary>The largest buffer that is kept for reuse, in bytes.</summary>
     private const int KeptBuffer = 128 << 10;
 
-    private readonly Dictionary<uint, PartialMessage> _halves = [];
+    private readonly Dictionary<uint, PartialMessage> _partialMessages = [];
 
     /// <summary>The message of one originator that is not complete.</summary>
     private sealed class PartialMessage
@@ -90,10 +90,10 @@ public sealed class MessageAssembler
                 continue;
             }
 
-            if (!_halves.TryGetValue(sender, out var half))
+            if (!_partialMessages.TryGetValue(sender, out var half))
             {
                 half = new PartialMessage();
-                _halves[sender] = half;
+                _partialMessages[sender] = half;
             }
 
             if ((flags & 1) != 0)
@@ -123,5 +123,5 @@ public sealed class MessageAssembler
     }
 
     /// <summary>Discards incomplete messages at a new regular configuration. Their senders start them again.</summary>
-    public void Clear() => _halves.Clear();
+    public void Clear() => _partialMessages.Clear();
 }

@@ -170,7 +170,7 @@ public static class MessageCodec
                 RetransFlag = r.Flag(),
             Fcc = r.U32(), Backlog = r.U32(),
         };
-        int n = r.Many(20);
+        int n = r.ListCount(20);
         var rtr = n == 0 ? [] : new RetransmitRequest[n];
         for (int i = 0; i < n; i++)
         {
@@ -190,7 +190,7 @@ public static class MessageCodec
     {
         var ring = r.Ring();
         uint hop = r.U32();
-        var members = new CommitEntry[r.Many(33)];
+        var members = new CommitEntry[r.ListCount(33)];
         for (int i = 0; i < members.Length; i++)
         {
             uint id = r.U32();
@@ -210,7 +210,7 @@ public static class MessageCodec
         ulong number = r.U64();
         byte state = r.U8();
         var ring = r.Ring();
-        var echoes = new ProbeEcho[r.Many(20)];
+        var echoes = new ProbeEcho[r.ListCount(20)];
         for (int i = 0; i < echoes.Length; i++)
         {
             echoes[i] = new ProbeEcho(r.U32(), r.U64(), r.U64());
@@ -331,7 +331,7 @@ public static class MessageCodec
         /// Reads a list's count. It fails if the elements do not fit into the remaining bytes, or exceed the protocol's
         /// limit.
         /// </summary>
-        public int Many(int elementSize)
+        public int ListCount(int elementSize)
         {
             int n = U16();
             if (n > TotemLimits.Members || n * elementSize > _from.Length - _at)
@@ -345,7 +345,7 @@ public static class MessageCodec
 
         public NodeSet Set()
         {
-            int n = Many(4);
+            int n = ListCount(4);
             if (n == 0)
             {
                 return NodeSet.Empty;

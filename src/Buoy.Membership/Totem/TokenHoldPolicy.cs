@@ -32,7 +32,7 @@ internal sealed class TokenHoldPolicy
     /// <summary>Returns true if the token should be held. The representative calls this once in each visit.</summary>
     /// <param name="isSettled">All members have and can deliver all messages, and none has more.</param>
     /// <param name="rounds">The number of idle rotations after which the token is held in any case.</param>
-    public bool Rests(bool isSettled, int rounds)
+    public bool ShouldHold(bool isSettled, int rounds)
     {
         bool rests = IdleRounds > rounds || (IsEarly && isSettled && !_isWanted);
         _isWanted = false;
@@ -48,7 +48,7 @@ internal sealed class TokenHoldPolicy
     }
 
     /// <summary>Called when this node has a message to send. Returns true if it must request the token.</summary>
-    public bool Requests(bool isRepresentative, int rounds)
+    public bool ShouldRequest(bool isRepresentative, int rounds)
     {
         if (_isComing || (IsEarly ? isRepresentative : IdleRounds < rounds))
         {

@@ -25,7 +25,7 @@ public sealed partial class TotemCore
         }
 
         var peer = PeerOf(now, from);
-        peer.VouchedAt = now;
+        peer.LastHeartbeatAt = now;
         peer.GraceMs = voucher.GraceMs;
     }
 
@@ -44,7 +44,7 @@ public sealed partial class TotemCore
             {
                 others = true;
                 var peer = PeerOf(now, id);
-                until = Math.Min(until, peer.VouchedAt + GraceMsOf(peer));
+                until = Math.Min(until, peer.LastHeartbeatAt + GraceMsOf(peer));
             }
         }
 

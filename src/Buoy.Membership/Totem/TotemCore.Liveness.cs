@@ -48,7 +48,7 @@ public sealed partial class TotemCore
         public bool SentLeave { get; set; }
 
         /// <summary>When the last heartbeat for the peer arrived.</summary>
-        public long VouchedAt { get; set; } = long.MinValue / 2;
+        public long LastHeartbeatAt { get; set; } = long.MinValue / 2;
 
         /// <summary>How long the peer may be silent before that counts as a failure, in ms.</summary>
         public int GraceMs { get; set; }
@@ -215,7 +215,7 @@ public sealed partial class TotemCore
         peer.Incarnation = incarnation;
         peer.Departed = false;
         peer.SentLeave = false;
-        peer.VouchedAt = long.MinValue / 2;
+        peer.LastHeartbeatAt = long.MinValue / 2;
         peer.GraceMs = 0;
         peer.WatchSince = now;
         peer.LastNumber = 0;

@@ -9,7 +9,7 @@ public sealed partial class TotemCore
     private bool _discardRegularToken;
     private TokenMessage? _lastTokenSent;
     private TokenMessage? _heldToken;
-    private TokenHoldPolicy _rest = new();
+    private TokenHoldPolicy _holdPolicy = new();
     private ulong _myLastAru;
     private ulong _myPrevAru;
     private int _myAruCount;
@@ -25,7 +25,7 @@ public sealed partial class TotemCore
         _myTokenSeq = null;
         _heldToken = null;
         _lastTokenSent = null;
-        _rest = new TokenHoldPolicy();
+        _holdPolicy = new TokenHoldPolicy();
         _myPrevAru = 0;
         _myLastAru = 0;
         _myAruCount = 0;
@@ -160,7 +160,7 @@ public sealed partial class TotemCore
         _tokenOverdueSince = null;
         RestartTokenLoss(now);
         _lastTokenSent = forward;
-        _rest.OnVisit(token, forward);
+        _holdPolicy.OnVisit(token, forward);
         if (State is TotemState.Operational && MayHold(forward, rtr.Count > 0 || retransmitted))
         {
             _heldToken = forward;
@@ -377,7 +377,7 @@ public sealed partial class TotemCore
 
         bool isSettled = SafeUpTo == token.Seq && _old.HighDelivered == token.Seq && token.Backlog == 0;
         int idleRounds = _myMemb.Count == 1 ? 2 : _parameters.SeqnoUnchangedConst;
-        if (!_rest.Rests(isSettled, idleRounds))
+        if (!_holdPolicy.ShouldHold(isSettled, idleRounds))
         {
             return false;
         }
@@ -398,9 +398,9 @@ public sealed partial class TotemCore
     private void RequestToken(long now)
     {
         Emit(new Broadcast(new HoldCancelMessage(_myId, _myRingId)));
-        if (_rest.IsEarly)
+        if (_holdPolicy.IsEarly)
         {
-            Set(TotemTimer.Hold, now + _rest.NextRepeat(_parameters.Hold));
+            Set(TotemTimer.Hold, now + _holdPolicy.NextRepeat(_parameters.Hold));
         }
     }
 
@@ -412,7 +412,7 @@ public sealed partial class TotemCore
             return;
         }
 
-        _rest.OnRequest(isHeld: _heldToken is not null);
+        _holdPolicy.OnRequest(isHeld: _heldToken is not null);
         ReleaseHeldToken(now);
     }
 
@@ -439,7 +439,7 @@ public sealed partial class TotemCore
 
     private void UpdateMergeTimer(long now)
     {
-        if (_ring.Id.Rep != _myId || _rest.IdleRounds == 0 || _parameters.ProbesDetectMerges)
+        if (_ring.Id.Rep != _myId || _holdPolicy.IdleRounds == 0 || _parameters.ProbesDetectMerges)
         {
             Cancel(TotemTimer.Merge);
         }

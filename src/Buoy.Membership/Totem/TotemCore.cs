@@ -313,7 +313,7 @@ public sealed partial class TotemCore
         {
             Step(() => ReleaseHeldToken(now), now);
         }
-        else if (_rest.Requests(_ring.Id.Rep == _myId, _parameters.SeqnoUnchangedConst))
+        else if (_holdPolicy.ShouldRequest(_ring.Id.Rep == _myId, _parameters.SeqnoUnchangedConst))
         {
             RequestToken(now);
         }
@@ -325,8 +325,8 @@ public sealed partial class TotemCore
     /// </summary>
     public bool RestEarly(RingId ring)
     {
-        _rest.IsEarly |= ring == _ring.Id;
-        return _rest.IsEarly && _outgoing.Count > 0;
+        _holdPolicy.IsEarly |= ring == _ring.Id;
+        return _holdPolicy.IsEarly && _outgoing.Count > 0;
     }
 
     private void Step(Action step, long now)

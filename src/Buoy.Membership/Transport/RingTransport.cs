@@ -164,7 +164,7 @@ internal sealed class RingTransport : IDisposable
                 l.Priority, l.PingInterval, l.PingTimeout, l.PongCount, l.PingPrecision, l.IsSpare));
             Monitor.Configure(EventLoop.Now, config.LinkMode, links,
                 config.Nodes.Select(n => n.NodeId).Where(id => id != self.NodeId && id != 0), config.PmtudInterval,
-                IsKnet ? config.KnetMtu : config.NetMtu, IsOn);
+                IsKnet ? config.KnetMtu : config.NetMtu, IsPinged);
         }
     }
 
@@ -172,7 +172,8 @@ internal sealed class RingTransport : IDisposable
     /// Returns whether a peer should be pinged on a link. A peer without an address on the spare link may run a version
     /// that has no spare link, and such a version answers pings only with knet.
     /// </summary>
-    private bool IsOn(uint node, int link) => (IsKnet && !_links[link].IsSpare) || _links[^1].Peers.ContainsKey(node);
+    private bool IsPinged(uint node, int link) =>
+        (IsKnet && !_links[link].IsSpare) || _links[^1].Peers.ContainsKey(node);
 
     /// <summary>
     /// Identifies this node: it is the entry of the node list whose address is local, or whose name is this host's.
@@ -289,7 +290,7 @@ internal sealed class RingTransport : IDisposable
     {
         if (_links[0].Multicast(datagrams, size))
         {
-            BroadcastBeside(self, datagrams, size, everywhere);
+            BroadcastOnSpareLink(self, datagrams, size, everywhere);
             return;
         }
 
@@ -304,7 +305,7 @@ internal sealed class RingTransport : IDisposable
     }
 
     /// <summary>Sends over the spare link to the nodes that the multicast does not reach.</summary>
-    private void BroadcastBeside(uint self, ReadOnlySpan<byte> datagrams, int size, bool everywhere)
+    private void BroadcastOnSpareLink(uint self, ReadOnlySpan<byte> datagrams, int size, bool everywhere)
     {
         if (!HasSpare)
         {

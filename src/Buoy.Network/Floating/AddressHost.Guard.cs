@@ -23,7 +23,7 @@ public sealed partial class AddressHost
             p.Guard.SpacingMs = _node.SpacingMs;
             p.Guard.Yields = p.Machine.IsUnproven;
             // An early takeover is for an address that the cluster still has on the other node.
-            p.Guard.IsAnothers = p.Guard.State == GuardState.Probing && !p.Machine.Watch.Suspects
+            p.Guard.RunsElsewhere = p.Guard.State == GuardState.Probing && !p.Machine.Watch.Suspects
                 && RunsElsewhere;
             foreach (var effect in p.Guard.Handle(e, Now))
             {

@@ -53,7 +53,7 @@ public sealed partial class AddressHost
     {
         // A node of an earlier release that shuts down stops answering ARP when it gets the request, and can leave
         // before it has reported that.
-        if (Machine is { Role: AddressRole.Requesting, Giver: { IsLegacy: true } giver }
+        if (Machine is { Role: AddressRole.Requesting, CurrentOwner: { IsLegacy: true } giver }
             && leftInOrder.Contains(giver.Node))
         {
             Receive(giver.Node, new(HandoverMessageKind.Muted) { Last = true, Alive = giver.Details.Connections },
@@ -181,12 +181,12 @@ public sealed partial class AddressHost
     {
         // If the address is active on all nodes, no node reports its ports, so only a ready balancer can end the wait
         // early.
-        if (p.Machine is { IsShared: false, Giver: null })
+        if (p.Machine is { IsShared: false, CurrentOwner: null })
         {
             return false;
         }
 
-        IReadOnlyCollection<ushort> open = [], wanted = p.Machine.Giver?.Details.Ports ?? [];
+        IReadOnlyCollection<ushort> open = [], wanted = p.Machine.CurrentOwner?.Details.Ports ?? [];
         Try("open ports", () => open = p.Kernel.OpenPorts());
         List<ushort> missing = [.. wanted.Except(open)];
         bool isLate = _serviceWait.IsOver(_node.Operations?.IsBusy == true, wanted.Count - missing.Count, Now);

@@ -100,7 +100,7 @@ public sealed partial class AddressMachine
     }
 
     /// <summary>Begins a drain if other nodes go on serving the shared address. Returns whether it did.</summary>
-    private bool Leaves(StopRequested stop)
+    private bool TryLeaveShared(StopRequested stop)
     {
         bool goesOn = stop is { Moves: true, IsInPlace: false } || new PeerSummary(peers, _now).AnyInCharge;
         if (Role != AddressRole.Active || _facts is not { DrainMs: > 0, CanBeMuted: true } || !goesOn)

@@ -92,11 +92,11 @@ public sealed partial class AddressMachine(
     /// After repeated stalls this node does not request the address back, so that the cluster can start it where it is
     /// served.
     /// </summary>
-    public bool LeavesItThere =>
+    public bool StaysPassiveAfterStall =>
         IsStarted && _hasServed && Role == AddressRole.Passive && _now - StalledAgainAt < DecideMs / 2;
 
     /// <summary>The node that must release the address before this one can have it.</summary>
-    public AddressPeer? Giver { get; private set; }
+    public AddressPeer? CurrentOwner { get; private set; }
 
     public TakeoverWatch Watch => _watch;
 
@@ -152,7 +152,7 @@ public sealed partial class AddressMachine(
                 OnStop(stop);
                 break;
             case AcquireEnded ended when Role == AddressRole.Taking:
-                OnTakeEnded(ended.Refused);
+                OnAcquireEnded(ended.Refused);
                 break;
             case DrainInherited left:
                 Until = left.Until;
@@ -184,7 +184,7 @@ public sealed partial class AddressMachine(
     private void Decide()
     {
         var seen = new PeerSummary(peers, _now);
-        Giver = Role == AddressRole.Active ? null : seen.Giver;
+        CurrentOwner = Role == AddressRole.Active ? null : seen.Giver;
         _isStopped &= !seen.AnyStarted;
         _mayTakeBack |= Drains && seen.AnyInCharge;
         bool mayTakeOver = _facts.MayTakeEarly || IsStarted || MayReturnEarly;
@@ -258,7 +258,7 @@ public sealed partial class AddressMachine(
     /// guard's order then applies here too, because no probe may follow. With an earlier release a planned move keeps
     /// the epoch.
     /// </summary>
-    private bool GoesFirst(AddressPeer rival)
+    private bool HasPrecedence(AddressPeer rival)
     {
         if (rival.Status.Epoch != _epoch)
         {
@@ -296,7 +296,7 @@ public sealed partial class AddressMachine(
             Until = Math.Max(Until, Math.Min(_now - (_now % ResponseMs) + DecideMs, _stoppedAt + _facts.DrainMs));
         }
 
-        if (!_facts.GuardWants || (seen.Server is { } rival && GoesFirst(rival)))
+        if (!_facts.GuardWants || (seen.Server is { } rival && HasPrecedence(rival)))
         {
             OnDisplaced(seen);
         }
@@ -444,7 +444,7 @@ public sealed partial class AddressMachine(
     {
         // The other node serves well. A node that has stalled for a lease must run for as long before it requests the
         // address back.
-        if (LeavesItThere || (_hasServed && Role == AddressRole.Passive && _now - _wokeAt < LeaseMs))
+        if (StaysPassiveAfterStall || (_hasServed && Role == AddressRole.Passive && _now - _wokeAt < LeaseMs))
         {
             return;
         }
@@ -506,7 +506,7 @@ public sealed partial class AddressMachine(
 
     private void TakeEarly(in PeerSummary seen)
     {
-        bool isDue = _watch.Suspects && _watch.IsDue(_facts, _now - Deference()) && _now >= _retryAt;
+        bool isDue = _watch.Suspects && _watch.IsDue(_facts, _now - ExtraWaitMs()) && _now >= _retryAt;
         if (!isDue || !IsTicketOver(seen))
         {
             return;
@@ -527,7 +527,7 @@ public sealed partial class AddressMachine(
     /// Returns how many milliseconds a draining node waits, so that the standby and draining nodes with lower ids go
     /// first.
     /// </summary>
-    private int Deference()
+    private int ExtraWaitMs()
     {
         if (_facts.MayTakeEarly || IsStarted)
         {
@@ -550,7 +550,7 @@ public sealed partial class AddressMachine(
         RaiseEpoch(seen);
     }
 
-    private void OnTakeEnded(string? refused)
+    private void OnAcquireEnded(string? refused)
     {
         if (refused is not null)
         {
@@ -615,7 +615,7 @@ public sealed partial class AddressMachine(
             EnterOffering();
         }
 
-        if (IsShared && Leaves(stop))
+        if (IsShared && TryLeaveShared(stop))
         {
             return;
         }

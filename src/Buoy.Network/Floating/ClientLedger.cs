@@ -56,8 +56,8 @@ public sealed class ClientLedger
     public Func<IReadOnlyCollection<FlowKey>, ClientScan> Begin(bool youngToo = false)
     {
         var seen = _seen;
-        var told = _sendsFullList ? [] : _sent;
-        bool again = _sendsFullList;
+        var alreadySent = _sendsFullList ? [] : _sent;
+        bool sendsFullList = _sendsFullList;
         int version = ++_version;
         return open =>
         {
@@ -68,8 +68,9 @@ public sealed class ClientLedger
             }
 
             List<FlowKey> lasting = new(open.Count), gone = [];
-            Array.ForEach(told, flow => (now.ContainsKey(flow) ? lasting : gone).Add(flow));
-            FlowKey[] more = [.. now.Keys.Where(f => seen.TryGetValue(f, out bool isTold) ? again || !isTold : youngToo)
+            Array.ForEach(alreadySent, flow => (now.ContainsKey(flow) ? lasting : gone).Add(flow));
+            FlowKey[] more =
+                [.. now.Keys.Where(f => seen.TryGetValue(f, out bool wasSent) ? sendsFullList || !wasSent : youngToo)
                 .Take(MaxCount - lasting.Count)];
             lasting.AddRange(more);
             lasting.ForEach(flow => now[flow] = true);
@@ -78,9 +79,10 @@ public sealed class ClientLedger
             return new ClientScan(version, now, [.. lasting], [
                 .. gone.Chunk(AtOnce)
                 .Select(static f => new HandoverMessage(HandoverMessageKind.ClientsLeft) { Flows = f }),
-                .. (again && more.Length == 0 ? [more] : more.Chunk(AtOnce))
+                .. (sendsFullList && more.Length == 0 ? [more] : more.Chunk(AtOnce))
                     .Select((f, i) =>
-                        new HandoverMessage(HandoverMessageKind.Clients) { Flows = f, IsFullList = again && i == 0 }),
+                        new HandoverMessage(
+                            HandoverMessageKind.Clients) { Flows = f, IsFullList = sendsFullList && i == 0 }),
             ]);
         };
     }
@@ -89,37 +91,37 @@ public sealed class ClientLedger
     /// Ends a scan and returns the messages for the other nodes. The scan is discarded if a later one has begun or
     /// <see cref="Restart"/> was called.
     /// </summary>
-    public IReadOnlyList<HandoverMessage> End(ClientScan look)
+    public IReadOnlyList<HandoverMessage> End(ClientScan scan)
     {
-        if (look.Version != _version)
+        if (scan.Version != _version)
         {
             return [];
         }
 
-        _seen = look.Seen;
-        _sent = look.Sent;
+        _seen = scan.Seen;
+        _sent = scan.Sent;
         _sendsFullList = false;
-        return look.Messages;
+        return scan.Messages;
     }
 
     public sealed record ClientScan(
         int Version, Dictionary<FlowKey, bool> Seen, FlowKey[] Sent, HandoverMessage[] Messages);
 
     /// <summary>Applies a node's message to what is known of its clients.</summary>
-    public static void Receive(HashSet<FlowKey> known, HandoverMessage word)
+    public static void Receive(HashSet<FlowKey> known, HandoverMessage message)
     {
-        if (word.IsFullList)
+        if (message.IsFullList)
         {
             known.Clear();
         }
 
-        if (word.Kind == HandoverMessageKind.ClientsLeft)
+        if (message.Kind == HandoverMessageKind.ClientsLeft)
         {
-            known.ExceptWith(word.Flows);
+            known.ExceptWith(message.Flows);
         }
         else
         {
-            known.UnionWith(word.Flows.Take(MaxCount - known.Count));
+            known.UnionWith(message.Flows.Take(MaxCount - known.Count));
         }
     }
 }

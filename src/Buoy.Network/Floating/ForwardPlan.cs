@@ -124,7 +124,7 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
             return peer.Misses < MaxMisses;
         }
 
-        bool isAskedForAddress = machine.Role == AddressRole.Requesting && peer == machine.Giver;
+        bool isAskedForAddress = machine.Role == AddressRole.Requesting && peer == machine.CurrentOwner;
         if (isAskedForAddress || now < peer.ForwardUntil)
         {
             return true;

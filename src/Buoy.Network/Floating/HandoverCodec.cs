@@ -86,35 +86,35 @@ public static class HandoverCodec
 {
     private const int FixedBytes = 28;
 
-    public static byte[] Encode(string resource, HandoverMessage word, bool v4)
+    public static byte[] Encode(string resource, HandoverMessage message, bool v4)
     {
         byte[] name = Encoding.UTF8.GetBytes(resource);
         int key = FlowKey.Bytes(v4);
-        byte[] b = new byte[FixedBytes + name.Length + 2 + (word.Ports.Count * 2) + 4 + (word.Flows.Count * key)];
-        b[0] = (byte)word.Kind;
+        byte[] b = new byte[FixedBytes + name.Length + 2 + (message.Ports.Count * 2) + 4 + (message.Flows.Count * key)];
+        b[0] = (byte)message.Kind;
         int flags = v4 ? 1 : 0;
-        flags |= word.Last ? 2 : 0;
-        flags |= word.WasMuted ? 4 : 0;
-        flags |= word.IsFullList ? 8 : 0;
+        flags |= message.Last ? 2 : 0;
+        flags |= message.WasMuted ? 4 : 0;
+        flags |= message.IsFullList ? 8 : 0;
         b[1] = (byte)flags;
-        BinaryPrimitives.WriteUInt64BigEndian(b.AsSpan(2), word.Mac.Value);
-        BinaryPrimitives.WriteUInt32BigEndian(b.AsSpan(10), word.To);
-        BinaryPrimitives.WriteInt32BigEndian(b.AsSpan(14), word.Alive);
-        BinaryPrimitives.WriteInt64BigEndian(b.AsSpan(18), word.LeftMs);
+        BinaryPrimitives.WriteUInt64BigEndian(b.AsSpan(2), message.Mac.Value);
+        BinaryPrimitives.WriteUInt32BigEndian(b.AsSpan(10), message.To);
+        BinaryPrimitives.WriteInt32BigEndian(b.AsSpan(14), message.Alive);
+        BinaryPrimitives.WriteInt64BigEndian(b.AsSpan(18), message.LeftMs);
         BinaryPrimitives.WriteUInt16BigEndian(b.AsSpan(26), (ushort)name.Length);
         name.CopyTo(b, FixedBytes);
         int at = FixedBytes + name.Length;
-        BinaryPrimitives.WriteUInt16BigEndian(b.AsSpan(at), (ushort)word.Ports.Count);
+        BinaryPrimitives.WriteUInt16BigEndian(b.AsSpan(at), (ushort)message.Ports.Count);
         at += 2;
-        foreach (ushort port in word.Ports)
+        foreach (ushort port in message.Ports)
         {
             BinaryPrimitives.WriteUInt16BigEndian(b.AsSpan(at), port);
             at += 2;
         }
 
-        BinaryPrimitives.WriteInt32BigEndian(b.AsSpan(at), word.Flows.Count);
+        BinaryPrimitives.WriteInt32BigEndian(b.AsSpan(at), message.Flows.Count);
         at += 4;
-        foreach (var flow in word.Flows)
+        foreach (var flow in message.Flows)
         {
             flow.ToBytes(v4).CopyTo(b, at);
             at += key;

@@ -80,7 +80,7 @@ public sealed class Heartbeats(byte[] key)
     /// </summary>
     private readonly Dictionary<uint, IncrementalHash> _theirSums = [];
     private IncrementalHash? _ownSum;
-    private bool _isBeating;
+    private bool _isSending;
 
     /// <summary>Called for each status in a heartbeat.</summary>
     public delegate void Receiver(uint node, ulong number, uint resource, AddressStatus status);
@@ -121,7 +121,7 @@ public sealed class Heartbeats(byte[] key)
     /// </summary>
     public void Tick(long now, long late)
     {
-        _isBeating = true;
+        _isSending = true;
         if (late > HeartbeatMs)
         {
             foreach (var peer in _peers.Values.Where(static p => p.HadContact))
@@ -134,7 +134,7 @@ public sealed class Heartbeats(byte[] key)
     /// <summary>Called when this node stops sending heartbeats. From then on a lack of contact means nothing.</summary>
     public void Pause()
     {
-        _isBeating = false;
+        _isSending = false;
         foreach (var peer in _peers.Values)
         {
             peer.ContactAt = PeerContact.Never;
@@ -227,7 +227,7 @@ public sealed class Heartbeats(byte[] key)
             if (isOwnEcho && (ours != peer.Echo.Ours || mayBeRepeated))
             {
                 peer.Echo = (peer.Echo.Theirs, ours);
-                if (_isBeating)
+                if (_isSending)
                 {
                     peer.ContactAt = now;
                 }

@@ -114,7 +114,7 @@ public interface IAddressKernel : IDisposable
     /// any address calls again. It listens from the first call until <see cref="Close"/>. The callback can come before
     /// this returns.
     /// </summary>
-    void AwaitNewClients(Action<IReadOnlyList<FlowKey>> heard);
+    void AwaitNewClients(Action<IReadOnlyList<FlowKey>> received);
 
     IReadOnlyCollection<ushort> OpenPorts();
 

@@ -209,27 +209,27 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         _ledgerAt = asked + LostPollMs;
         kernel.ReadEstablished(open =>
         {
-            var look = compare(open);
+            var scan = compare(open);
             return () =>
             {
                 _ledgerAt = asked + PollMs;
                 _isSlow = Now - asked > PollMs / 2;
                 if (host.Kernel == kernel && (m.Role == AddressRole.Active || m.Drains))
                 {
-                    Publish(look);
+                    Publish(scan);
                 }
             };
         });
     }
 
-    private void Publish(ClientLedger.ClientScan look)
+    private void Publish(ClientLedger.ClientScan scan)
     {
-        foreach (var word in _ledger.End(look).Where(_ => node.SendsClients))
+        foreach (var message in _ledger.End(scan).Where(_ => node.SendsClients))
         {
-            host.SendHandover(word);
+            host.SendHandover(message);
         }
 
-        bool isFull = look.Sent.Length == ClientLedger.MaxCount;
+        bool isFull = scan.Sent.Length == ClientLedger.MaxCount;
         bool hasBecomeFull = isFull && !_wasFull;
         _wasFull = isFull;
         if (hasBecomeFull)

@@ -97,7 +97,7 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
         var before = _sent;
         _sent = s;
         if (s.Role == AddressRole.Requesting && s.Request != before.Request
-            && machine.Giver is { IsLegacy: true } giver)
+            && machine.CurrentOwner is { IsLegacy: true } giver)
         {
             report(new HandoverMessage(HandoverMessageKind.Mute) { To = giver.Node });
         }
@@ -147,12 +147,12 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
         }
     }
 
-    private void List(HandoverMessage word)
+    private void List(HandoverMessage message)
     {
         FlowKey[][] parts = [.. flows().Where(_listed.Add).Chunk(MaxFlows).DefaultIfEmpty([])];
         for (int i = 0; i < parts.Length; i++)
         {
-            report(word with { Flows = parts[i], Last = i == parts.Length - 1 });
+            report(message with { Flows = parts[i], Last = i == parts.Length - 1 });
         }
     }
 }

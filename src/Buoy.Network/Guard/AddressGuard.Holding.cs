@@ -161,22 +161,23 @@ public sealed partial class AddressGuard
     }
 
     /// <summary>Rule 7: another host claims the address that this node holds.</summary>
-    private void OnClaimWhileHolding(AddressPacket s, long now)
+    private void OnClaimWhileHolding(AddressPacket packet, long now)
     {
         // Only nodes announce an epoch. The sender may be a missing node whose MAC address is not known here yet.
-        bool mayBeNode = s.Term > 0 && (_members.Count == 0 || _members.Values.Any(static m => !m.InView));
-        if (!_members.ContainsKey(s.Mac) && !mayBeNode)
+        bool mayBeNode = packet.Term > 0 && (_members.Count == 0 || _members.Values.Any(static m => !m.InView));
+        if (!_members.ContainsKey(packet.Mac) && !mayBeNode)
         {
             if (_defended is null || now - _defended >= parameters.DefendEveryMs)
             {
                 _defended = now;
                 Do(new Defend());
-                Report(GuardNotice.Conflict, $"{s.Mac}, no node of this cluster, uses {address}, which is held here");
+                Report(GuardNotice.Conflict,
+                    $"{packet.Mac}, no node of this cluster, uses {address}, which is held here");
             }
         }
-        else if (Yields || GoesBefore(s))
+        else if (Yields || HasPrecedence(packet))
         {
-            string why = $"{NameOf(s.Mac)} answers for {address} too and has precedence";
+            string why = $"{NameOf(packet.Mac)} answers for {address} too and has precedence";
             Do(new DropLease());
             Report(GuardNotice.Contested, $"{why}: given up here");
             EnterMuted(retakeable: false);
@@ -186,7 +187,7 @@ public sealed partial class AddressGuard
         else
         {
             Do(new BeginAnnouncing());
-            Report(GuardNotice.Contested, $"{NameOf(s.Mac)} announced {address}, but this node has precedence");
+            Report(GuardNotice.Contested, $"{NameOf(packet.Mac)} announced {address}, but this node has precedence");
         }
     }
 }

@@ -52,7 +52,7 @@ public sealed partial class AddressGuard
     private int _decideWithin;
 
     /// <summary>The number of consecutive probe windows that were discarded because this daemon was late.</summary>
-    private int _lates;
+    private int _lateWindows;
 
     /// <summary><see cref="PermittedUntil"/> when the address was activated.</summary>
     private long _permissionGiven;
@@ -85,12 +85,12 @@ public sealed partial class AddressGuard
     {
         get
         {
-            if (_lates < StarvedAfter)
+            if (_lateWindows < StarvedAfter)
             {
                 return 0;
             }
 
-            return Math.Min(parameters.LeaseMs, parameters.ProbeIntervalMs << Math.Min(_lates - StarvedAfter, 8));
+            return Math.Min(parameters.LeaseMs, parameters.ProbeIntervalMs << Math.Min(_lateWindows - StarvedAfter, 8));
         }
     }
 
@@ -130,16 +130,16 @@ public sealed partial class AddressGuard
         }
     }
 
-    private void OnTakeAsked(AcquireRequested t, long now)
+    private void OnAcquireRequested(AcquireRequested t, long now)
     {
-        _term = t.Term;
+        _epoch = t.Term;
         if (State == GuardState.Held)
         {
             Do(new AcquireCompleted(null));
             return;
         }
 
-        bool watched = State == GuardState.Probing && _purpose == Purpose.Watch && Watched(now);
+        bool watched = State == GuardState.Probing && _purpose == Purpose.Watch && HasProbedAhead(now);
         if (!t.Released && !watched)
         {
             BeginTake(Purpose.Take, now);
@@ -163,7 +163,7 @@ public sealed partial class AddressGuard
     /// </summary>
     private void OnHandedOver(HandedOver h, long now)
     {
-        _term = h.Term;
+        _epoch = h.Term;
         if (State == GuardState.Held)
         {
             Do(new AcquireCompleted(null));
@@ -171,7 +171,7 @@ public sealed partial class AddressGuard
         }
 
         ForgetResponses();
-        _former = h.From;
+        _previousOwner = h.From;
         State = GuardState.Probing;
         _purpose = Purpose.Take;
         _phase = Phase.Deciding;
@@ -185,7 +185,7 @@ public sealed partial class AddressGuard
     /// Whether the probes that were sent ahead of the start can count for it. They must fill a whole window without a
     /// pause, and no member outside this node's view, which might get a start as well, may have probed lately.
     /// </summary>
-    private bool Watched(long now)
+    private bool HasProbedAhead(long now)
     {
         bool isWindowFull = _sent >= parameters.Probes && now - _windowStart >= parameters.WindowMs;
         bool isFresh = now - _lastProbe <= parameters.ProbeIntervalMs + parameters.ActivateWithinMs;
@@ -203,11 +203,11 @@ public sealed partial class AddressGuard
 
     private void ForgetResponses()
     {
-        _former = null;
+        _previousOwner = null;
         _owner = null;
         _cache = null;
         _nextQuery = null;
-        _lates = 0;
+        _lateWindows = 0;
         _unconfirmedWindows = 0;
         _waitedForPermission = false;
         _disowned = false;
@@ -221,7 +221,7 @@ public sealed partial class AddressGuard
         _next = now;
         _windowStart = now;
         _sent = 0;
-        Ask(now);
+        SendNextProbe(now);
     }
 
     private void Pause(long now, int ms)
@@ -230,7 +230,7 @@ public sealed partial class AddressGuard
         _next = now + ms;
     }
 
-    private void Ask(long now)
+    private void SendNextProbe(long now)
     {
         if (_purpose == Purpose.Watch && _sent > 0 && now - _lastProbe > 2 * parameters.ProbeIntervalMs)
         {
@@ -278,7 +278,7 @@ public sealed partial class AddressGuard
                 Confirm(now);
                 break;
             case Phase.Asking when _purpose == Purpose.Watch:
-                Ask(now);
+                SendNextProbe(now);
                 break;
             case Phase.Asking when _sent < parameters.Probes:
                 if (now - _next > parameters.ProbeIntervalMs + Slack)
@@ -290,7 +290,7 @@ public sealed partial class AddressGuard
                     break;
                 }
 
-                Ask(now);
+                SendNextProbe(now);
                 break;
             default:
                 OnWindowOver(now);
@@ -325,7 +325,7 @@ public sealed partial class AddressGuard
     /// <summary>The probes have found no other owner. Activates the address unless the cluster forbids it.</summary>
     private void BeginActivation(long now)
     {
-        if (IsAnothers && _purpose == Purpose.Retake)
+        if (RunsElsewhere && _purpose == Purpose.Retake)
         {
             EnterMuted(retakeable: false);
             Do(new RemoveAddress());
@@ -345,7 +345,7 @@ public sealed partial class AddressGuard
             return;
         }
 
-        if (_waitedForPermission && IsAnothers)
+        if (_waitedForPermission && RunsElsewhere)
         {
             // The permission came back with the other node, which has served the address meanwhile.
             Refuse(GuardNotice.Refused, $"the cluster has {address} on another node by now");
@@ -407,7 +407,7 @@ public sealed partial class AddressGuard
 
     private void ReportLate(long ms)
     {
-        if (_lates++ == 0)
+        if (_lateWindows++ == 0)
         {
             Report(GuardNotice.LateActivation,
                 $"{address}: the result of the probes was {ms} ms old: the segment is probed again");
@@ -432,19 +432,19 @@ public sealed partial class AddressGuard
         }
     }
 
-    private void OnPacketWhileProbing(AddressPacket s, long now)
+    private void OnPacketWhileProbing(AddressPacket packet, long now)
     {
-        bool member = _members.TryGetValue(s.Mac, out var who);
-        switch (s.Kind)
+        bool member = _members.TryGetValue(packet.Mac, out var who);
+        switch (packet.Kind)
         {
             case AddressPacketKind.Claim:
-                OnResponse(s, member, now);
+                OnResponse(packet, member, now);
                 break;
             case AddressPacketKind.Watch when member && !who.InView:
                 _rivalAt = now;
                 break;
             case AddressPacketKind.Probe when member:
-                OnRival(s, now);
+                OnRival(packet, now);
                 break;
         }
     }
@@ -452,7 +452,7 @@ public sealed partial class AddressGuard
     /// <summary>
     /// Rule 5: another member probes too. The node with precedence begins its window again, and the other one waits.
     /// </summary>
-    private void OnRival(AddressPacket s, long now)
+    private void OnRival(AddressPacket packet, long now)
     {
         _rivalAt = now;
         if (_purpose == Purpose.Watch || _phase == Phase.Pausing)
@@ -460,7 +460,7 @@ public sealed partial class AddressGuard
             return;
         }
 
-        if (!GoesBefore(s))
+        if (!HasPrecedence(packet))
         {
             BeginWindow(now);
             return;
@@ -469,14 +469,14 @@ public sealed partial class AddressGuard
         if (!_yielded)
         {
             _yielded = true;
-            Report(GuardNotice.Yielded, $"{NameOf(s.Mac)} takes {address} at the same time and has precedence");
+            Report(GuardNotice.Yielded, $"{NameOf(packet.Mac)} takes {address} at the same time and has precedence");
         }
 
         Pause(now, Math.Max(parameters.BackOffMs, parameters.WindowMs + parameters.ProbeIntervalMs));
     }
 
     /// <summary>Rule 4: another host has the address.</summary>
-    private void OnResponse(AddressPacket s, bool member, long now)
+    private void OnResponse(AddressPacket packet, bool member, long now)
     {
         if (_purpose == Purpose.Watch)
         {
@@ -493,34 +493,35 @@ public sealed partial class AddressGuard
 
         if (!member)
         {
-            Refuse(GuardNotice.Conflict, $"{address} is in use by {s.Mac}, which is no node of this cluster{WayOut}");
+            Refuse(GuardNotice.Conflict,
+                $"{address} is in use by {packet.Mac}, which is no node of this cluster{WayOut}");
             return;
         }
 
-        if (s.Mac == _owner)
+        if (packet.Mac == _owner)
         {
             if (_phase is Phase.Asking or Phase.Deciding)
             {
                 OnOwnerStillAnswers(now);
             }
         }
-        else if (_phase == Phase.Confirming && s.Mac == _confirming)
+        else if (_phase == Phase.Confirming && packet.Mac == _confirming)
         {
-            if (s.IsRelayed)
+            if (packet.IsRelayed)
             {
                 return;
             }
 
-            _owner = s.Mac;
+            _owner = packet.Mac;
             _ownerSince = now;
             _queries = 0;
             QueryOwnerAgain(now);
             Pause(now, Math.Max(1, (int)(_windowStart + RetryMs - now)));
         }
-        else if (s.Mac != _cache && _phase != Phase.Pausing)
+        else if (packet.Mac != _cache && _phase != Phase.Pausing)
         {
             _phase = Phase.Confirming;
-            _confirming = s.Mac;
+            _confirming = packet.Mac;
             _unicastSent = 0;
             Confirm(now);
         }
@@ -605,7 +606,7 @@ public sealed partial class AddressGuard
     private void Refuse(GuardNotice notice, string reason)
     {
         Report(notice, $"not taken: {reason}");
-        Silence();
+        Mute();
         Do(new RemoveAddress());
         if (_purpose == Purpose.Retake)
         {

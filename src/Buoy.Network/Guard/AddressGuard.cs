@@ -34,14 +34,14 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     private readonly List<GuardEffect> _effects = [];
     private IReadOnlyDictionary<MacAddress, GuardMember> _members = new Dictionary<MacAddress, GuardMember>();
     private string? _denied;
-    private ulong _term;
+    private ulong _epoch;
 
     /// <summary>Until then draining connections are served here, whichever node owns the address.</summary>
     private long? _servesUntil;
     private long _now;
 
     /// <summary>The node that handed the address over to this one, if that is how it came here.</summary>
-    private MacAddress? _former;
+    private MacAddress? _previousOwner;
 
     /// <summary>
     /// Until when this node may answer ARP for the address, even if its daemon stalls. The host sets it before each
@@ -53,7 +53,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     /// The cluster has the address on another member, so this node does not take it back after a loss. The host sets it
     /// before each event while the guard is probing.
     /// </summary>
-    public bool IsAnothers { get; set; }
+    public bool RunsElsewhere { get; set; }
 
     /// <summary>Any other node that answers has precedence. The host sets it before each event.</summary>
     public bool Yields { get; set; }
@@ -109,14 +109,14 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
         switch (e)
         {
             case AcquireRequested t:
-                OnTakeAsked(t, now);
+                OnAcquireRequested(t, now);
                 break;
             case AcquireCancelled
                 when State == GuardState.Probing && _purpose == Purpose.Take && _phase != Phase.Deciding:
                 EnterRest();
                 break;
             case EpochRaised raised:
-                _term = raised.Term;
+                _epoch = raised.Term;
                 Do(new BeginAnnouncing());
                 break;
             case ReleaseRequested:
@@ -131,8 +131,8 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
             case HandedOver h:
                 OnHandedOver(h, now);
                 break;
-            case SuspicionChanged s:
-                OnSuspicion(s.Suspicious, now);
+            case SuspicionChanged packet:
+                OnSuspicion(packet.Suspicious, now);
                 break;
             case AddressPacketReceived h when h.AddressPacket.Mac != own:
                 OnPacket(h.AddressPacket, now);
@@ -163,8 +163,8 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
             case ProbeFailed p:
                 OnProbeFailed(p.Error, now);
                 break;
-            case MacChanged s:
-                own = s.Own;
+            case MacChanged packet:
+                own = packet.Own;
                 if (State == GuardState.Held)
                 {
                     Do(new BeginAnnouncing());
@@ -186,9 +186,10 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
         return _effects.ToArray();
     }
 
-    private void OnPacket(AddressPacket s, long now)
+    private void OnPacket(AddressPacket packet, long now)
     {
-        bool isOldClaim = s.Kind == AddressPacketKind.Claim && s.Mac == _former && s.Term <= _term;
+        bool isOldClaim = packet.Kind == AddressPacketKind.Claim && packet.Mac == _previousOwner
+            && packet.Term <= _epoch;
         if (isOldClaim && (State == GuardState.Held || _phase == Phase.Deciding))
         {
             // The previous owner sent it before the handover, and it is read only now. Neighbours may have believed it.
@@ -202,19 +203,19 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
 
         if (State == GuardState.Probing)
         {
-            OnPacketWhileProbing(s, now);
+            OnPacketWhileProbing(packet, now);
         }
-        else if (State == GuardState.Held && s.Kind == AddressPacketKind.Claim)
+        else if (State == GuardState.Held && packet.Kind == AddressPacketKind.Claim)
         {
-            OnClaimWhileHolding(s, now);
+            OnClaimWhileHolding(packet, now);
         }
     }
 
     /// <summary>
     /// Whether the sender has precedence over this node. The higher epoch wins, and then the higher MAC address.
     /// </summary>
-    private bool GoesBefore(AddressPacket other) =>
-        other.Term != _term ? other.Term > _term : other.Mac.CompareTo(own) > 0;
+    private bool HasPrecedence(AddressPacket other) =>
+        other.Term != _epoch ? other.Term > _epoch : other.Mac.CompareTo(own) > 0;
 
     private string NameOf(MacAddress mac) => _members.TryGetValue(mac, out var m) ? $"{m.Name} ({mac})" : $"{mac}";
 
@@ -234,12 +235,12 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     {
         State = GuardState.Draining;
         _servesUntil = _now + ms;
-        Silence();
+        Mute();
         Do(new RemoveAddress());
     }
 
     /// <summary>Leaves the state Probing without the address. A drain goes on.</summary>
     private void EnterRest() => State = _servesUntil is null ? GuardState.Free : GuardState.Draining;
 
-    private void Silence() => Do(new DropLease(_servesUntil is { } until ? Math.Max(1, until - _now) : 0));
+    private void Mute() => Do(new DropLease(_servesUntil is { } until ? Math.Max(1, until - _now) : 0));
 }

@@ -14,9 +14,9 @@ public sealed class NodeMacTable
 
     private readonly SortedDictionary<uint, Node> _nodes = [];
 
-    private sealed record Node(string Name, IReadOnlyDictionary<MacAddress, IPAddress[]> Stations)
+    private sealed record Node(string Name, IReadOnlyDictionary<MacAddress, IPAddress[]> Interfaces)
     {
-        public string Text { get; } = Write(Name, Stations);
+        public string Text { get; } = Write(Name, Interfaces);
     }
 
     /// <summary>Returns the report that a node sends to the others.</summary>
@@ -36,16 +36,17 @@ public sealed class NodeMacTable
     /// </summary>
     public bool? Receive(uint node, string text)
     {
-        if (Read(text) is not { } told)
+        if (Read(text) is not { } reported)
         {
             return null;
         }
 
-        bool news = !_nodes.TryGetValue(node, out var old) || old.Text != told.Text;
-        _nodes[node] = told;
+        bool news = !_nodes.TryGetValue(node, out var old) || old.Text != reported.Text;
+        _nodes[node] = reported;
 
         // Without a node list a new address means a new id. The former entry would send checks to the old address.
-        bool IsSameMachine(Node other) => other.Name == told.Name && other.Stations.Keys.Any(told.Stations.ContainsKey);
+        bool IsSameMachine(Node other) =>
+            other.Name == reported.Name && other.Interfaces.Keys.Any(reported.Interfaces.ContainsKey);
         var formerIds = _nodes.Where(n => n.Key != node && IsSameMachine(n.Value)).Select(static n => n.Key).ToList();
         formerIds.ForEach(id => _nodes.Remove(id));
         return news || formerIds.Count > 0;
@@ -61,7 +62,7 @@ public sealed class NodeMacTable
         var members = new Dictionary<MacAddress, GuardMember>();
         foreach (var (id, node) in _nodes)
         {
-            foreach (var mac in node.Stations.Keys)
+            foreach (var mac in node.Interfaces.Keys)
             {
                 members[mac] = new GuardMember(node.Name, view.Contains(id));
             }
@@ -74,7 +75,7 @@ public sealed class NodeMacTable
     /// Returns an IP address of the interface with this MAC address, at which its daemon can be queried about
     /// <paramref name="about"/>. Both are of the same family. Returns null if there is none.
     /// </summary>
-    public IPAddress? AddressOf(MacAddress mac, IPAddress about) => _nodes.Values.SelectMany(static n => n.Stations)
+    public IPAddress? AddressOf(MacAddress mac, IPAddress about) => _nodes.Values.SelectMany(static n => n.Interfaces)
         .Where(s => s.Key == mac).SelectMany(static s => s.Value)
         .FirstOrDefault(a => a.AddressFamily == about.AddressFamily && !a.Equals(about) && !a.IsIPv6LinkLocal);
 
@@ -83,17 +84,17 @@ public sealed class NodeMacTable
     /// Returns null if the MAC address is unknown.
     /// </summary>
     public (uint Node, IPAddress[] Own, IPAddress[] Others)? Find(MacAddress mac) => _nodes
-        .Where(n => n.Value.Stations.ContainsKey(mac))
-        .Select(n => ((uint, IPAddress[], IPAddress[])?)(n.Key, n.Value.Stations[mac],
-            [.. n.Value.Stations.Where(s => s.Key != mac).SelectMany(static s => s.Value)])).FirstOrDefault();
+        .Where(n => n.Value.Interfaces.ContainsKey(mac))
+        .Select(n => ((uint, IPAddress[], IPAddress[])?)(n.Key, n.Value.Interfaces[mac],
+            [.. n.Value.Interfaces.Where(s => s.Key != mac).SelectMany(static s => s.Value)])).FirstOrDefault();
 
     /// <summary>All addresses, each with its node.</summary>
     public IEnumerable<(uint Node, IPAddress Address)> AddressesOfNodes() =>
-        _nodes.SelectMany(static n => n.Value.Stations.Values.SelectMany(static a => a), static (n, a) => (n.Key, a));
+        _nodes.SelectMany(static n => n.Value.Interfaces.Values.SelectMany(static a => a), static (n, a) => (n.Key, a));
 
     /// <summary>Returns the IP addresses of all interfaces of all nodes.</summary>
     public IEnumerable<IPAddress> Addresses() =>
-        _nodes.Values.SelectMany(static n => n.Stations.Values).SelectMany(static a => a);
+        _nodes.Values.SelectMany(static n => n.Interfaces.Values).SelectMany(static a => a);
 
     /// <summary>Returns the whole table as text, to be stored for a start without a ring.</summary>
     public string Save() => string.Join('\n', _nodes.Select(static n => $"{n.Key}\n{n.Value.Text}"));

@@ -54,19 +54,19 @@ internal abstract class GuardWire
     /// <summary>Builds the tag that members append to their packets.</summary>
     protected static byte[] EncodeTag(AddressPacketKind kind, ulong term)
     {
-        byte[] mark = new byte[TagBytes];
-        "BUOY"u8.CopyTo(mark);
-        mark[4] = (byte)(kind + 1);
-        BinaryPrimitives.WriteUInt64BigEndian(mark.AsSpan(5), term);
-        return mark;
+        byte[] tag = new byte[TagBytes];
+        "BUOY"u8.CopyTo(tag);
+        tag[4] = (byte)(kind + 1);
+        BinaryPrimitives.WriteUInt64BigEndian(tag.AsSpan(5), term);
+        return tag;
     }
 
     /// <summary>Reads the tag. Returns null if there is none, as in the packets of other hosts.</summary>
-    protected static (AddressPacketKind Kind, ulong Term)? ReadTag(ReadOnlySpan<byte> mark)
+    protected static (AddressPacketKind Kind, ulong Term)? ReadTag(ReadOnlySpan<byte> tag)
     {
-        if (mark.Length >= TagBytes && mark.StartsWith("BUOY"u8) && mark[4] is >= 1 and <= 3)
+        if (tag.Length >= TagBytes && tag.StartsWith("BUOY"u8) && tag[4] is >= 1 and <= 3)
         {
-            return ((AddressPacketKind)(mark[4] - 1), BinaryPrimitives.ReadUInt64BigEndian(mark[5..]));
+            return ((AddressPacketKind)(tag[4] - 1), BinaryPrimitives.ReadUInt64BigEndian(tag[5..]));
         }
 
         return null;
@@ -98,20 +98,20 @@ internal abstract class GuardWire
                 return null;
             }
 
-            var mark = ReadTag(packet[ArpPacket.Bytes..]);
+            var tag = ReadTag(packet[ArpPacket.Bytes..]);
             var from = MacAddress.From(p.SenderMac);
             if (p.SenderAddress.Equals(address))
             {
-                return new AddressPacket(AddressPacketKind.Claim, from, mark?.Term ?? 0);
+                return new AddressPacket(AddressPacketKind.Claim, from, tag?.Term ?? 0);
             }
 
             if (!p.IsReply && p.SenderAddress.Equals(IPAddress.Any) && p.TargetAddress.Equals(address))
             {
                 return new AddressPacket(
-                        mark?.Kind == AddressPacketKind.Watch ? AddressPacketKind.Watch : AddressPacketKind.Probe, from,
-                        mark?.Term ?? 0)
+                        tag?.Kind == AddressPacketKind.Watch ? AddressPacketKind.Watch : AddressPacketKind.Probe, from,
+                        tag?.Term ?? 0)
                     {
-                        CannotServe = mark is not null && packet[(ArpPacket.Bytes + TagBytes)..] is [1, ..],
+                        CannotServe = tag is not null && packet[(ArpPacket.Bytes + TagBytes)..] is [1, ..],
                     };
             }
 
@@ -173,7 +173,7 @@ internal abstract class GuardWire
             }
 
             ReadOnlySpan<byte> mac = default;
-            (AddressPacketKind Kind, ulong Term)? mark = null;
+            (AddressPacketKind Kind, ulong Term)? tag = null;
             bool cannotServe = false;
             for (var rest = p[(HeaderBytes + FixedBytes)..]; rest.Length >= 8 && rest[1] > 0;)
             {
@@ -184,14 +184,14 @@ internal abstract class GuardWire
                 }
                 else if (rest[0] == Experiment && length >= 16)
                 {
-                    mark = ReadTag(rest[3..length]);
+                    tag = ReadTag(rest[3..length]);
                     cannotServe = rest[2] == 1;
                 }
 
                 rest = rest[length..];
             }
 
-            if (Classify(p, mac, mark) is not { } seen)
+            if (Classify(p, mac, tag) is not { } seen)
             {
                 return null;
             }
@@ -204,15 +204,15 @@ internal abstract class GuardWire
         /// probe is recognised by its tag, and those of other hosts are ignored.
         /// </summary>
         private static AddressPacket? Classify(
-            ReadOnlySpan<byte> p, ReadOnlySpan<byte> mac, (AddressPacketKind Kind, ulong Term)? mark)
+            ReadOnlySpan<byte> p, ReadOnlySpan<byte> mac, (AddressPacketKind Kind, ulong Term)? tag)
         {
             bool probe = p[40] == Solicitation && p.Slice(8, 16).IndexOfAnyExcept((byte)0) < 0;
             if (mac.Length == MacAddress.Bytes && p[40] == Advertisement)
             {
-                return new AddressPacket(AddressPacketKind.Claim, MacAddress.From(mac), mark?.Term ?? 0);
+                return new AddressPacket(AddressPacketKind.Claim, MacAddress.From(mac), tag?.Term ?? 0);
             }
 
-            if (probe && mark is { Kind: not AddressPacketKind.Claim } m)
+            if (probe && tag is { Kind: not AddressPacketKind.Claim } m)
             {
                 return new AddressPacket(m.Kind, default, m.Term);
             }

@@ -396,8 +396,8 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     public void ReadEstablished(Func<IReadOnlyCollection<FlowKey>, Action> work) =>
         _shared.Reader.ReadOpen(Address, flows => work(flows.Open), Run);
 
-    public void AwaitNewClients(Action<IReadOnlyList<FlowKey>> heard) =>
-        _shared.Syns(Info.IsIPv4).Await(Address, heard);
+    public void AwaitNewClients(Action<IReadOnlyList<FlowKey>> received) =>
+        _shared.Syns(Info.IsIPv4).Await(Address, received);
 
     public IReadOnlyCollection<ushort> OpenPorts() =>
         [.. _shared.Reader.OpenPorts(Address).Where(port => port != _options.AnnouncerPort)];

@@ -16,7 +16,7 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
     private readonly byte[] _buffer = new byte[512];
     private PacketSocket? _socket;
     private (GuardWire? Wire, long AskedAt) _control;
-    private bool _isTelling;
+    private bool _isNotifying;
 
     /// <summary>
     /// The MAC address that also answers probes for this node's own address. It is an ARP proxy of the network, and not
@@ -24,11 +24,11 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
     /// </summary>
     public MacAddress? Proxy { get; private set; }
 
-    /// <param name="heard">Called when packets about the address wait in <see cref="Listener.Packets"/>.</param>
-    public Listener Listen(IPAddress address, GuardWire wire, Action heard)
+    /// <param name="received">Called when packets about the address wait in <see cref="Listener.Packets"/>.</param>
+    public Listener Listen(IPAddress address, GuardWire wire, Action received)
     {
         _socket ??= Open();
-        var listener = new Listener(this, address, heard, wire.Group is [] ? null : _socket.JoinGroup(wire.Group));
+        var listener = new Listener(this, address, received, wire.Group is [] ? null : _socket.JoinGroup(wire.Group));
         _ = _listeners.TryAdd(address, []);
         _listeners[address].Add(listener);
         return listener;
@@ -72,9 +72,9 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
             }
         }
 
-        if (_informed.Count > 0 && !_isTelling)
+        if (_informed.Count > 0 && !_isNotifying)
         {
-            _isTelling = true;
+            _isNotifying = true;
             _ = loop.Schedule(0, NotifyListeners);
         }
     }
@@ -83,7 +83,7 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
     {
         // A response can cause the next packet, so packets that arrive meanwhile wait for the next iteration of the
         // event loop.
-        _isTelling = false;
+        _isNotifying = false;
         for (int left = _informed.Count; left > 0; left--)
         {
             _informed.Dequeue().Received();
@@ -152,14 +152,14 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
     }
 
     /// <param name="group">The membership in an IPv6 address's group (RFC 4862 section 5.4.2).</param>
-    public sealed class Listener(SegmentSocket socket, IPAddress address, Action heard, IDisposable? group)
+    public sealed class Listener(SegmentSocket socket, IPAddress address, Action received, IDisposable? group)
         : IDisposable
     {
         public Queue<(byte[] Packet, MacAddress From)> Packets { get; } = new();
 
         public SegmentSocket Socket => socket;
 
-        public Action Received => heard;
+        public Action Received => received;
 
         public void Dispose()
         {

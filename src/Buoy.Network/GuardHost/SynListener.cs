@@ -40,7 +40,7 @@ internal sealed class SynListener(EventLoop loop)
     }
 
     /// <inheritdoc cref="IAddressKernel.AwaitNewClients"/>
-    public void Await(IPAddress address, Action<IReadOnlyList<FlowKey>> heard)
+    public void Await(IPAddress address, Action<IReadOnlyList<FlowKey>> received)
     {
         if (!_receivers.TryGetValue(address, out var receiver))
         {
@@ -49,7 +49,7 @@ internal sealed class SynListener(EventLoop loop)
             _receivers[address] = receiver;
         }
 
-        receiver.Received = heard;
+        receiver.Received = received;
         _isAwaited = true;
         if (!_isPolled && !_isReporting)
         {

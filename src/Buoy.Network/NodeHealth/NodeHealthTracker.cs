@@ -50,7 +50,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     /// </summary>
     private readonly Dictionary<string, string> _loaded = [];
     private readonly Dictionary<uint, List<HealthRequirement>> _loadedThere = [];
-    private bool _asks, _tellsLoaded, _isFlushing;
+    private bool _asks, _sendsLoaded, _isFlushing;
 
     /// <summary><see cref="Impairments"/> or <see cref="Healthier"/> may have changed.</summary>
     public event Action? Changed;
@@ -120,7 +120,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
                 _loaded.Add(balancer, digest);
             }
 
-            _tellsLoaded = true;
+            _sendsLoaded = true;
             CompareAgain();
         }
     }
@@ -322,7 +322,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         _ = RemoveWhere(_loadedThere, l => !nodes.Contains(l.Key));
         if (_loaded.Count > 0)
         {
-            _tellsLoaded = true;
+            _sendsLoaded = true;
             Flush(asks: false);
         }
 
@@ -467,10 +467,10 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     {
         var lacking = _asks ? Write(Lacking, _impairments.Keys) : null;
         var having = _passed.Count > 0 ? Write(Having, _passed) : null;
-        byte[]? loaded = _tellsLoaded
+        byte[]? loaded = _sendsLoaded
             ? Write(Loaded, _loaded.Select(static l => new HealthRequirement(l.Key, "", l.Value))) : null;
         _asks = false;
-        _tellsLoaded = false;
+        _sendsLoaded = false;
         _isFlushing = false;
         _passed.Clear();
         foreach (byte[] message in ((byte[]?[])[loaded, lacking, having]).OfType<byte[]>())

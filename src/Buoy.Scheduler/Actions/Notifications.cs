@@ -155,7 +155,7 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
                 PlannedAction confirmed = Event(leaf, "notified", $"{leaf.Id}_confirmed-post_notify_stonith_0");
                 orders.Relate(fence, post, OrderKinds.Sequence);
                 orders.Relate(post, confirmed, OrderKinds.Sequence);
-                foreach (PlannedAction other in staying.Select(Told))
+                foreach (PlannedAction other in staying.Select(StopNotificationOf))
                 {
                     orders.Relate(post, other, OrderKinds.Sequence);
                     orders.Relate(other, confirmed, OrderKinds.Sequence);
@@ -170,7 +170,8 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
         }
 
         // An instance that restarts is not notified of other stops, but it is notified of a fencing.
-        PlannedAction Told(Resource leaf) => leaf.Actions.Find(a => a.Key == $"{leaf.Id}_post_notify_stop_0")
+        PlannedAction StopNotificationOf(Resource leaf) =>
+            leaf.Actions.Find(a => a.Key == $"{leaf.Id}_post_notify_stop_0")
             ?? Notify(leaf, leaf.CurrentNode!, "stop", events.Post);
 
         PlannedAction Event(Resource leaf, string task, string key)

@@ -10,7 +10,7 @@ internal sealed class Unfencing(Cluster cluster, Fencing fencing, OrderingTable 
 {
     public void BeforeProbe(PlannedAction probe)
     {
-        if (Let(probe, required: true) is { } unfence)
+        if (UnfencingFor(probe, required: true) is { } unfence)
         {
             orders.Relate(unfence, probe, OrderKinds.Sequence);
         }
@@ -18,7 +18,7 @@ internal sealed class Unfencing(Cluster cluster, Fencing fencing, OrderingTable 
 
     public void BeforeStart(PlannedAction start, bool required)
     {
-        if (Let(start, start.Runnable) is { } unfence)
+        if (UnfencingFor(start, start.Runnable) is { } unfence)
         {
             orders.Relate(unfence, start, OrderKinds.NeedThen);
         }
@@ -28,7 +28,7 @@ internal sealed class Unfencing(Cluster cluster, Fencing fencing, OrderingTable 
     /// Returns the unfencing of the action's node, or null if the action needs none. It becomes required if the node
     /// has never been unfenced.
     /// </summary>
-    private PlannedAction? Let(PlannedAction action, bool required)
+    private PlannedAction? UnfencingFor(PlannedAction action, bool required)
     {
         if (!cluster.NeedsUnfencing || !cluster.FencingOn || action.Node is not { Online: true, Unclean: false } node)
         {

@@ -28,7 +28,7 @@ internal sealed class CycleBreaker
     }
 
     /// <summary>Removes the cycles from a graph. Returns false if that takes another run.</summary>
-    public bool Open(Cluster cluster, List<Synapse> synapses)
+    public bool TryBreakCycles(Cluster cluster, List<Synapse> synapses)
     {
         var circles = new CycleDetector(cluster, synapses);
         Cut(_ => IsForRemote);

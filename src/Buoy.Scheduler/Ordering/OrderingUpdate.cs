@@ -776,9 +776,9 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         {
             // Update the completion and the notifications, so that they do not report what will not happen.
             StateOf(done, null);
-            foreach (PlannedAction told in dependent.Notified(task)?.All ?? [])
+            foreach (PlannedAction notification in dependent.Notified(task)?.All ?? [])
             {
-                StateOf(told, null);
+                StateOf(notification, null);
             }
         }
     }

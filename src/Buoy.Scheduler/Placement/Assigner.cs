@@ -50,7 +50,7 @@ internal sealed class Assigner
     /// </summary>
     private void SortByScores()
     {
-        Dictionary<Resource, ScoreTable> wishes = _cluster.Resources.ToDictionary(r => r, _merger.WithPrimaries);
+        Dictionary<Resource, ScoreTable> scores = _cluster.Resources.ToDictionary(r => r, _merger.WithPrimaries);
 
         // Unavailable nodes count too, after the others.
         bool balanced = _cluster.Options.Placement == "balanced";
@@ -63,11 +63,11 @@ internal sealed class Assigner
                 return b.Priority.CompareTo(a.Priority);
             }
 
-            int Wish(Resource r, Node? node) => node is null ? -Score.Infinity : wishes[r][node] ?? -Score.Infinity;
-            int c = Wish(b, FirstNode(b)).CompareTo(Wish(a, FirstNode(a)));
+            int ScoreOn(Resource r, Node? node) => node is null ? -Score.Infinity : scores[r][node] ?? -Score.Infinity;
+            int c = ScoreOn(b, FirstNode(b)).CompareTo(ScoreOn(a, FirstNode(a)));
             for (int i = 0; c == 0 && i < nodes.Length; i++)
             {
-                c = Wish(b, nodes[i]).CompareTo(Wish(a, nodes[i]));
+                c = ScoreOn(b, nodes[i]).CompareTo(ScoreOn(a, nodes[i]));
             }
 
             return c;

@@ -17,7 +17,7 @@ internal static class Health
         {
             if (name.StartsWith("#health", StringComparison.Ordinal))
             {
-                sum = Score.Add(sum, One(options, value));
+                sum = Score.Add(sum, ScoreOfAttribute(options, value));
             }
         }
 
@@ -25,7 +25,7 @@ internal static class Health
     }
 
     /// <summary>Returns the score of one health attribute's value.</summary>
-    public static int One(ClusterOptions options, string value)
+    public static int ScoreOfAttribute(ClusterOptions options, string value)
     {
         (int green, int yellow, int red) = options.HealthStrategy switch
         {
@@ -59,7 +59,7 @@ internal static class Health
                 continue;
             }
 
-            int score = One(options, value);
+            int score = ScoreOfAttribute(options, value);
             bool named = value.Equals("yellow", StringComparison.OrdinalIgnoreCase);
             red |= value.Equals("red", StringComparison.OrdinalIgnoreCase) || (!named && score <= RedScore(options));
             yellow |= named || (score <= YellowScore(options) && (score < 0 || YellowScore(options) > 0));

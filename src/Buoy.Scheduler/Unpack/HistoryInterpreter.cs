@@ -20,7 +20,7 @@ internal sealed class HistoryInterpreter
     private HistoryEntry? _lastFailure;
 
     /// <summary>The node at the other end of a recorded migration, if the resource is active there too.</summary>
-    private Node? _arrived;
+    private Node? _migrationPeer;
 
     public HistoryInterpreter(
         Cluster cluster, ActionFactory actions, Fencing fencing,
@@ -33,7 +33,7 @@ internal sealed class HistoryInterpreter
         _migrations = new MigrationHistory(cluster, actions, recorded, (leaf, node) =>
         {
             BecomeActive(leaf, node);
-            _arrived = node;
+            _migrationPeer = node;
         });
     }
 
@@ -44,7 +44,7 @@ internal sealed class HistoryInterpreter
         _node = history.Node;
         _policy = OnFail.Ignore;
         _lastFailure = null;
-        _arrived = null;
+        _migrationPeer = null;
         ResourceRole before = _leaf.Role;
         _leaf.Role = ResourceRole.Unknown;
         for (int i = 0; i < history.Entries.Count; i++)
@@ -63,7 +63,7 @@ internal sealed class HistoryInterpreter
             _leaf.Role = before;
         }
 
-        if (_arrived is not null && _arrived == _leaf.PartialTarget && _leaf.Role < ResourceRole.Started)
+        if (_migrationPeer is not null && _migrationPeer == _leaf.PartialTarget && _leaf.Role < ResourceRole.Started)
         {
             SetActive();
         }
@@ -131,7 +131,7 @@ internal sealed class HistoryInterpreter
         if (expired && rc != entry.ExpectedRc && entry.ExpectedRc >= 0 && !(_node.Unclean && entry.IntervalMs > 0))
         {
             entry.DigestSpoilt = entry.IntervalMs > 0;
-            Judge(entry, rc, expired);
+            ClassifyResult(entry, rc, expired);
             return;
         }
 
@@ -144,7 +144,7 @@ internal sealed class HistoryInterpreter
             return;
         }
 
-        OpStatus status = Judge(entry, rc, expired);
+        OpStatus status = ClassifyResult(entry, rc, expired);
 
         if (status == OpStatus.Done)
         {
@@ -156,7 +156,7 @@ internal sealed class HistoryInterpreter
     }
 
     /// <summary>Maps the return code to a status, and sets the role where the code itself proves one.</summary>
-    private OpStatus Judge(HistoryEntry entry, int rc, bool expired)
+    private OpStatus ClassifyResult(HistoryEntry entry, int rc, bool expired)
     {
         OpStatus status = entry.Status;
         if (status is OpStatus.NoFenceDevice or OpStatus.NoSecrets)

@@ -56,7 +56,7 @@ internal struct RecordedFields
         }
 
         long state = Values.Number(_status) ?? (long)OpStatus.Invalid;
-        long every = Values.Number(_interval) ?? 0;
+        long intervalMs = Values.Number(_interval) ?? 0;
 
         // ACTION:TRANSITION:EXPECTED:UUID
         ReadOnlySpan<char> key = _transition;
@@ -66,8 +66,8 @@ internal struct RecordedFields
         {
             Id = _id ?? "",
             Task = _task,
-            Key = _key ?? $"{resource}_{_task}_{every}",
-            IntervalMs = every,
+            Key = _key ?? $"{resource}_{_task}_{intervalMs}",
+            IntervalMs = intervalMs,
             Status = state is >= -1 and <= 11 ? (OpStatus)state : OpStatus.Invalid,
             Rc = (int)code,
             ExpectedRc = count > 2 && int.TryParse(key[parts[2]], out int expected) ? expected : -1,

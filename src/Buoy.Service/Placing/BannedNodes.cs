@@ -24,7 +24,7 @@ public sealed class BannedNodes(XElement cib)
 
     private IEnumerable<XElement> Nodes => cib.Elements("configuration").Elements("nodes").Elements("node");
 
-    private string[] Resting => field ??= [.. With("standby"), .. With("maintenance")];
+    private string[] InStandbyOrMaintenance => field ??= [.. With("standby"), .. With("maintenance")];
 
     private (string Resource, string Node)[] Bans => field ??= [.. cib.Elements("configuration")
         .Elements("constraints").Elements("rsc_location")
@@ -50,7 +50,7 @@ public sealed class BannedNodes(XElement cib)
             return [.. All];
         }
 
-        return [.. Resting, .. Bans.Where(b => Concerns(b.Resource)).Select(static b => b.Node)];
+        return [.. InStandbyOrMaintenance, .. Bans.Where(b => Concerns(b.Resource)).Select(static b => b.Node)];
 
         bool Concerns(string id) => primitive.Element.AncestorsAndSelf().Any(e => e.Id == id);
     }

@@ -10,7 +10,7 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
     /// The impairments with which the node serves no clients. A balancer that could not start is left out: a broken
     /// file does not harm a running balancer, so it is no reason to leave a node.
     /// </summary>
-    private readonly HashSet<(string Resource, string Kind)> _total = [.. impairments
+    private readonly HashSet<(string Resource, string Kind)> _totalImpairments = [.. impairments
         .Where(static l => l.ServesNobody)
         .Select(static l => (l.Check ?? ResourceIds.WithoutInstance(l.Resource), l.Kind))
         .Where(l => l != (balancer, NodeImpairment.Start))];
@@ -29,10 +29,10 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
     public bool IsRecovering => isRecovering;
 
     public bool IsImpaired =>
-        _total.Count > 0 || impairments.Exists(static l => l.Kind != NodeImpairment.Start) || isRecovering;
+        _totalImpairments.Count > 0 || impairments.Exists(static l => l.Kind != NodeImpairment.Start) || isRecovering;
 
     /// <summary>Whether a check has shown that the node serves no clients.</summary>
-    public bool IsChecked => _total.Any(static l => l.Kind != NodeImpairment.Start);
+    public bool IsChecked => _totalImpairments.Any(static l => l.Kind != NodeImpairment.Start);
 
     private string? Id => state.Id;
 
@@ -43,7 +43,7 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
     /// Whether this node's total impairments are a proper subset of the other's. One that both have decides nothing:
     /// without a gateway, for example, both still serve the clients on the local segment.
     /// </summary>
-    public bool ServesMoreThan(Candidate other) => _total.IsProperSubsetOf(other._total);
+    public bool ServesMoreThan(Candidate other) => _totalImpairments.IsProperSubsetOf(other._totalImpairments);
 
     public bool YieldsTo(Candidate other)
     {
@@ -53,7 +53,8 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
         }
 
         return impairments.Exists(l => l.Partial?.Contains(other.Id) == true
-            && (l.Kind == NodeImpairment.Clients || (other._total.IsSubsetOf(_total) && !other.IsPartlyImpaired)));
+            && (l.Kind == NodeImpairment.Clients
+                || (other._totalImpairments.IsSubsetOf(_totalImpairments) && !other.IsPartlyImpaired)));
     }
 
     /// <summary>
@@ -62,6 +63,6 @@ internal sealed class Candidate(XElement state, string balancer, List<NodeImpair
     /// releases also report a failed announcement themselves.
     /// </summary>
     public bool HasProofOf(Candidate other) => impairments.Exists(l => l.ServesNobody && l.Fitter.Contains(other.Id))
-        || _total.Except(other._total)
+        || _totalImpairments.Except(other._totalImpairments)
             .Any(static l => l.Kind is NodeImpairment.Start or NodeImpairment.Restarts or NodeImpairment.Stalls);
 }

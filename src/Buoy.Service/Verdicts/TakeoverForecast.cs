@@ -50,7 +50,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         {
             return WithoutQuorum(after, owner)
                 ?? AfterPromotion(stuck, owner)
-                ?? No(Why(after, stuck, owner), Release(stuck, owner));
+                ?? NoTakeover(WhyStuck(after, stuck, owner), AdviceForStuck(stuck, owner));
         }
 
         // Step 4: a floating IP would run only on impaired nodes. If there is a shared floating IP, only that counts,
@@ -64,7 +64,8 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         // Step 5: other resources would run nowhere.
         if (stuck.Count > 0)
         {
-            return Finding.Warning(Reason.NoFailover, "Partly ready", Why(after, stuck, owner), Release(stuck, owner));
+            return Finding.Warning(
+                Reason.NoFailover, "Partly ready", WhyStuck(after, stuck, owner), AdviceForStuck(stuck, owner));
         }
 
         // Step 6: nothing would move.
@@ -129,7 +130,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
             return null;
         }
 
-        return No($"{ImpairmentText.Title(impairment)}.", ImpairmentText.StandbyAdvice(impairment, _model))
+        return NoTakeover($"{ImpairmentText.Title(impairment)}.", ImpairmentText.StandbyAdvice(impairment, _model))
             with { Quote = impairment.Reason };
     }
 
@@ -142,7 +143,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         return new(Health.Good, $"{Finding.And(successors)} {verb} ready", $"to take over if {owner} fails{failing}");
     }
 
-    private static Finding No(string why, string? advice) =>
+    private static Finding NoTakeover(string why, string? advice) =>
         Finding.Warning(Reason.NoFailover, "No node can take over", why, advice)
             with { Forecast = Forecast.Impossible };
 
@@ -156,17 +157,18 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         var ring = _facts.Membership;
         if (ring.Witness is { State: "together" or "absent" } witness)
         {
-            return No($"{_view.Nodes.First(n => n.Name != owner).Name} does not reach the witness {witness.Host}.",
+            return NoTakeover(
+                $"{_view.Nodes.First(n => n.Name != owner).Name} does not reach the witness {witness.Host}.",
                 _facts.ReachWitness());
         }
 
         string why = $"Without {owner} the others would have no quorum";
         if (_facts.AbsentVoters.FirstOrDefault() is { } absent)
         {
-            return No($"{why}, because the vote of {absent} is missing.", _facts.BringBack(absent));
+            return NoTakeover($"{why}, because the vote of {absent} is missing.", _facts.BringBack(absent));
         }
 
-        return No($"{why}.", $"They need a witness or another node. {_facts.AddNode()}");
+        return NoTakeover($"{why}.", $"They need a witness or another node. {_facts.AddNode()}");
     }
 
     /// <summary>
@@ -179,17 +181,17 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         var failed = from start in starts
                      let error = successors.Contains(start.Node) ? balancers.Obstacle(start.Node, start.Id) : null
                      where error is not null
-                     select No($"{start.Node} cannot run {start.Id}.", CorrectFiles) with { Quote = error };
+                     select NoTakeover($"{start.Node} cannot run {start.Id}.", CorrectFiles) with { Quote = error };
         var missing = from t in _facts.Membership.Takeovers ?? []
                       where t.Kind == TakeoverObstacle.NoBalancer && starts.Contains((t.Resource, t.Node))
                           && !balancers.IsExpected(t.Obstacle!)
-                      select No($"{t.Node} has no waiting balancer.", null) with { Quote = t.Obstacle };
+                      select NoTakeover($"{t.Node} has no waiting balancer.", null) with { Quote = t.Obstacle };
         return failed.Concat(missing).FirstOrDefault();
     }
 
     private Finding? WithStoppedUnit(List<string> successors) => successors.Except(overview.ActiveNames)
         .SelectMany(node => MachineFindings.StoppedServices(overview, node))
-        .Select(static stopped => No(stopped.Sentence, stopped.Advice)).FirstOrDefault();
+        .Select(static stopped => NoTakeover(stopped.Sentence, stopped.Advice)).FirstOrDefault();
 
     private Finding? WithUnknownCheck(List<(string Id, string Node)> starts) => (
         from check in _model.Checks
@@ -231,7 +233,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
     {
         if (_view.Status.MaintenanceMode)
         {
-            return No("The cluster is in maintenance mode.", EndMaintenance);
+            return NoTakeover("The cluster is in maintenance mode.", EndMaintenance);
         }
 
         var others = _view.Nodes.Where(n => n.Name != owner && n.Kind == "cluster").ToList();
@@ -239,26 +241,26 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         {
             if (_facts.UnknownVoters.FirstOrDefault() is { } voter)
             {
-                return No($"{RingFindings.UnknownVoter(voter)}.", _facts.BringBack(voter));
+                return NoTakeover($"{RingFindings.UnknownVoter(voter)}.", _facts.BringBack(voter));
             }
 
-            return No("The cluster has no other node.", _facts.AddNode());
+            return NoTakeover("The cluster has no other node.", _facts.AddNode());
         }
 
         if (others.TrueForAll(static n => n.Absence is not null))
         {
-            return No(string.Join(' ', others.Select(static n => $"{n.Name} is {n.Absence}.")),
+            return NoTakeover(string.Join(' ', others.Select(static n => $"{n.Name} is {n.Absence}.")),
                 _facts.BringBack(others[0]));
         }
 
         if (_view.Nodes.Any(n => n.Name == owner && n.Maintenance))
         {
-            return No($"{owner} is in maintenance.", $"crm node ready {owner}");
+            return NoTakeover($"{owner} is in maintenance.", $"crm node ready {owner}");
         }
 
         if (new FencingForecast(overview).Obstacle(owner) is { } fencing)
         {
-            return No(fencing.Why, fencing.Advice);
+            return NoTakeover(fencing.Why, fencing.Advice);
         }
 
         return null;
@@ -267,7 +269,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
     /// <summary>
     /// Returns a command that removes one reason why these resources would not start on another node.
     /// </summary>
-    private string Release(List<ResourceView> stuck, string owner)
+    private string AdviceForStuck(List<ResourceView> stuck, string owner)
     {
         if (_model.FailedChecks.FirstOrDefault(c => c.Node != owner) is ({ } node, var check))
         {
@@ -310,7 +312,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
     /// <summary>
     /// Explains each stuck resource separately, because one is often stuck only as a result of another.
     /// </summary>
-    private string Why(Placement after, List<ResourceView> stuck, string owner) =>
+    private string WhyStuck(Placement after, List<ResourceView> stuck, string owner) =>
         string.Join(' ', stuck.Take(MaxReasons).Select(r =>
         {
             var explained = PlacementExplainer.Scores(after, r.Id, overview.Now, _facts.Readers.Patterns) ?? [];

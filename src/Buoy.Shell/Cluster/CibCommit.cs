@@ -9,7 +9,7 @@ namespace Buoy.Shell.Cluster;
 /// <summary>Commits an edited configuration to the cluster, which others may have changed since it was read.</summary>
 internal static class CibCommit
 {
-    private const int MaxCount = 100;
+    private const int MaxAttempts = 100;
 
     /// <summary>
     /// Sends the changes as they are. If someone else has changed the same objects, merges the two sets of changes here
@@ -24,7 +24,7 @@ internal static class CibCommit
     {
         CibDocument from = read;
         CibDocument to = edited;
-        for (int attempt = 0; attempt < MaxCount; attempt++)
+        for (int attempt = 0; attempt < MaxAttempts; attempt++)
         {
             CibChanges changes = CibChanges.Between(from, to);
             try

@@ -99,10 +99,10 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
     /// Checks that no two resources share the value of a parameter that the agent declares unique. The value may come
     /// from the resource or its template.
     /// </summary>
-    /// <param name="looked">
+    /// <param name="checkedIds">
     /// The ids of the resources being checked. A duplicate is reported only if it involves one of them.
     /// </param>
-    private bool CheckUnique(HashSet<string> looked)
+    private bool CheckUnique(HashSet<string> checkedIds)
     {
         List<XElement> all = [.. cib.Section("resources")?.Descendants("primitive") ?? []];
         bool good = true;
@@ -114,7 +114,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
                 var users = alike.SelectMany(
                     r => Values(r, p.Name).Select(v => (Value: v, Id: ConfigureSession.IdOf(r))));
                 foreach (var same in users.GroupBy(u => u.Value, u => u.Id).Where(g =>
-                    g.Count() > 1 && g.Any(looked.Contains)))
+                    g.Count() > 1 && g.Any(checkedIds.Contains)))
                 {
                     messages.Warning($"Resources {string.Join(',', same.Order(StringComparer.Ordinal))} violate "
                         + $"uniqueness for parameter \"{p.Name}\": \"{same.Key}\"");

@@ -17,8 +17,8 @@ public sealed partial class ConfigureSession
             return false;
         }
 
-        string place = Free("place-constraint");
-        string dummy = Free("place-dummy");
+        string place = UnusedId("place-constraint");
+        string dummy = UnusedId("place-dummy");
         output.Write("Create weak bond / independent colocation\nThe following elements will be created:\n"
             + $"   * Colocation constraint, ID: {place}\n   * Dummy resource, ID: {dummy}\n");
         return Define(["primitive", dummy, "ocf:heartbeat:Dummy"])
@@ -44,7 +44,7 @@ public sealed partial class ConfigureSession
             return false;
         }
 
-        string id = Free("template-" + primitives[0].TypeAttribute!.ToLowerInvariant());
+        string id = UnusedId("template-" + primitives[0].TypeAttribute!.ToLowerInvariant());
         SectionOf("resources").Add(new XElement("template", new XAttribute("id", id), primitives[0].Attribute("class"),
             primitives[0].Attribute("provider"), primitives[0].Attribute("type")));
         foreach (XElement p in primitives)
@@ -68,7 +68,7 @@ public sealed partial class ConfigureSession
         return missing.Count == 0;
     }
 
-    private string Free(string wish)
+    private string UnusedId(string wish)
     {
         int n = 1;
         while (Find($"{wish}-{n}") is not null)

@@ -12,8 +12,8 @@ public static class NameSuggestions
     public static string? DidYouMean(string word, IEnumerable<string> names)
     {
         const int beginning = 3;
-        List<string> near = [.. names.Distinct().Select(n => (Name: n, Far: Slips(word, n)))
-            .Where(n => n.Far <= Forgiven(word)
+        List<string> near = [.. names.Distinct().Select(n => (Name: n, Far: EditDistance(word, n)))
+            .Where(n => n.Far <= MaxEditDistance(word)
                 || (word.Length >= beginning && n.Name.StartsWith(word, StringComparison.OrdinalIgnoreCase)))
             .OrderBy(static n => n.Far).ThenBy(static n => n.Name,
                 StringComparer.Ordinal).Take(MaxCount).Select(static n => n.Name)];
@@ -25,13 +25,13 @@ public static class NameSuggestions
         names.Count == 0 ? null : $"did you mean {string.Join(" or ", names)}?";
 
     /// <summary>Returns how many typos are tolerated: one in a short word, and two in a longer one.</summary>
-    public static int Forgiven(string word) => word.Length <= 4 ? 1 : 2;
+    public static int MaxEditDistance(string word) => word.Length <= 4 ? 1 : 2;
 
     /// <summary>
     /// Returns the number of letters to insert, delete, replace or swap with a neighbour to turn one word into the
     /// other (optimal string alignment).
     /// </summary>
-    public static int Slips(string a, string b)
+    public static int EditDistance(string a, string b)
     {
         int[,] d = new int[a.Length + 1, b.Length + 1];
         for (int i = 0; i <= a.Length; i++)

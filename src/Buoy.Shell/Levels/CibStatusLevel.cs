@@ -17,7 +17,7 @@ internal sealed class SimulatedStatus(CibDocument cib, string origin)
     public List<string> Changes { get; } = [];
 
     /// <summary>Replaces another CIB's status and quorum flag with the simulated ones.</summary>
-    public void Lend(CibDocument other) => other.Edit(root =>
+    public void CopyInto(CibDocument other) => other.Edit(root =>
     {
         root.Element("status")?.Remove();
         root.Add(new XElement(Cib.Section("status") ?? new XElement("status")));
@@ -99,7 +99,7 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        crm.Supposed?.Lend(cib);
+        crm.Supposed?.CopyInto(cib);
         string file = Path.GetTempFileName();
         try
         {
@@ -155,7 +155,7 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
         }
 
         CibDocument whole = File.Exists(file) ? CibDocument.Parse(CibFile.ReadText(file)) : Crm.Source.Query();
-        Now.Lend(whole);
+        Now.CopyInto(whole);
         File.WriteAllText(file, whole.ToXml());
         return true;
     }

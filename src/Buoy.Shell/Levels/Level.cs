@@ -106,8 +106,8 @@ internal abstract class Level(Crm crm)
     public string? DidYouMean(string word)
     {
         List<string> near =
-            [.. Commands.Concat(Aliases.Keys).Select(c => (Name: c, Far: NameSuggestions.Slips(word, c)))
-            .Where(c => c.Far <= NameSuggestions.Forgiven(word)).OrderBy(c => c.Far)
+            [.. Commands.Concat(Aliases.Keys).Select(c => (Name: c, Far: NameSuggestions.EditDistance(word, c)))
+            .Where(c => c.Far <= NameSuggestions.MaxEditDistance(word)).OrderBy(c => c.Far)
             .ThenBy(c => c.Name, StringComparer.Ordinal)
             .DistinctBy(c => Aliases.GetValueOrDefault(c.Name, c.Name)).Take(3)
             .Select(c => c.Name)];

@@ -41,9 +41,9 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
                     return Usage(command, "rsc [rsc ...]", 0);
                 }
 
-                return Each(a, r => Role(r, command == "start" ? "Started" : "Stopped"));
+                return ForEachResource(a, r => SetTargetRole(r, command == "start" ? "Started" : "Stopped"));
             case "reload":
-                return a.Count == 0 ? Usage(command, "rsc [rsc ...]", 0) : Each(a, Reload);
+                return a.Count == 0 ? Usage(command, "rsc [rsc ...]", 0) : ForEachResource(a, Reload);
             case "restart":
                 return a.Count == 0 ? Usage(command, "rsc [rsc ...]", 0) : Restart(a);
             case "manage" or "unmanage":
@@ -52,7 +52,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
                     return Usage(command, "rsc", 0);
                 }
 
-                return Each(a, r => Attribute(r, "is-managed", command == "manage" ? "true" : "false"));
+                return ForEachResource(a, r => Attribute(r, "is-managed", command == "manage" ? "true" : "false"));
             case "maintenance":
                 if (a.Count == 0)
                 {
@@ -60,14 +60,14 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
                 }
 
                 bool turnOff = a.Count > 1 && CibBoolean.IsFalse(a[1]);
-                return Each([a[0]], r => Attribute(r, "maintenance", turnOff ? "false" : "true"));
+                return ForEachResource([a[0]], r => Attribute(r, "maintenance", turnOff ? "false" : "true"));
             case "promote" or "demote":
                 if (a.Count == 0)
                 {
                     return Usage(command, "rsc", 0);
                 }
 
-                return Each([a[0]], r => PromoteOrDemote(r, command));
+                return ForEachResource([a[0]], r => PromoteOrDemote(r, command));
             case "move" or "ban":
                 if (a.Count == 0)
                 {
@@ -84,11 +84,11 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             case "param" or "meta" or "utilization":
                 return Values(command, a);
             case "locate":
-                return a.Count == 0 ? Usage(command, "rsc [rsc ...]", 0) : Each(a, Locate);
+                return a.Count == 0 ? Usage(command, "rsc [rsc ...]", 0) : ForEachResource(a, Locate);
             case "operations":
                 return Operations(a);
             case "constraints":
-                return a.Count == 0 ? Usage(command, "rsc", 0) : Each([a[0]], Constraints);
+                return a.Count == 0 ? Usage(command, "rsc", 0) : ForEachResource([a[0]], Constraints);
             case "trace" or "untrace":
                 if (a.Count == 0)
                 {
@@ -111,7 +111,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
 
     /// <summary>Sets or removes <c>trace_ra</c>, which makes a resource agent log each step.</summary>
     /// <remarks>It is set on operations, because a changed parameter of the resource would restart it.</remarks>
-    private bool Trace(string command, IReadOnlyList<string> a) => Each([a[0]], rsc =>
+    private bool Trace(string command, IReadOnlyList<string> a) => ForEachResource([a[0]], rsc =>
     {
         var resource = new XElement(CibEdits.Resource(Crm.Source.Query(), rsc)!);
         foreach (XElement primitive in resource.DescendantsAndSelf("primitive").ToList())
@@ -136,7 +136,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         return true;
     });
 
-    private bool Each(IEnumerable<string> ids, Func<string, bool> what)
+    private bool ForEachResource(IEnumerable<string> ids, Func<string, bool> what)
     {
         bool good = true;
         CibDocument cib = Crm.Source.Query();
@@ -158,7 +158,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         cib.Root.Descendants("tag").Where(t => t.Id == tag).Elements("obj_ref").Attributes("id")
             .Select(static id => id.Value);
 
-    private bool Role(string rsc, string role) => Attribute(rsc, "target-role", role);
+    private bool SetTargetRole(string rsc, string role) => Attribute(rsc, "target-role", role);
 
     private bool Attribute(string rsc, string name, string value)
     {
@@ -177,7 +177,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        return Role(rsc, command == "promote" ? "Promoted" : "Unpromoted");
+        return SetTargetRole(rsc, command == "promote" ? "Promoted" : "Unpromoted");
     }
 
     private static bool IsPromotableClone(XElement element)
@@ -223,13 +223,13 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         }
 
         Crm.Messages.Info($"ordering {string.Join(' ', ids)} to stop");
-        if (!Each(ids, r => Role(r, "Stopped")) || !WaitIdle("stop"))
+        if (!ForEachResource(ids, r => SetTargetRole(r, "Stopped")) || !WaitIdle("stop"))
         {
             return false;
         }
 
         Crm.Messages.Info($"ordering {string.Join(' ', ids)} to start");
-        return Each(ids, r => Role(r, "Started")) && (!Crm.Wait || WaitIdle("start"));
+        return ForEachResource(ids, r => SetTargetRole(r, "Started")) && (!Crm.Wait || WaitIdle("start"));
     }
 
     private bool WaitIdle(string what)
@@ -345,7 +345,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
 
     private bool Clear(IReadOnlyList<string> a)
     {
-        return Each([a[0]], r =>
+        return ForEachResource([a[0]], r =>
         {
             Edits("crm_resource").Clear(r, a.Count > 1 ? a[1] : null);
             Crm.Messages.Info($"Removed migration constraints for {r}");
@@ -415,7 +415,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        return Each([a[0]], rsc =>
+        return ForEachResource([a[0]], rsc =>
         {
             switch (a[1])
             {
@@ -440,7 +440,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             return Usage(kind, "rsc cmd attr [value]", a.Count);
         }
 
-        return Each([a[0]], rsc =>
+        return ForEachResource([a[0]], rsc =>
         {
             int status = ResourceQueries.Value(
                 Crm.Source, kind, rsc, a[1], a[2], a.ElementAtOrDefault(3), Crm.Output, Crm.Messages.ErrorOutput);
@@ -477,7 +477,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         IStatusView view = Crm.Services.Status(cib, Crm.Services.Now());
         if (a.Count > 0)
         {
-            return Each(a, Locate);
+            return ForEachResource(a, Locate);
         }
 
         Crm.Output.Write("Full List of Resources:\n");

@@ -75,7 +75,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
             yield return "the cluster runs without watchdogs: restart it on each node after crm sbd configure";
         }
 
-        if (TooSlow(cib, file) is { } slow)
+        if (TimeoutProblem(cib, file) is { } slow)
         {
             yield return slow;
         }
@@ -98,7 +98,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
         }
     }
 
-    private static string? TooSlow(CibDocument cib, List<string> file)
+    private static string? TimeoutProblem(CibDocument cib, List<string> file)
     {
         if (Seconds(Value(file, Timeout) ?? DefaultSeconds) is not { } own)
         {
@@ -169,7 +169,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
             }
         }
 
-        if (TooSlow(Crm.Source.Query(), file) is { } slow)
+        if (TimeoutProblem(Crm.Source.Query(), file) is { } slow)
         {
             return Refuse("configure", slow);
         }

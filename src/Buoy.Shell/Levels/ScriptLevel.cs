@@ -50,7 +50,7 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
         var values = a.Skip(1).Select(p => p.Split('=', 2)).GroupBy(p => p[0])
             .ToDictionary(g => g.Key, g => g.Last().ElementAtOrDefault(1) ?? "");
         bool dry = values.Remove("dry_run", out string? only) && CibBoolean.IsTrue(only);
-        if (!Fits(recipe, values))
+        if (!ValidateValues(recipe, values))
         {
             return false;
         }
@@ -63,10 +63,10 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
             return true;
         }
 
-        return Carry(recipe, values);
+        return ApplyRecipe(recipe, values);
     }
 
-    private bool Fits(Recipe recipe, Dictionary<string, string> values)
+    private bool ValidateValues(Recipe recipe, Dictionary<string, string> values)
     {
         IReadOnlyList<string> faults = recipe.Faults(values);
         foreach (string fault in faults)
@@ -78,7 +78,7 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
     }
 
     /// <summary>Loads the recipe, with the values filled in, into the configuration and commits it.</summary>
-    private bool Carry(Recipe recipe, Dictionary<string, string> values)
+    private bool ApplyRecipe(Recipe recipe, Dictionary<string, string> values)
     {
         var session = new ConfigureSession(Crm.Source, Crm.Services, Crm.Messages) { Force = Crm.Force };
         if (!session.Load(["update", "-"], new StringReader(recipe.Fill(values)))
@@ -137,10 +137,10 @@ internal sealed class ScriptLevel(Crm crm) : Level(crm)
         {
             Dictionary<string, string> values = (call!.ElementAtOrDefault(2) as JsonObject)?
                 .ToDictionary(v => v.Key, v => Text(v.Value) ?? "") ?? [];
-            good &= command is "list" or "show" || Fits(r, values);
+            good &= command is "list" or "show" || ValidateValues(r, values);
             if (command == "run" && good)
             {
-                good = Carry(r, values);
+                good = ApplyRecipe(r, values);
             }
 
             JsonObject reply = command switch

@@ -52,7 +52,7 @@ internal sealed class MaintenanceLevel(Crm crm) : Level(crm)
 /// <summary>crm options: the preferences of this shell. They are saved in the user's configuration directory.</summary>
 internal sealed class OptionsLevel(Crm crm) : Level(crm)
 {
-    private static readonly Dictionary<string, string> Standard = new()
+    private static readonly Dictionary<string, string> Defaults = new()
     {
         ["editor"] = "", ["output"] = "color", ["wait"] = "no",
     };
@@ -73,7 +73,7 @@ internal sealed class OptionsLevel(Crm crm) : Level(crm)
         switch (command)
         {
             case "show":
-                foreach ((string name, string _) in Standard.Where(s => a.Count == 0 || a.Contains(s.Key)))
+                foreach ((string name, string _) in Defaults.Where(s => a.Count == 0 || a.Contains(s.Key)))
                 {
                     Crm.Output.Write($"{name} {Value(name)}\n");
                 }
@@ -89,10 +89,10 @@ internal sealed class OptionsLevel(Crm crm) : Level(crm)
             case "wait" or "editor" or "output":
                 return a.Count == 1 ? Set(command, a[0]) : Usage(command, "value", a.Count);
             case "reset":
-                return Standard.All(s => Set(s.Key, s.Value));
+                return Defaults.All(s => Set(s.Key, s.Value));
             case "save":
                 Directory.CreateDirectory(Path.GetDirectoryName(File)!);
-                System.IO.File.WriteAllLines(File, Standard.Keys.Select(n => $"{n} {Value(n)}"));
+                System.IO.File.WriteAllLines(File, Defaults.Keys.Select(n => $"{n} {Value(n)}"));
                 return true;
             default:
                 return NotSupported(command);
@@ -135,7 +135,7 @@ internal sealed class OptionsLevel(Crm crm) : Level(crm)
                 return true;
             default:
                 Crm.Messages.Error(
-                    $"options.set: there is no option '{name}': expected {string.Join(", ", Standard.Keys)}");
+                    $"options.set: there is no option '{name}': expected {string.Join(", ", Defaults.Keys)}");
                 return false;
         }
     }

@@ -33,7 +33,7 @@ internal sealed class WitnessCommand(Crm crm)
                 crm.Messages.Error("cluster.witness: a Lease decides here, and has no key: remove it first");
                 return false;
             case ["key"]:
-                crm.Output.Write($"{Name(cib)} {KeyOf(cib) ?? Make()}\n");
+                crm.Output.Write($"{Name(cib)} {KeyOf(cib) ?? CreateAndStoreKey()}\n");
                 return true;
             default:
                 crm.Messages.Error("cluster.witness: expected add HOST [CODE], lease SECRET SERVER..., remove, key, "
@@ -100,7 +100,7 @@ internal sealed class WitnessCommand(Crm crm)
         }
 
         // Enrolling generates a new key, so that a key known to one witness is never given to another.
-        string key = code is null ? KeyOf(cib)! : Fresh();
+        string key = code is null ? KeyOf(cib)! : GenerateKey();
         if (code is not null && crm.Services.EnrolAtWitness(host, code, Name(cib), Convert.FromBase64String(key)) is
             { } problem)
         {
@@ -144,14 +144,14 @@ internal sealed class WitnessCommand(Crm crm)
         return true;
     }
 
-    private string Make()
+    private string CreateAndStoreKey()
     {
-        string key = Fresh();
+        string key = GenerateKey();
         new CibEdits(crm.Source, "crm_attribute").SetProperty(Key, key);
         return key;
     }
 
-    private static string Fresh() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes));
+    private static string GenerateKey() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes));
 
     private static string? KeyOf(CibDocument cib) => cib.Property(Key) is { Length: > 0 } key ? key : null;
 

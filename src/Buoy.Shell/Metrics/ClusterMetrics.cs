@@ -141,7 +141,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             Nodes(to, overview, verdict);
             Resources(to, overview.View, overview.Model);
         }) is not null));
-        Claims(to, verdict);
+        WriteVerdict(to, verdict);
         foreach (var f in facts.Membership.Faults ?? [])
         {
             to.Add(Faults, f.Count, f.Node, f.Part);
@@ -219,7 +219,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         }
     }
 
-    private static void Claims(MetricText to, Verdict? verdict)
+    private static void WriteVerdict(MetricText to, Verdict? verdict)
     {
         to.Add(Status, (long)(verdict?.State ?? ServiceState.Critical));
         to.Add(Served, Number(verdict?.Served == true));

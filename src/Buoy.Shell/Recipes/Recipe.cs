@@ -82,9 +82,10 @@ internal sealed partial record Recipe(
         }
 
         string lines = string.Join('\n', Lines);
-        lines = Optional().Replace(lines, m => Gap().Matches(m.Value).All(g => Value(g.Groups[1].Value) is not null)
+        lines = Optional()
+            .Replace(lines, m => Placeholder().Matches(m.Value).All(g => Value(g.Groups[1].Value) is not null)
             ? m.Groups[1].Value : "");
-        return Gap().Replace(lines, m =>
+        return Placeholder().Replace(lines, m =>
         {
             string value = Value(m.Groups[1].Value) ?? "";
             bool followsEquals = m.Index > 0 && lines[m.Index - 1] == '=';
@@ -96,5 +97,5 @@ internal sealed partial record Recipe(
     private static partial Regex Optional();
 
     [GeneratedRegex(@"\{([a-z_]+)\}")]
-    private static partial Regex Gap();
+    private static partial Regex Placeholder();
 }

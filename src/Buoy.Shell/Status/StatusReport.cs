@@ -401,10 +401,10 @@ public sealed class StatusReport
     /// </summary>
     public IEnumerable<(string Name, string Value, int? Expected)> Shown(NodeView n)
     {
-        return n.Attributes.Where(IsOpen).OrderBy(a => a.Name, StringComparer.Ordinal)
+        return n.Attributes.Where(IsVisible).OrderBy(a => a.Name, StringComparer.Ordinal)
             .Select(a => (a.Name, a.Value, Connectivity(a.Name)));
 
-        static bool IsOpen((string Name, string Value) a) =>
+        static bool IsVisible((string Name, string Value) a) =>
             a.Name is not ("shutdown" or "standby" or "maintenance" or "terminate")
             && !a.Name.StartsWith("fail-count-", StringComparison.Ordinal)
             && !a.Name.StartsWith("last-failure-", StringComparison.Ordinal);

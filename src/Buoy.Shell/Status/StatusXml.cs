@@ -81,13 +81,13 @@ public static class StatusXml
                 options.Fencings.Select(FencingText.Event));
         }
 
-        foreach (XElement e in Rest(cib, report, options))
+        foreach (XElement e in TicketsAndBans(cib, report, options))
         {
             yield return e;
         }
     }
 
-    private static IEnumerable<XElement> Rest(CibDocument cib, StatusReport report, StatusOptions options)
+    private static IEnumerable<XElement> TicketsAndBans(CibDocument cib, StatusReport report, StatusOptions options)
     {
         var tickets = new XElement("tickets");
         foreach (var t in StatusReport.TicketStates(cib))

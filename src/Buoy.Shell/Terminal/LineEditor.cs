@@ -104,7 +104,7 @@ public sealed class LineEditor(
             case ConsoleKey.R when control:
                 return Search();
             default:
-                bool handled = control ? Controlled(key.Key) : Moved(key.Key);
+                bool handled = control ? HandleControlKey(key.Key) : HandleEditingKey(key.Key);
                 if (!handled && !char.IsControl(key.KeyChar))
                 {
                     _line.Insert(_at++, key.KeyChar);
@@ -116,7 +116,7 @@ public sealed class LineEditor(
         return Outcome.More;
     }
 
-    private bool Moved(ConsoleKey key)
+    private bool HandleEditingKey(ConsoleKey key)
     {
         switch (key)
         {
@@ -135,7 +135,7 @@ public sealed class LineEditor(
         return true;
     }
 
-    private bool Controlled(ConsoleKey key)
+    private bool HandleControlKey(ConsoleKey key)
     {
         switch (key)
         {
@@ -372,9 +372,9 @@ public sealed class LineEditor(
 
     private void Draw()
     {
-        int room = Math.Max(10, width() - _prompt.Length - 1);
-        int from = Math.Max(0, _at - room + 1);
-        string shown = _line.ToString(from, Math.Min(room, _line.Length - from));
+        int visibleWidth = Math.Max(10, width() - _prompt.Length - 1);
+        int from = Math.Max(0, _at - visibleWidth + 1);
+        string shown = _line.ToString(from, Math.Min(visibleWidth, _line.Length - from));
         output.Write($"\r{_prompt}{shown}\x1b[K\r\x1b[{_prompt.Length + _at - from}C");
         output.Flush();
     }

@@ -32,12 +32,13 @@ internal sealed class AttrdUpdater(ShellServices services)
             "set", "output-as", "pattern"]);
         if (o.Problem is { } problem)
         {
-            return ToolFrame.Bad(Updater, problem, error);
+            return ToolFrame.ReportUsageError(Updater, problem, error);
         }
 
         if (o.Value("output-as") is { } format && format is not "text" and not "xml")
         {
-            return ToolFrame.Bad(Updater, $"--output-as={format} is not supported, expected text or xml", error);
+            return ToolFrame.ReportUsageError(
+                Updater, $"--output-as={format} is not supported, expected text or xml", error);
         }
 
         string? pattern = o.Value("pattern");
@@ -49,7 +50,7 @@ internal sealed class AttrdUpdater(ShellServices services)
                 : "--pattern takes the place of --name, and only with -B, -D, -U or -Y";
             if (misuse is not null)
             {
-                return ToolFrame.Bad(Updater, misuse, error);
+                return ToolFrame.ReportUsageError(Updater, misuse, error);
             }
         }
 
@@ -57,7 +58,7 @@ internal sealed class AttrdUpdater(ShellServices services)
         {
             if (!o.Has("refresh") && pattern is null)
             {
-                return ToolFrame.Bad(Updater, "Command requires --name argument", error);
+                return ToolFrame.ReportUsageError(Updater, "Command requires --name argument", error);
             }
 
             name = "";

@@ -338,7 +338,7 @@ internal sealed class CibAdmin(ShellServices services)
     /// <summary>Applies a patch to the current CIB, and retries if a concurrent change interferes.</summary>
     private static int Patch(ICibSource source, XElement patch, string? user)
     {
-        const int MaxCount = 100;
+        const int MaxAttempts = 100;
         for (int attempt = 1; ; attempt++)
         {
             CibDocument before = source.Query(user);
@@ -355,7 +355,7 @@ internal sealed class CibAdmin(ShellServices services)
 
                 return ExitCode.Ok;
             }
-            catch (CibException e) when (attempt < MaxCount && e.Status is ControlStatus.OldData
+            catch (CibException e) when (attempt < MaxAttempts && e.Status is ControlStatus.OldData
                 or ControlStatus.NoSuchObject or ControlStatus.Exists)
             {
                 // Somebody changed the same objects since they were read.

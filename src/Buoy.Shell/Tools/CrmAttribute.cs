@@ -88,7 +88,7 @@ internal sealed class CrmAttribute(ShellServices services)
         /// The value to print if the attribute is not set. crm_standby uses "off", because a node without the attribute
         /// is not in standby.
         /// </summary>
-        public string? Standard { get; init; }
+        public string? DefaultValue { get; init; }
     }
 
     public int Run(string[] args, TextReader input, TextWriter output, TextWriter error) =>
@@ -161,7 +161,7 @@ internal sealed class CrmAttribute(ShellServices services)
         var target = new Target(type, node, name)
         {
             Utilization = o.Has("utilization"),
-            Standard = c.Tool == "crm_standby" ? "off" : null,
+            DefaultValue = c.Tool == "crm_standby" ? "off" : null,
         };
         if (target.Node is not null)
         {
@@ -243,7 +243,7 @@ internal sealed class CrmAttribute(ShellServices services)
     private static int Query(ToolCall c, Target t)
     {
         List<XElement> pairs = Pairs(c, t);
-        if (pairs.Count == 0 && t.Standard is not null && t.Type == "nodes")
+        if (pairs.Count == 0 && t.DefaultValue is not null && t.Type == "nodes")
         {
             // The attribute is not set permanently, but it may be set until the node's next reboot.
             t = t with { Type = Reboot };
@@ -252,7 +252,7 @@ internal sealed class CrmAttribute(ShellServices services)
 
         foreach (XElement p in pairs)
         {
-            Tell(p.NameAttribute ?? "", p.ValueAttribute ?? "");
+            PrintAttribute(p.NameAttribute ?? "", p.ValueAttribute ?? "");
         }
 
         if (pairs.Count > 0)
@@ -260,16 +260,16 @@ internal sealed class CrmAttribute(ShellServices services)
             return ExitCode.Ok;
         }
 
-        if ((c.Options.Value("default") ?? t.Standard) is not { } standard)
+        if ((c.Options.Value("default") ?? t.DefaultValue) is not { } standard)
         {
             c.Out.Error($"crm_attribute: Error performing operation: No such device or address");
             return ExitCode.NoSuch;
         }
 
-        Tell(t.Name ?? "", standard);
+        PrintAttribute(t.Name ?? "", standard);
         return ExitCode.Ok;
 
-        void Tell(string name, string value)
+        void PrintAttribute(string name, string value)
         {
             string id = c.Options.Value("id") is { } i ? $"id={i}" : "";
             c.Out.Line(IsQuiet(c) ? value : $"scope={t.Type} {id} name={name} value={value}");
@@ -314,7 +314,7 @@ internal sealed class CrmAttribute(ShellServices services)
 
     private static int Delete(ToolCall c, Target t)
     {
-        if (t is { Standard: not null, Type: "nodes" } && !c.Options.Has("lifetime"))
+        if (t is { DefaultValue: not null, Type: "nodes" } && !c.Options.Has("lifetime"))
         {
             c.Edits.SetTransient(t.Node!, t.Name!, null);
         }

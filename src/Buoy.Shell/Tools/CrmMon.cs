@@ -92,7 +92,7 @@ internal sealed class CrmMon(ShellServices services)
         GivenOptions o = Options.Read(args);
         if (o.Problem is { } problem)
         {
-            return ToolFrame.Bad("crm_mon", problem, error);
+            return ToolFrame.ReportUsageError("crm_mon", problem, error);
         }
 
         if (o.Has("help") || o.Has("version"))
@@ -104,13 +104,14 @@ internal sealed class CrmMon(ShellServices services)
         string form = OutputFormat(o);
         if (form is not ("console" or "text" or "xml" or "html" or "old-xml"))
         {
-            return ToolFrame.Bad("crm_mon", $"unknown output format {form}: expected console, text, xml or html",
+            return ToolFrame.ReportUsageError(
+                "crm_mon", $"unknown output format {form}: expected console, text, xml or html",
                 error);
         }
 
         if (form == "xml" && XmlVersion is not (ToolOutput.ApiVersion or NewerStatusXml.ApiVersion))
         {
-            return ToolFrame.Bad("crm_mon",
+            return ToolFrame.ReportUsageError("crm_mon",
                 $"BUOY_MON_XML is '{XmlVersion}': expected {ToolOutput.ApiVersion} or {NewerStatusXml.ApiVersion}",
                 error);
         }
@@ -135,7 +136,8 @@ internal sealed class CrmMon(ShellServices services)
         string? file = o.Value("as-html") ?? (o.Value("output-to") is { } to and not "-" ? to : null);
         if (o.Has("daemonize") && file is null && !o.Has("external-agent"))
         {
-            return ToolFrame.Bad("crm_mon", "--daemonize requires at least one of --output-to and --external-agent",
+            return ToolFrame.ReportUsageError(
+                "crm_mon", "--daemonize requires at least one of --output-to and --external-agent",
                 error);
         }
 

@@ -139,26 +139,26 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
             File.WriteAllText(Path.Combine(directory, Path.GetFileName(file)), ReportSecrets.Mask(text, Masks(c)));
         foreach ((string file, string tool, string arguments) in ToolOutputs)
         {
-            var said = new StringWriter();
+            var toolOutput = new StringWriter();
             try
             {
                 string[] words = arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries);
                 if (RunTool is null)
                 {
-                    tools[tool](words, TextReader.Null, said, said);
+                    tools[tool](words, TextReader.Null, toolOutput, toolOutput);
                 }
                 else
                 {
-                    said.Write(RunTool([tool, .. words]));
+                    toolOutput.Write(RunTool([tool, .. words]));
                 }
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
                 // The bug that is being reported may affect this tool too.
-                said.Write(e is CibException ? e.Message : e.ToString());
+                toolOutput.Write(e is CibException ? e.Message : e.ToString());
             }
 
-            Write(file, said.ToString());
+            Write(file, toolOutput.ToString());
         }
 
         foreach (string file in Files.Where(File.Exists))

@@ -88,7 +88,7 @@ internal sealed class CrmShadow(ShellServices services)
     /// <summary>
     /// Returns the cluster's real CIB (or CIB_file, if it is set), regardless of the active shadow copy.
     /// </summary>
-    private ICibSource Original(ControlConnection connection)
+    private ICibSource RealCib(ControlConnection connection)
     {
         if (services.Variable("CIB_file") is { } file)
         {
@@ -135,7 +135,7 @@ internal sealed class CrmShadow(ShellServices services)
             case "diff":
                 using (ControlConnection connection = services.Connect())
                 {
-                    XElement? patch = CibPatch.Make(Original(connection).Query(), new FileCibSource(file).Query(),
+                    XElement? patch = CibPatch.Make(RealCib(connection).Query(), new FileCibSource(file).Query(),
                         true);
                     output.Write(patch is null ? "" : CibText.Format(patch));
                     return patch is null ? ExitCode.Ok : ExitCode.Error;
@@ -198,7 +198,7 @@ internal sealed class CrmShadow(ShellServices services)
         switch (command)
         {
             case "create" or "reset":
-                File.WriteAllText(file, Original(connection).Query().ToXml());
+                File.WriteAllText(file, RealCib(connection).Query().ToXml());
                 File.Copy(file, services.ShadowOrigin(name), overwrite: true);
                 break;
             case "create-empty":
@@ -217,12 +217,12 @@ internal sealed class CrmShadow(ShellServices services)
                 CibDocument copy = new FileCibSource(file).Query();
                 if (!o.Has("all") && File.Exists(services.ShadowOrigin(name)))
                 {
-                    Join(Original(connection), copy, name);
+                    Join(RealCib(connection), copy, name);
                     return Leave(output);
                 }
 
                 string part = o.Has("all") ? "cib" : "configuration";
-                Original(connection).Apply([new CibOperation(CibOperationKind.Replace, o.Has("all") ? null : part,
+                RealCib(connection).Apply([new CibOperation(CibOperationKind.Replace, o.Has("all") ? null : part,
                     Xml: CibText.Compact(copy.Section(part)!))], null, "crm_shadow");
                 return Leave(output);
         }

@@ -37,7 +37,7 @@ internal sealed class Iso8601(ShellServices services)
             GivenOptions o = c.Options;
             DateTimeOffset now = services.Now();
             DateTimeOffset? at = o.Has("now") ? now : null;
-            string said = "";
+            string printed = "";
             if (o.Value("date") is { } date)
             {
                 at = date == "now" ? now : IsoDateTime.Parse(date, now);
@@ -49,8 +49,8 @@ internal sealed class Iso8601(ShellServices services)
 
             if (at is { } moment)
             {
-                said = Format(moment, o);
-                c.Out.Line($"{(o.Value("date") is null or "now" ? "Current date/time" : "Date")}: {said}");
+                printed = Format(moment, o);
+                c.Out.Line($"{(o.Value("date") is null or "now" ? "Current date/time" : "Date")}: {printed}");
             }
 
             if (o.Value("duration") is { } length)
@@ -63,8 +63,8 @@ internal sealed class Iso8601(ShellServices services)
                 c.Out.Line($"Duration: {duration}");
                 if (at is { } start)
                 {
-                    said = Format(duration.From(start), o);
-                    c.Out.Line($"Duration ends at: {said}");
+                    printed = Format(duration.From(start), o);
+                    c.Out.Line($"Duration ends at: {printed}");
                 }
             }
 
@@ -78,7 +78,7 @@ internal sealed class Iso8601(ShellServices services)
                 c.Out.Line($"Period: {Format(p.Start, o)} to {Format(p.End, o)}");
             }
 
-            return o.Value("expected") is { } expected && expected != said ? ExitCode.Error : ExitCode.Ok;
+            return o.Value("expected") is { } expected && expected != printed ? ExitCode.Error : ExitCode.Ok;
         });
 
     private static int Bad(ToolCall c, string what, string text)

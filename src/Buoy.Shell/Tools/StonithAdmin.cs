@@ -52,7 +52,7 @@ internal sealed class StonithAdmin(ShellServices services)
         var o = new OptionReader(args, Short, "RDrdlsQHhFUBCaoeTvity", Valued, ["help-all"]);
         if (o.Problem is { } problem)
         {
-            return ToolFrame.Bad(Name, problem, error);
+            return ToolFrame.ReportUsageError(Name, problem, error);
         }
 
         if (o.Has("help") || o.Has("help-all"))
@@ -65,7 +65,7 @@ internal sealed class StonithAdmin(ShellServices services)
         {
             if (o.Has(refused))
             {
-                return ToolFrame.Bad(Name,
+                return ToolFrame.ReportUsageError(Name,
                     $"--{refused} is not supported: devices and levels are configured in the CIB (crm configure "
                     + "primitive NAME stonith:AGENT, crm configure fencing_topology)", error);
             }
@@ -74,7 +74,8 @@ internal sealed class StonithAdmin(ShellServices services)
         bool xml = o.Value("output-as") == "xml";
         if (o.Value("output-as") is { } format && format is not "xml" and not "text")
         {
-            return ToolFrame.Bad(Name, $"--output-as={format} is not supported, expected text or xml", error);
+            return ToolFrame.ReportUsageError(
+                Name, $"--output-as={format} is not supported, expected text or xml", error);
         }
 
         var reply = new StonithOutput(xml, $"{Name} {string.Join(' ', args)}");

@@ -58,7 +58,7 @@ public sealed partial class ClusterTop(ShellServices services)
                 string screen = Fit(Screen(reading, colour: true), services.Width(), Console.WindowHeight);
                 output.Write("\x1b[H" + screen.Replace("\n", "\x1b[K\n", StringComparison.Ordinal) + "\x1b[J");
                 output.Flush();
-                if (Ended())
+                if (WaitForQuitKey())
                 {
                     return 0;
                 }
@@ -160,7 +160,7 @@ public sealed partial class ClusterTop(ShellServices services)
         return Read(source, connection);
     }
 
-    private bool Ended()
+    private bool WaitForQuitKey()
     {
         for (int waited = 0; waited < IntervalMs; waited += 50)
         {

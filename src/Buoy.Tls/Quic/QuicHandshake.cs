@@ -72,8 +72,8 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
     public bool Begin(ReadOnlySpan<byte> id)
     {
         PacketKeys rx = InitialKeys(id, sending: false), tx = InitialKeys(id, sending: true);
-        var terms = Initial.CryptoContext;
-        ngtcp2_conn_set_initial_crypto_ctx(quic, &terms);
+        var cryptoContext = Initial.CryptoContext;
+        ngtcp2_conn_set_initial_crypto_ctx(quic, &cryptoContext);
         if (ngtcp2_conn_install_initial_key(quic, &rx.Aead, rx.Iv, &rx.Mask, &tx.Aead, tx.Iv, &tx.Mask, IvLength) == 0)
         {
             return true;
@@ -231,9 +231,9 @@ public sealed unsafe class QuicHandshake(nint quic, ListenerTlsContext entrance,
                 Fail(HandshakeFailure);
             }
 
-            if (_cipher is { CryptoContext: var terms })
+            if (_cipher is { CryptoContext: var cryptoContext })
             {
-                ngtcp2_conn_set_crypto_ctx(quic, &terms);
+                ngtcp2_conn_set_crypto_ctx(quic, &cryptoContext);
             }
         }
 

@@ -22,7 +22,7 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
     /// <summary>The node that made the backup, or null if a release up to 0.8.0 made it.</summary>
     public BackupOrigin? Origin { get; init; }
 
-    public NodeLocalFiles Own => field ??= new(this, Cib());
+    public NodeLocalFiles NodeLocal => field ??= new(this, Cib());
 
     /// <summary>
     /// The daemon's CIB file. Its usual path is tried first, because an operator may keep an export with the same name
@@ -36,7 +36,7 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
     public BackupItem? Find(string path) =>
         _byPath[LinkPath.Steps(path, at => _byPath[at].LastOrDefault()?.Link).LastOrDefault("/")].LastOrDefault();
 
-    public CorosyncConfig Ring()
+    public CorosyncConfig ReadCorosyncConfig()
     {
         try
         {

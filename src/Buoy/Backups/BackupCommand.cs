@@ -67,12 +67,12 @@ internal static class BackupCommand
         }
 
         survey.Notes().ToList().ForEach(Console.WriteLine);
-        foreach (var own in backup.Own.Items)
+        foreach (var own in backup.NodeLocal.Items)
         {
             Console.WriteLine($"This node's own: {own.Path}");
         }
 
-        if (backup.Own.Items.Count > 0)
+        if (backup.NodeLocal.Items.Count > 0)
         {
             Console.WriteLine("If another node has other versions of those, make a backup there too");
         }

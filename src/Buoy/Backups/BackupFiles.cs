@@ -13,7 +13,7 @@ internal sealed class BackupFiles
     /// <summary>
     /// Files that no package ships and each machine creates for itself. A copy from another machine would do harm.
     /// </summary>
-    private static readonly string[] OfTheMachine =
+    private static readonly string[] MachineSpecific =
     [
         "/etc/resolv.conf", "/etc/hosts", "/etc/hostname", "/etc/machine-id", "/etc/fstab", "/etc/passwd", "/etc/group",
         "/etc/shadow", "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/ca-trust/extracted",
@@ -136,7 +136,7 @@ internal sealed class BackupFiles
 
     private static bool IsAmong(string path, IEnumerable<string> tops) => tops.Any(top => LinkPath.IsWithin(path, top));
 
-    private static bool IsKept(string step) => step != "/" && !IsAmong(step, [.. Volatile, .. OfTheMachine]);
+    private static bool IsKept(string step) => step != "/" && !IsAmong(step, [.. Volatile, .. MachineSpecific]);
 
     private static bool IsOwnLink(string path) => new FileInfo(path).LinkTarget is { } target && IsKept(path)
         && !LinkPath.IsWithin(path, Alternatives) && !LinkPath.IsWithin(target, Alternatives);
@@ -165,7 +165,7 @@ internal sealed class BackupFiles
             return true;
         }
 
-        if (IsAmong(path, OfTheMachine))
+        if (IsAmong(path, MachineSpecific))
         {
             LeftOut[path] = "each machine has its own";
             return false;

@@ -67,7 +67,7 @@ internal static class NodeDescription
         bool Matches(string digest, string part) => part switch
         {
             CibPart => digest == Digest(backup.Cib()),
-            NodesPart => digest == Digest(backup.Ring()),
+            NodesPart => digest == Digest(backup.ReadCorosyncConfig()),
 
             // A file that is not in the backup belongs to a package or to the machine, or was added later.
             ['/', ..] => backup.Find(part)?.Content is { } content ? digest == Digest(content) : File.Exists(part),

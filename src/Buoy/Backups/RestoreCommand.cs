@@ -160,7 +160,7 @@ internal static class RestoreCommand
     private static List<BackupItem> KeptFiles(Backup backup, bool force)
     {
         bool isOwnBackup = backup.Origin?.IsThisMachine() ?? force;
-        return isOwnBackup ? [] : backup.Own.DifferingHere();
+        return isOwnBackup ? [] : backup.NodeLocal.DifferingHere();
     }
 
     private static List<string> OwnFileWarnings(Backup backup, List<BackupItem> kept)
@@ -171,7 +171,7 @@ internal static class RestoreCommand
         }
 
         string origin = backup.Origin?.Name ?? "the node that made the backup";
-        var written = backup.Own.Items.Except(kept).Where(static item => !RestorePlan.IsThere(item));
+        var written = backup.NodeLocal.Items.Except(kept).Where(static item => !RestorePlan.IsThere(item));
         return
         [
             .. kept.Select(item => $"{item.Path} stays as this machine has it. The backup has that of {origin}"),
@@ -241,7 +241,7 @@ internal static class RestoreCommand
             && LinkPath.IsWithin(LinkPath.Resolve(path), "/etc/haproxy") && backup.Find(path) is null).ToList();
         if (backup.Origin?.IsThisMachine() == false)
         {
-            later.RemoveAll(backup.Own.IsLocal);
+            later.RemoveAll(backup.NodeLocal.IsLocal);
         }
 
         return [.. later.Except(PackageDatabase.Find(later).Keys)];

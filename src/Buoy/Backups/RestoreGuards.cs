@@ -30,7 +30,7 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
             return "this machine belongs to a cluster, and a restore would stop its daemon";
         }
 
-        var listed = backup.Ring().Nodes.Select(static n => n.Addresses[0]).ToList();
+        var listed = backup.ReadCorosyncConfig().Nodes.Select(static n => n.Addresses[0]).ToList();
         if (listed.Count > 0 && listed.SelectMany(ExistingCluster.Resolve).All(LocalAddress.IsMissing))
         {
             return $"this machine has none of the nodes' addresses, which are {string.Join(", ", listed)}";
@@ -98,7 +98,7 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
             return [.. daemon.Membership().Members.Where(static m => m is { Present: true, Local: false }).Select(Ask)];
         }
 
-        var ring = backup.Ring();
+        var ring = backup.ReadCorosyncConfig();
         return RingInquiry.Ask(ring, backup.KeyOf(ring));
     }
 

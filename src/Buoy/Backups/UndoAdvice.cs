@@ -10,8 +10,8 @@ internal static class UndoAdvice
     /// </param>
     public static string For(Backup backup, string path, IEnumerable<string> differences)
     {
-        var local = backup.Items.Select(static item => item.Path).Where(backup.Own.IsLocal)
-            .Union(backup.Own.Items.Select(static item => item.Path)).ToList();
+        var local = backup.Items.Select(static item => item.Path).Where(backup.NodeLocal.IsLocal)
+            .Union(backup.NodeLocal.Items.Select(static item => item.Path)).ToList();
 
         // Corosync's files are left out: they need a restart, and therefore a restore of the whole backup.
         var outside = differences.Where(Path.IsPathRooted).Except(local).Select(backup.Find)

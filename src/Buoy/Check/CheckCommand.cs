@@ -255,13 +255,13 @@ internal static class CheckCommand
         try
         {
             File.WriteAllText(cib, CibDocument.Empty().ToXml());
-            using var said = new StringWriter();
+            using var crmOutput = new StringWriter();
             using var lines = new StringReader(CibFile.ReadText(path));
-            int status = Crm.Run(["configure"], lines, said, said,
+            int status = Crm.Run(["configure"], lines, crmOutput, crmOutput,
                 new ShellServices { CibFile = cib, IsTerminal = static () => false });
             if (status != 0)
             {
-                error.WriteLine($"{path}:\n{said.ToString().TrimEnd()}");
+                error.WriteLine($"{path}:\n{crmOutput.ToString().TrimEnd()}");
                 return null;
             }
 

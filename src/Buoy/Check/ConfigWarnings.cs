@@ -76,16 +76,17 @@ internal static class ConfigWarnings
         var clients = c.Proxies.Where(f => f.HasFrontend
             && (f.Index == p.Index || f.DefaultBackend == p.Index)).Select(f => f.Timeouts.Client);
         int? silence = p.Timeouts.Tunnel ?? MinOf(p.Timeouts.Server, clients.Aggregate((int?)null, MinOf));
-        bool ends = p.Servers.All(static s => s.OnMarkedDown is not null || !s.Check)
+        bool closesDeadConnections = p.Servers.All(static s => s.OnMarkedDown is not null || !s.Check)
             || ProtectionBlockers.KeepAliveMs(p) < ShortSilenceMs;
         if (p.Mode == ProxyMode.Tcp && silence < ShortSilenceMs)
         {
             yield return new ConfigWarning($"{p.Place}",
                 $"a connection through {p.Name} that is idle for {silence / 1000} s is closed: this affects watches, "
-                    + $"logs and shells", $"'timeout tunnel 1h' in {p.Name}" + (ends ? "" : $", and with it "
+                    + $"logs and shells",
+                    $"'timeout tunnel 1h' in {p.Name}" + (closesDeadConnections ? "" : $", and with it "
                     + $"{EndSessions}"));
         }
-        else if (p.Mode == ProxyMode.Tcp && !ends)
+        else if (p.Mode == ProxyMode.Tcp && !closesDeadConnections)
         {
             yield return new ConfigWarning(
                 $"{p.Place}", $"a client that waits for a server of {p.Name} whose machine is gone "

@@ -39,7 +39,8 @@ internal static class UpgradeCheck
         var balancer = BalancerUnit.IsHandle() ? null : RunningService.Of(Property(Unit, "MainPID"));
         if (balancer is not null)
         {
-            yield return Balancer(Unit, balancer, [.. balancer.Arguments.SkipWhile(static a => !a.StartsWith('-'))]);
+            yield return CheckBalancer(
+                Unit, balancer, [.. balancer.Arguments.SkipWhile(static a => !a.StartsWith('-'))]);
         }
 
         string pidFile = Path.Combine(ControlPaths.RunDirectory, "cluster.pid");
@@ -52,7 +53,7 @@ internal static class UpgradeCheck
         // With --engine corosync, corosync.conf belongs to Corosync, and the daemon starts regardless of its content.
         if (!daemon.Arguments.Any(static a => a is "corosync" or "--engine=corosync"))
         {
-            yield return Check("the cluster daemon", As(daemon, [.. daemon.Arguments, "--test"]));
+            yield return Check("the cluster daemon", StartInfoLike(daemon, [.. daemon.Arguments, "--test"]));
         }
 
         // Resources that run elsewhere are checked too, because the next node's upgrade moves them here.
@@ -63,7 +64,7 @@ internal static class UpgradeCheck
                 foreach (string file in Files(resource, daemon))
                 {
                     string?[] results = [.. Values(resource, "extraconf").Select(extra =>
-                        Balancer($"resource {resource.Id}", daemon, BalancerSetup.ArgumentsOf(file, extra)))];
+                        CheckBalancer($"resource {resource.Id}", daemon, BalancerSetup.ArgumentsOf(file, extra)))];
                     yield return results.Contains(null) ? null : results[0];
                 }
             }
@@ -122,10 +123,10 @@ internal static class UpgradeCheck
         return all.Take(all.TakeWhile(static v => v.HasRule).Count() + 1).Select(static v => v.Value).DefaultIfEmpty();
     }
 
-    private static string? Balancer(string owner, RunningService service, string[] arguments) =>
-        Check(owner, As(service, ["balancer", "-c", .. arguments]));
+    private static string? CheckBalancer(string owner, RunningService service, string[] arguments) =>
+        Check(owner, StartInfoLike(service, ["balancer", "-c", .. arguments]));
 
-    private static ProcessStartInfo As(RunningService service, string[] arguments)
+    private static ProcessStartInfo StartInfoLike(RunningService service, string[] arguments)
     {
         var start = new ProcessStartInfo(CurrentProgram.Path, arguments) { WorkingDirectory = service.Directory };
         start.Environment.Clear();
@@ -159,13 +160,13 @@ internal static class UpgradeCheck
             return "";
         }
 
-        return Finish(new ProcessStartInfo("systemctl", ["show", "--value", "--property", name, "--", unit]))
+        return RunToEnd(new ProcessStartInfo("systemctl", ["show", "--value", "--property", name, "--", unit]))
             .Output.Trim();
     }
 
     private static string? Check(string owner, ProcessStartInfo start)
     {
-        if (Finish(start) is (not 0, _, var errors))
+        if (RunToEnd(start) is (not 0, _, var errors))
         {
             return $"Buoy {Composition.Commands.VersionText} refuses the configuration of {owner}:\n{errors.TrimEnd()}";
         }
@@ -173,7 +174,7 @@ internal static class UpgradeCheck
         return null;
     }
 
-    private static (int Status, string Output, string Errors) Finish(ProcessStartInfo start)
+    private static (int Status, string Output, string Errors) RunToEnd(ProcessStartInfo start)
     {
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;

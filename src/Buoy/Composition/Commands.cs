@@ -152,11 +152,11 @@ internal static class Commands
     {
         // Only the memory that is really used costs anything. The budget is enough for 10 000 resources, if the machine
         // has that much to spare.
-        long room = Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4, 200 << 20, 512 << 20);
+        long budget = Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4, 200 << 20, 512 << 20);
         if (System.Runtime.GCSettings.LatencyMode != System.Runtime.GCLatencyMode.NoGCRegion
-            && GC.TryStartNoGCRegion(room))
+            && GC.TryStartNoGCRegion(budget))
         {
-            Linux.ProcessMemory.GrowInHugePages((nuint)room);
+            Linux.ProcessMemory.GrowInHugePages((nuint)budget);
         }
     }
 

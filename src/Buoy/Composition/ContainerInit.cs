@@ -18,12 +18,12 @@ internal static class ContainerInit
     /// </summary>
     private const int DefaultSeconds = 20;
 
-    public static bool IsThis => Environment.ProcessId == 1;
+    public static bool IsThisProcess => Environment.ProcessId == 1;
 
     /// <summary>Returns when the draining connections are closed, and their routes and rules are removed.</summary>
     public static void AwaitDrains(Action<string> log)
     {
-        if (!IsThis)
+        if (!IsThisProcess)
         {
             return;
         }

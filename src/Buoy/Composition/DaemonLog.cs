@@ -72,7 +72,7 @@ internal sealed class DaemonLog : IDisposable
         string lines = prefix + string.Join('\n' + prefix, texts);
 
         // A container's log file is lost when it stops, and it has no syslog.
-        if (_settings.ToStderr || ContainerInit.IsThis)
+        if (_settings.ToStderr || ContainerInit.IsThisProcess)
         {
             WriteError(lines);
         }

@@ -51,8 +51,8 @@ internal static class DrainCommand
                 throw new CibException(ControlStatus.Usage, $"--limit is {seconds}, expected 0 or more seconds");
             }
 
-            var kept = DetachedDrain.All(ControlPaths.RunDirectory).Where(k => Meant(k.Resource)).ToList();
-            if (kept.Count == 0 && !connection.IsUp)
+            var detached = DetachedDrain.All(ControlPaths.RunDirectory).Where(k => IsSelected(k.Resource)).ToList();
+            if (detached.Count == 0 && !connection.IsUp)
             {
                 throw new CibException(ControlStatus.NotConnected,
                     $"no draining connections were found on this node. {ControlClient.Absence()}");
@@ -63,15 +63,15 @@ internal static class DrainCommand
             if (seconds is not null || idle)
             {
                 // The daemon returns an error if it has no drain to shorten.
-                if (kept.Count == 0 || known.Exists(d => d.Node == node && Meant(d.Resource)))
+                if (detached.Count == 0 || known.Exists(d => d.Node == node && IsSelected(d.Resource)))
                 {
                     known = Shorten(connection, resource, seconds, idle);
                 }
 
-                kept.ForEach(k => Shorten(k, seconds, idle));
+                detached.ForEach(k => Shorten(k, seconds, idle));
             }
 
-            var drains = InheritedDrains.AddTo(known, node).FindAll(d => Meant(d.Resource));
+            var drains = InheritedDrains.AddTo(known, node).FindAll(d => IsSelected(d.Resource));
             if (json)
             {
                 Console.WriteLine(
@@ -102,7 +102,7 @@ internal static class DrainCommand
             return e.Status;
         }
 
-        bool Meant(string id) => resource is null || id == resource;
+        bool IsSelected(string id) => resource is null || id == resource;
     }
 
     private static List<DrainReport> Shorten(ControlConnection daemon, string? resource, int? seconds, bool idle)
@@ -126,7 +126,7 @@ internal static class DrainCommand
         return DrainingSection.Read(daemon.Call(ControlCommand.Drain, null, [.. arguments]));
     }
 
-    private static void Shorten(DetachedDrain kept, int? seconds, bool idle)
+    private static void Shorten(DetachedDrain detached, int? seconds, bool idle)
     {
         if (!Environment.IsPrivilegedProcess)
         {
@@ -135,16 +135,16 @@ internal static class DrainCommand
 
         if (seconds == 0)
         {
-            if (!kept.End())
+            if (!detached.End())
             {
                 throw new CibException(ControlStatus.Error,
-                    $"connections of {kept.Resource} are still open; ss -tnp src {kept.Address} names their process");
+                    $"connections of {detached.Resource} are still open; ss -tnp src {detached.Address} names their process");
             }
         }
-        else if (!kept.Shorten(seconds * 1000L, idle))
+        else if (!detached.Shorten(seconds * 1000L, idle))
         {
             throw new CibException(ControlStatus.Error,
-                $"cannot shorten the drain of {kept.Resource}, which an older release began: use --now");
+                $"cannot shorten the drain of {detached.Resource}, which an older release began: use --now");
         }
     }
 }

@@ -13,7 +13,7 @@ internal static class ServerCommand
         var json = Json();
         var list = Describe("list", "Lists the servers, with their connections from all nodes.", "server list");
         list.Add(json);
-        list.SetAction(p => Run("server list", task => Print(Ask(task, []),
+        list.SetAction(p => Run("server list", task => Print(ListServers(task, []),
             p.GetValue(json) ? DailyJson.Default.ListListedServer : null,
             ["SERVER", "ADDRESS", "STATE", "CONNECTIONS", "CHECK"], static s => s.Cells())));
         return new("server", $"Takes servers out of the built-in balancer, and brings them back. {ExitCodes}")
@@ -32,7 +32,7 @@ internal static class ServerCommand
             Description = "BACKEND/SERVER, or SERVER for that name in all backends", Arity = ArgumentArity.OneOrMore,
             HelpName = "server",
         };
-        names.CompletionSources.Add(static _ => Offer(static task => Ask(task, []).Select(static s => s.Name)));
+        names.CompletionSources.Add(static _ => Offer(static task => ListServers(task, []).Select(static s => s.Name)));
         var wait = new Option<bool>("--wait") { Description = "return when it has no connections" };
         var force = Force("also if its backend has no other server up");
         var only = new Option<bool>("--only") { Description = "leave out other lines with the same address and port" };
@@ -60,7 +60,7 @@ internal static class ServerCommand
 
     private static void Set(DailyTask task, ServerStateRequest order)
     {
-        var all = Ask(task, []);
+        var all = ListServers(task, []);
         var stored = task.Daemon.Membership().Sharing?.HeldServers;
         string[] held = [.. stored?.Keys ?? []];
 
@@ -94,14 +94,14 @@ internal static class ServerCommand
 
         string[] changed = [.. lines.Where(Changes).Select(static s => s.Name).Union(held.Where(order.Has))];
         task.HasBegun = true;
-        Hold(task, order, changed, [.. lines.Where(static s => s.IsDnsSlot).Select(static s => s.Name)]);
+        PersistState(task, order, changed, [.. lines.Where(static s => s.IsDnsSlot).Select(static s => s.Name)]);
         SetEverywhere(task, changed, order.State);
         string[] watched = [.. lines.Select(static s => s.Name)];
         if (watched.Length > 0)
         {
-            AwaitOrder(order, () =>
+            AwaitState(order, () =>
             {
-                lines = Ask(task, watched);
+                lines = ListServers(task, watched);
                 return Pending(order, lines);
             });
         }
@@ -160,7 +160,7 @@ internal static class ServerCommand
     /// <param name="slots">
     /// The lines that DNS fills. After a reload they may get other servers, so their state must not survive it.
     /// </param>
-    private static void Hold(DailyTask task, ServerStateRequest order, string[] lines, string[] slots)
+    private static void PersistState(DailyTask task, ServerStateRequest order, string[] lines, string[] slots)
     {
         var ring = task.Daemon.Membership();
         string[] lasting = order.IsReady ? lines : [.. lines.Except(slots)];
@@ -197,7 +197,7 @@ internal static class ServerCommand
         }
     }
 
-    private static void AwaitOrder(ServerStateRequest order, Func<string?> pending)
+    private static void AwaitState(ServerStateRequest order, Func<string?> pending)
     {
         try
         {
@@ -247,7 +247,7 @@ internal static class ServerCommand
     /// <summary>
     /// Lists the servers with the state that an active node sees, and with the connections of all nodes added up.
     /// </summary>
-    private static List<ListedServer> Ask(DailyTask task, string[] names)
+    private static List<ListedServer> ListServers(DailyTask task, string[] names)
     {
         var ring = task.Daemon.Membership();
         if (ring.Sharing is null)

@@ -215,7 +215,7 @@ internal sealed class DemoScript : IDisposable
         yield return new DemoStep("quiet", "no fault, for comparison", Settle, () => true);
         yield return new DemoStep(
             "API server stops", "kube-mast02 is killed; health checks take it out",
-            () => EndServer(2), () => WaitServer("kube-mast02", "DOWN")) { EndsServer = true };
+            () => KillServer(2), () => WaitServer("kube-mast02", "DOWN")) { EndsServer = true };
         yield return new DemoStep(
             "API server returns", "kube-mast02 comes back; health checks take it in again",
             () => _servers[1] = World.StartServer(2), () => WaitServer("kube-mast02", "UP"));
@@ -238,23 +238,23 @@ internal sealed class DemoScript : IDisposable
 
     private readonly ProcessorUse _processors = new();
     private bool _starved;
-    private string? _acted;
-    private string _killed = "";
+    private string? _affectedNode;
+    private string _killedPid = "";
 
     private void RunStep(DemoStep step)
     {
         Print($"[bold]{Markup.Escape(step.Name)}[/]: {Markup.Escape(step.What)}");
         step.Act();
-        bool well = step.Until() && Client.WaitUp(TimeoutMs);
+        bool recovered = step.Until() && Client.WaitUp(TimeoutMs);
         Settle();
         _cancel.Token.ThrowIfCancellationRequested();
         int busy = _processors.Take();
         _starved |= busy >= ProcessorUse.Starved;
         var seen = Client.EndInterval(step.Name);
-        _outcomes.Add(new DemoOutcome(step.Name, well, seen, step.EndsServer));
+        _outcomes.Add(new DemoOutcome(step.Name, recovered, seen, step.EndsServer));
         string outage = string.Create(CultureInfo.InvariantCulture,
             $"outage {seen.OutageMs:0} ms, {seen.Failed} of {seen.Requests} requests failed");
-        Print($"  {(well ? "[green]recovered[/]" : "[red]not recovered[/]")}, {outage}, {seen.LongEnded} of "
+        Print($"  {(recovered ? "[green]recovered[/]" : "[red]not recovered[/]")}, {outage}, {seen.LongEnded} of "
             + $"{_options.Streams} streams ended");
         if (seen.Delayed > 0)
         {
@@ -293,7 +293,7 @@ internal sealed class DemoScript : IDisposable
     private string Active() => World.OwnerNodes().FirstOrDefault()
         ?? throw new LabException("no node holds the floating IP");
 
-    private void EndServer(int number)
+    private void KillServer(int number)
     {
         var p = _servers[number - 1] ?? throw new LabException($"kube-mast{number:00} does not run");
         p.Kill(entireProcessTree: true);
@@ -311,9 +311,9 @@ internal sealed class DemoScript : IDisposable
 
     private void KillBalancer()
     {
-        _acted = Active();
-        _killed = BalancerPid() ?? throw new LabException("the balancer has no pid file");
-        World.Signal(_acted, "9", _killed).Require("kill of the balancer");
+        _affectedNode = Active();
+        _killedPid = BalancerPid() ?? throw new LabException("the balancer has no pid file");
+        World.Signal(_affectedNode, "9", _killedPid).Require("kill of the balancer");
     }
 
     private string? BalancerPid()
@@ -329,13 +329,13 @@ internal sealed class DemoScript : IDisposable
 
     private void CrashActive()
     {
-        _acted = Active();
-        World.Crash(_acted);
+        _affectedNode = Active();
+        World.Crash(_affectedNode);
     }
 
     private void BootCrashed()
     {
-        string node = _acted ?? throw new LabException("no node crashed");
+        string node = _affectedNode ?? throw new LabException("no node crashed");
         World.Boot(node);
         World.StartDaemon(node);
     }
@@ -344,26 +344,26 @@ internal sealed class DemoScript : IDisposable
     {
         if (what == "standby")
         {
-            _acted = Active();
+            _affectedNode = Active();
         }
 
-        string node = _acted ?? Active();
+        string node = _affectedNode ?? Active();
         World.Buoy(node, null, "crm", "node", what, node).Require($"crm node {what}");
     }
 
     /// <summary>
     /// Waits for a new balancer process. The client cannot detect that, because it notices nothing if all goes well.
     /// </summary>
-    private bool Replaced() => Until(() => BalancerPid() is { } pid && pid != _killed);
+    private bool Replaced() => Until(() => BalancerPid() is { } pid && pid != _killedPid);
 
     /// <summary>
     /// Waits until the cluster shows the crashed node as offline. The other node serves clients long before that.
     /// </summary>
     private bool TakenOver() => Until(() => World.Buoy(
         World.Nodes.First(World.IsUp), null, "crm_mon", "-1").Output
-        .Contains($"OFFLINE: [ {_acted} ]", StringComparison.Ordinal));
+        .Contains($"OFFLINE: [ {_affectedNode} ]", StringComparison.Ordinal));
 
-    private bool Moved() => Until(() => World.OwnerNodes() is [var owner] && owner != _acted)
+    private bool Moved() => Until(() => World.OwnerNodes() is [var owner] && owner != _affectedNode)
         && Client.WaitUp(TimeoutMs);
 
     private bool WaitBothOnline() => Until(() =>

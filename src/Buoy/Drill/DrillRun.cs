@@ -67,10 +67,10 @@ internal sealed class DrillRun(
 
             bool isDone = clock.Elapsed >= leavesAt
                 && fresh.TrueForAll(static f => f.Count >= ProbesAtRest && f.Probe.Streak > 0);
-            string? counted = node == plan.To ? ByCounters(node, isDone) : null;
+            string? counted = node == plan.To ? FaultInCounters(node, isDone) : null;
             if (isDone || counted is not null)
             {
-                return counted ?? ByStoredProbes(node);
+                return counted ?? FaultOfStoredProbes(node);
             }
 
             if (clock.Elapsed > limit + (counts is null ? TimeSpan.Zero : leavesAt))
@@ -82,7 +82,7 @@ internal sealed class DrillRun(
         return "it was interrupted";
     }
 
-    private string? ByStoredProbes(string node)
+    private string? FaultOfStoredProbes(string node)
     {
         if (Probes.ProbeRound.Confirm(daemon, report) is { } failure)
         {
@@ -141,7 +141,7 @@ internal sealed class DrillRun(
     /// connection stays open while the balancer tries in vain to reach a server, and real clients may fail where the
     /// nodes do not.
     /// </summary>
-    private string? ByCounters(string node, bool isFinal)
+    private string? FaultInCounters(string node, bool isFinal)
     {
         var traffic = daemon.Membership().Traffic ?? [];
         var served = probes.Where(static p => p.Before.Reach == ProbeProgress.Service).Select(static p => p.Frontend);

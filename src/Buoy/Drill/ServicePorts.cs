@@ -83,10 +83,11 @@ internal static class ServicePorts
     [
         .. resources.SelectMany(static r =>
                 r.IsCheck ? $"{r.Value("process")} {r.Value("script")}".Split(' ', '/', '"', '\'') : [r.Type])
-            .Concat(ExternalService.Units).Select(Plain).Except([""]),
+            .Concat(ExternalService.Units).Select(WithoutServiceSuffix).Except([""]),
     ];
 
-    private static string Plain(string unit) => Path.GetExtension(unit) == ".service" ? unit[..^8] : unit;
+    private static string WithoutServiceSuffix(string unit) =>
+        Path.GetExtension(unit) == ".service" ? unit[..^8] : unit;
 
     private static Process? Read(string directory)
     {
@@ -98,7 +99,8 @@ internal static class ServicePorts
             }
 
             return new(pid, File.ReadAllText($"{directory}/comm").Trim(), [.. File.ReadAllText($"{directory}/cgroup")
-                .Split('/', '\n').Where(static part => Plain(part) != part).Select(Plain)]);
+                .Split('/', '\n').Where(static part => WithoutServiceSuffix(part) != part)
+                .Select(WithoutServiceSuffix)]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -105,8 +105,8 @@ internal static class DrainScope
             "org.freedesktop.systemd1.Manager", "StartTransientUnit", "ssa(sv)a(sa(sv))", scope, "fail",
             $"{properties.Length}", .. properties.SelectMany(static p => p), "0",
         ]) { RedirectStandardError = true })!;
-        string said = call.StandardError.ReadToEnd();
+        string errors = call.StandardError.ReadToEnd();
         call.WaitForExit();
-        return said.Trim();
+        return errors.Trim();
     }
 }

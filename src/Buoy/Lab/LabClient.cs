@@ -60,7 +60,7 @@ internal sealed class LabClient
     /// time until none gets a response.
     /// </summary>
     private const int MaxOnABusyMachine = 4;
-    private const int PollEvery = 25;
+    private const int RequestsPerCpuSample = 25;
     private readonly IPEndPoint _target;
     private readonly object _gate = new();
     private readonly List<(long Start, long End, string? Error, string Via, string Server)> _done = [];
@@ -134,7 +134,7 @@ internal sealed class LabClient
         bool busy = true;
         for (int i = 1; ; i++)
         {
-            if (i % PollEvery == 0)
+            if (i % RequestsPerCpuSample == 0)
             {
                 busy = processors.Take() >= ProcessorUse.Starved;
             }
@@ -147,7 +147,7 @@ internal sealed class LabClient
                 if (!busy || _underWay.Count(began => Ms(start - began) <= PromptMs) < MaxOnABusyMachine)
                 {
                     _underWay.Add(start);
-                    _ = Task.Run(() => One(start));
+                    _ = Task.Run(() => SendRequest(start));
                 }
             }
 
@@ -164,7 +164,7 @@ internal sealed class LabClient
         }
     }
 
-    private async Task One(long start)
+    private async Task SendRequest(long start)
     {
         string? error = null;
         string via = "", server = "", stage = "connect";

@@ -21,17 +21,17 @@ internal sealed class LabObserver : IDisposable
     /// <param name="world">The lab to start it in.</param>
     /// <param name="program">The program under test, which has the client.</param>
     /// <param name="streams">Long-lived streams that it holds.</param>
-    /// <param name="patience">The time limit for a response, in ms.</param>
-    /// <param name="every">Time between two requests, ms.</param>
-    public LabObserver(LabWorld world, string program, int streams, int patience = LabClient.DefaultTimeoutMs,
-        int every = LabClient.DefaultIntervalMs)
+    /// <param name="timeoutMs">The time limit for a response, in ms.</param>
+    /// <param name="intervalMs">Time between two requests, ms.</param>
+    public LabObserver(LabWorld world, string program, int streams, int timeoutMs = LabClient.DefaultTimeoutMs,
+        int intervalMs = LabClient.DefaultIntervalMs)
     {
         // With OpenSSL's defaults the key exchange is X25519, as with kubectl. If the machine prefers P-384, a hundred
         // handshakes a second use two CPUs, and the client would measure its own slowness.
         _process = world.StartInHost("client",
             ["env", "OPENSSL_CONF=/dev/null",
                 program, "lab", "client", $"{world.Network.Vip}:{world.Network.Port}", $"{streams}",
-                $"{patience}", $"{every}"]);
+                $"{timeoutMs}", $"{intervalMs}"]);
         _reader = new Thread(Read) { IsBackground = true };
         _reader.Start();
     }

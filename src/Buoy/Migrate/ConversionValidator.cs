@@ -46,11 +46,11 @@ internal static class ConversionValidator
         try
         {
             File.WriteAllText(file, CibDocument.Empty().ToXml());
-            using var said = new StringWriter();
-            if (Crm.Run(["configure"], new StringReader(lines), said, said,
+            using var crmOutput = new StringWriter();
+            if (Crm.Run(["configure"], new StringReader(lines), crmOutput, crmOutput,
                 new ShellServices { CibFile = file, IsTerminal = static () => false }) != 0)
             {
-                throw Refused("cluster.crm", $"{said}");
+                throw Refused("cluster.crm", $"{crmOutput}");
             }
 
             return CibDocument.Parse(File.ReadAllText(file));

@@ -12,7 +12,7 @@ namespace Buoy.Migrate;
 internal sealed class KeepalivedIncludes(string home, bool isLocal)
 {
     private const string Usual = "/etc/keepalived/";
-    private const int Deepest = 8;
+    private const int MaxDepth = 8;
 
     private static readonly string[] Keywords = ["include", "includer", "includem", "includew", "includeb", "includea"];
 
@@ -82,9 +82,9 @@ internal sealed class KeepalivedIncludes(string home, bool isLocal)
         KeepalivedStatement file;
         try
         {
-            if (depth > Deepest)
+            if (depth > MaxDepth)
             {
-                throw new FormatException($"it includes itself, or more than {Deepest} files include each other");
+                throw new FormatException($"it includes itself, or more than {MaxDepth} files include each other");
             }
 
             file = KeepalivedFile.Parse(Linux.InputFile.ReadText(path));

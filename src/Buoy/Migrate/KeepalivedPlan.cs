@@ -59,10 +59,10 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         // A check that nothing tracks has no effect in keepalived either.
         file.Inner.FindAll(static s => s is { IsTaken: false, Name: "vrrp_script" or "vrrp_track_process" })
             .ForEach(static s => s.MarkAll());
-        NameLeftovers(file, file);
+        ReportUnconverted(file, file);
         foreach (var (name, other) in files.Skip(1))
         {
-            NameDifferences(file, other, name, (file, other));
+            ReportDifferences(file, other, name, (file, other));
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
     private void Report(KeepalivedStatement s, string why) =>
         _left.Add(s.IncludedFile is null ? (s.Line, $"{s.Name}: {why}") : (0, $"{s.Place}: {s.Name}: {why}"));
 
-    private void NameLeftovers(KeepalivedStatement parent, KeepalivedStatement file)
+    private void ReportUnconverted(KeepalivedStatement parent, KeepalivedStatement file)
     {
         foreach (var s in parent.Inner.Where(s =>
             s.Refusal is not null || !KeepalivedSettings.IsHarmless(s, file)))
@@ -140,7 +140,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
 
             if (s.IsTaken)
             {
-                NameLeftovers(s, file);
+                ReportUnconverted(s, file);
             }
         }
     }
@@ -158,7 +158,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
     }
 
     /// <summary>Reports the lines that differ between the files and that no per-node rule can preserve.</summary>
-    private void NameDifferences(
+    private void ReportDifferences(
         KeepalivedStatement first, KeepalivedStatement other, string name,
         (KeepalivedStatement First, KeepalivedStatement Other) files)
     {
@@ -197,7 +197,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
                 var same = first.Inner.FindAll(o => Key(o) == Key(s));
                 if (same[0] == s)
                 {
-                    NameDifferences(Joined(same), Joined(twins), name, files);
+                    ReportDifferences(Joined(same), Joined(twins), name, files);
                 }
             }
             else if (Counts(s, files.First) && !IsKept(s))

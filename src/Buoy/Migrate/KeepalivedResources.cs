@@ -159,9 +159,9 @@ internal sealed class KeepalivedResources
         bool hasWeights = checks.Exists(static c => c.Weight != 0);
         var (priorities, rivals, preempts) = Priorities(lead, hasWeights);
         string routes = KeepalivedRoutes.Parameters(instances);
-        string? noData = WhyNoData((group ?? lead).Value, _checks.Subjects[known..]);
+        string? noData = WhyStateless((group ?? lead).Value, _checks.Subjects[known..]);
         string meta = preempts
-            ? $" meta resource-stickiness=1 {Preemption.Attribute}={Waits(instances, rivals)}"
+            ? $" meta resource-stickiness=1 {Preemption.Attribute}={PreemptDelays(instances, rivals)}"
             : $" meta resource-stickiness={NoPreemption}";
         bool runsCommands = routes.Length > 0 || trackers.Exists(static t =>
             t.Find("notify", "notify_master", "notify_backup", "notify_fault", "notify_stop") is not null);
@@ -193,7 +193,7 @@ internal sealed class KeepalivedResources
         Services.Add(id, tracked, hasNoData: noData is not null, hasBalancer: tracksHaproxy,
             trackers.SelectMany(static t => t.Inner).Where(static s => s.Name is "notify" or "notify_backup")
                 .Select(static s => s.Value));
-        NameIgnored(id, ignored.FindAll(c => !checks.Exists(kept => kept.Id == c.Id)));
+        ReportIgnored(id, ignored.FindAll(c => !checks.Exists(kept => kept.Id == c.Id)));
         Clamp(id, lead, priorities, checks.FindAll(static c => c.Weight != 0));
         if (routes.Length > 0)
         {
@@ -208,7 +208,7 @@ internal sealed class KeepalivedResources
     /// Adds remarks and rules for the checks whose weight keepalived ignores in a sync group. The check of the service
     /// works without a weight.
     /// </summary>
-    private void NameIgnored(string unit, List<TrackedCheck> ignored)
+    private void ReportIgnored(string unit, List<TrackedCheck> ignored)
     {
         const string Why = "keepalived ignores its weight in an instance of a sync group";
         foreach (var check in ignored)
@@ -236,7 +236,7 @@ internal sealed class KeepalivedResources
     /// <summary>
     /// Returns the reason for treating the service behind these checks as stateless, or null if there is none.
     /// </summary>
-    private string? WhyNoData(string unit, List<string> subjects)
+    private string? WhyStateless(string unit, List<string> subjects)
     {
         string text = string.Join('\n', subjects.Select(s => ScriptFiles.Text(s, _directory)));
         bool hasChecks = _file.All().Any(static s => s.Name is "track_script" or "track_process");
@@ -277,7 +277,7 @@ internal sealed class KeepalivedResources
     /// Returns the preemption delay of each node, as the value of a meta attribute. Often only the preferred node's
     /// file has a long one.
     /// </summary>
-    private string Waits(List<KeepalivedStatement> instances, List<int> rivals)
+    private string PreemptDelays(List<KeepalivedStatement> instances, List<int> rivals)
     {
         var twins = _nodes.Select((node, n) => (node.Name, Own: instances.ConvertAll(i => Counterparts(i)[n] ?? i)))
             .ToList();

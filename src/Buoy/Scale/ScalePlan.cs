@@ -17,12 +17,12 @@ internal sealed class ScalePlan
     /// that keep an address off an impaired node.
     /// </summary>
     private const string HomeScore = "10000";
-    private const string HomeEnd = "-home", ReturnPrefix = "return-";
+    private const string HomeSuffix = "-home", ReturnPrefix = "return-";
 
     /// <summary>The description by which a return address is known while only one node is active.</summary>
     private const string ReturnDescription = "return address";
 
-    private static readonly string[] Ends = ["rsc", "with-rsc", "first", "then"];
+    private static readonly string[] ResourceAttributes = ["rsc", "with-rsc", "first", "then"];
     private readonly XElement _before, _cib, _resources, _constraints;
     private readonly CibPrimitive _balancer;
 
@@ -169,7 +169,7 @@ internal sealed class ScalePlan
             foreach (var (address, node) in family.Where(p => homes[p].Count == 0).Zip(idle))
             {
                 Locations([address]).Where(IsOwnHome).Remove();
-                _constraints.Add(Element("rsc_location", FreeId(address.Id + HomeEnd),
+                _constraints.Add(Element("rsc_location", FreeId(address.Id + HomeSuffix),
                     ("rsc", address.Id), ("score", HomeScore), ("node", node)));
             }
         }
@@ -178,7 +178,7 @@ internal sealed class ScalePlan
     private static string IdOf(XElement e) => e.Id ?? "";
 
     private static bool IsOwnHome(XElement location) => location.Score == HomeScore
-        && IdOf(location).StartsWith(location.ResourceRef + HomeEnd, StringComparison.Ordinal);
+        && IdOf(location).StartsWith(location.ResourceRef + HomeSuffix, StringComparison.Ordinal);
 
     private static string Description(CibPrimitive p) => (string?)p.Element.Attribute("description") ?? "";
 
@@ -223,7 +223,7 @@ internal sealed class ScalePlan
     private List<XElement> Between(CibPrimitive address) =>
     [
         .. from constraint in _constraints.Elements()
-           let named = Ends.Select(end => (string?)constraint.Attribute(end)).ToList()
+           let named = ResourceAttributes.Select(end => (string?)constraint.Attribute(end)).ToList()
            where named.Exists(address.IsWithin) && named.Exists(_balancer.IsWithin)
            select constraint,
     ];
@@ -236,7 +236,8 @@ internal sealed class ScalePlan
 
     private void Rename(string from, string to)
     {
-        foreach (var end in _constraints.Elements().Attributes().Where(a => Ends.Contains(a.Name.LocalName)))
+        foreach (var end in _constraints.Elements().Attributes()
+            .Where(a => ResourceAttributes.Contains(a.Name.LocalName)))
         {
             if (end.Value == from)
             {

@@ -240,9 +240,9 @@ internal static class InviteCommand
     private static string? ThirdVote()
     {
         // The partner may have been invited a moment ago.
-        for (int looks = 1; ExistingCluster.Find().AbsentPartner is { } partner; looks++)
+        for (int polls = 1; ExistingCluster.Find().AbsentPartner is { } partner; polls++)
         {
-            if (looks == PartnerPolls)
+            if (polls == PartnerPolls)
             {
                 return $"{partner} has a vote in corosync.conf, but is not online. With three votes no node could "
                     + $"serve alone. Start {partner}. If it is gone for good, run this on {HostName.Full} and join "

@@ -12,7 +12,7 @@ namespace Buoy.Setup;
 /// </summary>
 internal static class JoinCommand
 {
-    private const int TalkMs = 20_000;
+    private const int TimeoutMs = 20_000;
 
     /// <summary>The command exits with 0 if the node runs.</summary>
     public static Command Create()
@@ -71,15 +71,15 @@ internal static class JoinCommand
         try
         {
             using var client = new TcpClient();
-            if (!client.ConnectAsync(host, JoinWire.Port).Wait(TalkMs))
+            if (!client.ConnectAsync(host, JoinWire.Port).Wait(TimeoutMs))
             {
                 return Fail($"{host} does not respond on port {JoinWire.Port}");
             }
 
-            client.SendTimeout = TalkMs;
-            client.ReceiveTimeout = TalkMs;
+            client.SendTimeout = TimeoutMs;
+            client.ReceiveTimeout = TimeoutMs;
             using var stream = client.GetStream();
-            if (Talk(stream, code, versions) is { } problem)
+            if (Exchange(stream, code, versions) is { } problem)
             {
                 return Fail(problem);
             }
@@ -126,7 +126,7 @@ internal static class JoinCommand
         task.HasBegun = true;
         const string Pending = "the other nodes; a firewall must let their UDP ports pass";
         Daily.DailyTask.Await(
-            static () => ExistingCluster.Find().OtherMembers.Count > 0 ? null : Pending, TalkMs / 1000);
+            static () => ExistingCluster.Find().OtherMembers.Count > 0 ? null : Pending, TimeoutMs / 1000);
         task.AwaitIdle();
         task.Finish(settles: Status.StatusCommand.Ask().FloatingIps.Count > 0);
     }
@@ -153,7 +153,7 @@ internal static class JoinCommand
     /// Receives the balancer's further files. They are written later, because writing thousands takes longer than the
     /// peer waits.
     /// </param>
-    private static string? Talk(Stream stream, JoinCode code, List<byte[]> versions)
+    private static string? Exchange(Stream stream, JoinCode code, List<byte[]> versions)
     {
         byte[] theirs = JoinWire.Receive(stream);
         byte[] own = RandomNumberGenerator.GetBytes(JoinWire.SaltLength);

@@ -21,11 +21,11 @@ internal sealed class MachineInspector(string? path, string? authkey)
     /// The interval of the expensive checks. Listing the processes and asking systemd cost far more than reading the
     /// times of two files.
     /// </summary>
-    private const int NeighboursMs = 10_000;
+    private const int FullInspectionMs = 10_000;
 
     private MachineDiagnostics _last = new();
     private string? _firstDigest;
-    private long _neighboursAt;
+    private long _nextFullInspectionAt;
     private string[] _services = [];
     private DateTime _unitsChangedAt;
     private (DateTime, DateTime) _writeTimes;
@@ -35,7 +35,7 @@ internal sealed class MachineInspector(string? path, string? authkey)
     /// </summary>
     public MachineDiagnostics Inspect()
     {
-        bool isDue = Environment.TickCount64 >= _neighboursAt;
+        bool isDue = Environment.TickCount64 >= _nextFullInspectionAt;
         if (path is not null && (isDue || _last.RingError is not null || WriteTimes(path) != _writeTimes))
         {
             _writeTimes = WriteTimes(path);
@@ -46,7 +46,7 @@ internal sealed class MachineInspector(string? path, string? authkey)
 
         if (isDue)
         {
-            _neighboursAt = Environment.TickCount64 + NeighboursMs;
+            _nextFullInspectionAt = Environment.TickCount64 + FullInspectionMs;
             InspectUnits();
         }
 

@@ -155,11 +155,11 @@ internal sealed class ConsoleSite(string? password, bool actions)
 
     private WebReply Run(string[] words)
     {
-        using var said = new StringWriter();
-        int status = Crm.Run(words, TextReader.Null, said, said);
+        using var output = new StringWriter();
+        int status = Crm.Run(words, TextReader.Null, output, output);
         Console.WriteLine($"crm {string.Join(' ', words)}: exit code {status}");
         _freshUntil = 0;
-        return new(status == 0 ? "200 OK" : "409 Conflict", said.ToString());
+        return new(status == 0 ? "200 OK" : "409 Conflict", output.ToString());
     }
 
     private string State()

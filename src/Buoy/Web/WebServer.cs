@@ -25,7 +25,7 @@ internal sealed class WebServer : IDisposable
     private static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Socket _listener;
-    private readonly SemaphoreSlim _places = new(MaxClients), _turn = new(1);
+    private readonly SemaphoreSlim _clientSlots = new(MaxClients), _handlerLock = new(1);
 
     /// <summary>Clients whose request is not complete, the oldest first.</summary>
     private readonly List<Socket> _pending = [];
@@ -57,10 +57,10 @@ internal sealed class WebServer : IDisposable
             try
             {
                 var client = _listener.Accept();
-                if (!_places.Wait(0))
+                if (!_clientSlots.Wait(0))
                 {
                     CloseOldestPending();
-                    _places.Wait();
+                    _clientSlots.Wait();
                 }
 
                 _ = Serve(client, reply);
@@ -77,7 +77,7 @@ internal sealed class WebServer : IDisposable
 
     private void CloseOldestPending()
     {
-        const int tellEveryMs = 60_000;
+        const int logIntervalMs = 60_000;
         lock (_pending)
         {
             if (_pending.Count == 0)
@@ -89,7 +89,7 @@ internal sealed class WebServer : IDisposable
             _pending.RemoveAt(0);
         }
 
-        if (Environment.TickCount64 - _loggedAt >= tellEveryMs)
+        if (Environment.TickCount64 - _loggedAt >= logIntervalMs)
         {
             _loggedAt = Environment.TickCount64;
             Console.Error.WriteLine($"buoy: {MaxClients} clients are connected: silent ones are closed");
@@ -117,7 +117,7 @@ internal sealed class WebServer : IDisposable
             var request = await Read(stream);
             SetPending(client, false);
             var reply = request is null ? new("400 Bad Request", "expected a request of HTTP/1.1\n")
-                : await InTurn(request, response);
+                : await HandleExclusively(request, response);
             string head = $"HTTP/1.1 {reply.Status}\r\nContent-Type: {reply.Type}\r\n"
                 + $"Content-Length: {Encoding.UTF8.GetByteCount(reply.Body)}\r\n{reply.Headers}"
                 + "Connection: close\r\n\r\n";
@@ -132,13 +132,13 @@ internal sealed class WebServer : IDisposable
         finally
         {
             SetPending(client, false);
-            _places.Release();
+            _clientSlots.Release();
         }
     }
 
-    private async Task<WebReply> InTurn(WebRequest request, Func<WebRequest, WebReply> reply)
+    private async Task<WebReply> HandleExclusively(WebRequest request, Func<WebRequest, WebReply> reply)
     {
-        await _turn.WaitAsync();
+        await _handlerLock.WaitAsync();
         try
         {
             return reply(request);
@@ -151,7 +151,7 @@ internal sealed class WebServer : IDisposable
         }
         finally
         {
-            _turn.Release();
+            _handlerLock.Release();
         }
     }
 

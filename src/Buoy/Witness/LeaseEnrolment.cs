@@ -18,13 +18,13 @@ internal static class LeaseEnrolment
 
     /// <exception cref="FormatException">The options or the secret are invalid.</exception>
     /// <exception cref="IOException">An API server is unreachable or a request to it fails.</exception>
-    public static LeaseAccess Reserve(LeaseOptions wish)
+    public static LeaseAccess Reserve(LeaseOptions options)
     {
-        var access = ReadSecret(wish);
+        var access = ReadSecret(options);
         var address = LeaseAddress.Parse(access.Address);
         foreach (var server in address.Servers)
         {
-            RefuseFloating(server, wish.Floating);
+            RefuseFloating(server, options.Floating);
         }
 
         using var api = new LeaseApi(address, access.Token, access.Authority);
@@ -40,22 +40,23 @@ internal static class LeaseEnrolment
 
             // A conflict also proves write permission. Conflicts occur because a node without its peer updates the
             // Lease continually.
-            _ = api.Ask(server, LeaseJson.Reserve(lease, wish.Cluster).ToJsonString(), TimeoutMs).GetAwaiter()
+            _ = api.Ask(server, LeaseJson.Reserve(lease, options.Cluster).ToJsonString(), TimeoutMs).GetAwaiter()
                 .GetResult();
         }
 
         return access;
     }
 
-    private static LeaseAccess ReadSecret(LeaseOptions wish)
+    private static LeaseAccess ReadSecret(LeaseOptions options)
     {
-        FormatException Wrong(string what) => new($"{wish.SecretFile}: {what}, expected what kubectl get secret NAME "
+        FormatException Wrong(string what) =>
+            new($"{options.SecretFile}: {what}, expected what kubectl get secret NAME "
             + "-o json prints for a service account's token");
         JsonNode? secret;
         try
         {
             secret = JsonNode.Parse(
-                File.ReadAllText(wish.SecretFile), null, new() { AllowDuplicateProperties = false });
+                File.ReadAllText(options.SecretFile), null, new() { AllowDuplicateProperties = false });
         }
         catch (JsonException e)
         {
@@ -73,7 +74,7 @@ internal static class LeaseEnrolment
         }
 
         return new LeaseAccess(
-            LeaseAddress.Of(wish.Servers, Field("metadata", "namespace"), Field("metadata", "name")).ToString(),
+            LeaseAddress.Of(options.Servers, Field("metadata", "namespace"), Field("metadata", "name")).ToString(),
             Encoding.UTF8.GetString(Convert.FromBase64String(Field("data", "token"))), Field("data", "ca.crt"));
     }
 

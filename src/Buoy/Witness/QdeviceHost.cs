@@ -52,11 +52,11 @@ internal sealed class QdeviceHost : IQuorumProvider
     public int PatienceMs => _settings.SyncTimeoutMs;
 
     /// <inheritdoc/>
-    public void OnRing(RingId ring, IReadOnlyList<uint> members) => Carry(_core.OnRing(
+    public void OnRing(RingId ring, IReadOnlyList<uint> members) => ApplyEffects(_core.OnRing(
         ring, members, [.. _ring.ConfiguredNodes.Select(static n => n.NodeId)]));
 
     /// <inheritdoc/>
-    public void OnQuorum(bool quorate) => Carry(_core.OnQuorum(quorate));
+    public void OnQuorum(bool quorate) => ApplyEffects(_core.OnQuorum(quorate));
 
     /// <inheritdoc/>
     public void Dispose()
@@ -66,7 +66,7 @@ internal sealed class QdeviceHost : IQuorumProvider
         _connection?.Dispose();
     }
 
-    private void Carry(IReadOnlyList<QdeviceEffect> effects)
+    private void ApplyEffects(IReadOnlyList<QdeviceEffect> effects)
     {
         foreach (var effect in effects)
         {
@@ -111,7 +111,7 @@ internal sealed class QdeviceHost : IQuorumProvider
             return;
         }
 
-        _timer = _loop.Schedule(Math.Max(0, wait - EventLoop.Now), () => Carry(_core.OnTime(EventLoop.Now)));
+        _timer = _loop.Schedule(Math.Max(0, wait - EventLoop.Now), () => ApplyEffects(_core.OnTime(EventLoop.Now)));
     }
 
     private async Task Connect()
@@ -140,29 +140,29 @@ internal sealed class QdeviceHost : IQuorumProvider
             else if (problem is not null)
             {
                 LogOnce(true, $"quorum device {_settings.Host}: {problem}");
-                Carry(_core.OnClosed(EventLoop.Now));
+                ApplyEffects(_core.OnClosed(EventLoop.Now));
             }
             else
             {
-                Talk(socket!);
+                StartSession(socket!);
             }
         });
     }
 
-    private void Talk(Socket socket)
+    private void StartSession(Socket socket)
     {
         _connection = new QnetdConnection(_loop, socket, Secure)
         {
-            Received = m => Carry(_core.OnMessage(m, EventLoop.Now)),
-            Secured = _ => Carry(_core.OnSecured()),
+            Received = m => ApplyEffects(_core.OnMessage(m, EventLoop.Now)),
+            Secured = _ => ApplyEffects(_core.OnSecured()),
             Closed = why =>
             {
                 LogOnce(true, $"quorum device {_settings.Host}: {why}");
                 _connection = null;
-                Carry(_core.OnClosed(EventLoop.Now));
+                ApplyEffects(_core.OnClosed(EventLoop.Now));
             },
         };
-        Carry(_core.OnConnected(EventLoop.Now));
+        ApplyEffects(_core.OnConnected(EventLoop.Now));
         _connection.Begin();
     }
 

@@ -55,8 +55,8 @@ internal sealed class QnetdCertificates
         using var authority = request.CreateSelfSigned(From, From.AddYears(Years));
         using var serverKey = RSA.Create(KeyBits);
         using var server = Sign(Request("CN=Qnetd Server", serverKey), authority);
-        Secret(Path.Combine(directory, AuthorityKey), key.ExportPkcs8PrivateKeyPem());
-        Secret(Path.Combine(directory, ServerFile),
+        WriteSecretFile(Path.Combine(directory, AuthorityKey), key.ExportPkcs8PrivateKeyPem());
+        WriteSecretFile(Path.Combine(directory, ServerFile),
             server.ExportCertificatePem() + "\n" + serverKey.ExportPkcs8PrivateKeyPem() + "\n");
         File.WriteAllText(authorityFile, authority.ExportCertificatePem() + "\n");
         return authorityFile;
@@ -133,7 +133,7 @@ internal sealed class QnetdCertificates
     private static X509Certificate2 Sign(CertificateRequest request, X509Certificate2 authority) => request.Create(
         authority, authority.NotBefore, authority.NotAfter, RandomNumberGenerator.GetBytes(8));
 
-    private static void Secret(string path, string text)
+    private static void WriteSecretFile(string path, string text)
     {
         File.WriteAllText(path, "");
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite);

@@ -21,7 +21,7 @@ internal sealed class QnetdConnection(
 {
     private Stream _stream = new NetworkStream(socket, ownsSocket: true);
     private Task _writing = Task.CompletedTask;
-    private bool _secures;
+    private bool _handshakeRequested;
     private bool _disposed;
 
     /// <summary>Called on the event loop for each received message.</summary>
@@ -42,7 +42,7 @@ internal sealed class QnetdConnection(
     public void Send(QnetdMessage message) => _writing = Write(_writing, message.Encode());
 
     /// <summary>Requests a TLS handshake before the next message is read. Call it from a message handler.</summary>
-    public void Secure() => _secures = true;
+    public void Secure() => _handshakeRequested = true;
 
     /// <inheritdoc/>
     public void Dispose()
@@ -59,9 +59,9 @@ internal sealed class QnetdConnection(
             while (await Read() is { } message)
             {
                 await OnLoop(() => Received(message));
-                if (_secures)
+                if (_handshakeRequested)
                 {
-                    _secures = false;
+                    _handshakeRequested = false;
                     await _writing;
                     var (stream, name) = await secure(_stream);
                     _stream = stream;
@@ -88,7 +88,7 @@ internal sealed class QnetdConnection(
     /// <summary>Reads exactly one message and no byte more, because a TLS handshake may follow at once.</summary>
     private async Task<QnetdMessage?> Read()
     {
-        byte[] head = new byte[QnetdMessage.HeadBytes];
+        byte[] head = new byte[QnetdMessage.HeaderBytes];
         if (await _stream.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false) < head.Length)
         {
             return null;

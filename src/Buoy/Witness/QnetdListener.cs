@@ -95,12 +95,12 @@ internal sealed class QnetdListener : IDisposable
         var ip = from.Address.IsIPv4MappedToIPv6 ? from.Address.MapToIPv4() : from.Address;
         var connection = new QnetdConnection(_loop, socket, s => _certificates!.Accept(s))
         {
-            Received = m => Carry(_server.OnMessage(id, m, EventLoop.Now)),
-            Secured = name => Carry(_server.OnSecured(id, name)),
+            Received = m => ApplyEffects(_server.OnMessage(id, m, EventLoop.Now)),
+            Secured = name => ApplyEffects(_server.OnSecured(id, name)),
             Closed = _ =>
             {
                 _connections.Remove(id);
-                Carry(_server.OnClosed(id));
+                ApplyEffects(_server.OnClosed(id));
             },
         };
         _connections[id] = connection;
@@ -109,7 +109,7 @@ internal sealed class QnetdListener : IDisposable
         Rearm();
     }
 
-    private void Carry(IReadOnlyList<QnetdEffect> effects)
+    private void ApplyEffects(IReadOnlyList<QnetdEffect> effects)
     {
         foreach (var effect in effects)
         {
@@ -147,6 +147,6 @@ internal sealed class QnetdListener : IDisposable
         }
 
         _timer = _loop.Schedule(
-            Math.Max(0, _server.NextAt - EventLoop.Now), () => Carry(_server.OnTime(EventLoop.Now)));
+            Math.Max(0, _server.NextAt - EventLoop.Now), () => ApplyEffects(_server.OnTime(EventLoop.Now)));
     }
 }

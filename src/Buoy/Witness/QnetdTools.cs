@@ -43,9 +43,9 @@ internal sealed class QnetdToolSocket : IDisposable
                 using var client = await _socket.AcceptAsync();
                 byte[] query = new byte[MaxBytes];
                 int n = await client.ReceiveAsync(query);
-                var told = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-                loop.Post(() => told.SetResult(reply(Encoding.UTF8.GetString(query, 0, n).TrimEnd('\n'))));
-                _ = await client.SendAsync(Encoding.UTF8.GetBytes(await told.Task));
+                var response = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+                loop.Post(() => response.SetResult(reply(Encoding.UTF8.GetString(query, 0, n).TrimEnd('\n'))));
+                _ = await client.SendAsync(Encoding.UTF8.GetBytes(await response.Task));
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {

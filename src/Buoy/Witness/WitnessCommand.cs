@@ -104,7 +104,7 @@ internal static class WitnessCommand
         }
     }
 
-    private static int Run(ushort port, string directory, string? keys, bool invites, bool plain)
+    private static int Run(ushort port, string directory, string? keys, bool printsCode, bool plain)
     {
         try
         {
@@ -116,7 +116,7 @@ internal static class WitnessCommand
 
             // The port is open before the code is printed: a script uses it at once.
             using var server = store is null ? null : new WitnessServer(port, store, plain);
-            if (invites)
+            if (printsCode)
             {
                 var code = JoinCode.Create();
                 WitnessEnrolment.Expect(directory, code);
@@ -133,7 +133,7 @@ internal static class WitnessCommand
 
             if (server is null)
             {
-                if (!invites || keys is not null)
+                if (!printsCode || keys is not null)
                 {
                     return Fail($"cannot lock {directory}: a witness already runs on this machine");
                 }

@@ -41,7 +41,7 @@ internal sealed class WitnessEnrolment(string directory)
     }
 
     /// <summary>Whether a datagram is a node's request.</summary>
-    public static bool IsRequest(ReadOnlySpan<byte> datagram) => IsOne(datagram, Request);
+    public static bool IsRequest(ReadOnlySpan<byte> datagram) => IsOfKind(datagram, Request);
 
     /// <summary>
     /// Handles a request on the witness. Returns the cluster (null for a repeated request) and the response, or null if
@@ -70,7 +70,7 @@ internal sealed class WitnessEnrolment(string directory)
         }
 
         File.Delete(path);
-        byte[] reply = [.. Begin(Response), .. salt, .. code.Encrypt(FromWitness, salt, [])];
+        byte[] reply = [.. Header(Response), .. salt, .. code.Encrypt(FromWitness, salt, [])];
         _last = (request, reply);
         return (new StoredCluster(Encoding.UTF8.GetString(text.AsSpan(WitnessCodec.KeyBytes)).ReplaceLineEndings(" "),
             text[..WitnessCodec.KeyBytes], WitnessRecord.Nobody), reply);
@@ -92,7 +92,7 @@ internal sealed class WitnessEnrolment(string directory)
         }
 
         byte[] salt = RandomNumberGenerator.GetBytes(SaltBytes), text = Encoding.UTF8.GetBytes(name);
-        byte[] request = [.. Begin(Request), .. salt,
+        byte[] request = [.. Header(Request), .. salt,
             .. code.Encrypt(FromNode, salt, [.. key, .. text.Take(MaxName)])];
         try
         {
@@ -104,7 +104,7 @@ internal sealed class WitnessEnrolment(string directory)
             for (int i = 0; i < Tries; i++)
             {
                 socket.Send(request);
-                if (Receive(socket, reply) is { } n && IsOne(reply.AsSpan(0, n), Response)
+                if (Receive(socket, reply) is { } n && IsOfKind(reply.AsSpan(0, n), Response)
                     && reply.AsSpan(HeaderBytes, SaltBytes).SequenceEqual(salt)
                     && code.Open(FromWitness, salt, reply[(HeaderBytes + SaltBytes)..n]) is not null)
                 {
@@ -133,9 +133,9 @@ internal sealed class WitnessEnrolment(string directory)
         }
     }
 
-    private static byte[] Begin(byte kind) => [.. Magic, Version, kind, 0];
+    private static byte[] Header(byte kind) => [.. Magic, Version, kind, 0];
 
-    private static bool IsOne(ReadOnlySpan<byte> datagram, byte kind) =>
+    private static bool IsOfKind(ReadOnlySpan<byte> datagram, byte kind) =>
         datagram.Length > HeaderBytes + SaltBytes && datagram.StartsWith(Magic) && datagram[5] == Version
         && datagram[6] == kind;
 }

@@ -23,7 +23,7 @@ internal sealed class WitnessTarget : IFuzzTarget
         ];
     }
 
-    public byte[] Grow(byte[] input, Random random) => input.Length < QnetdMessage.HeadBytes ? [0, .. input]
+    public byte[] Grow(byte[] input, Random random) => input.Length < QnetdMessage.HeaderBytes ? [0, .. input]
         : [.. input[..5], (byte)(input[5] + 5), .. input[6..], 0, (byte)random.Next(24), 0, 1, 1];
 
     public void Check(byte[] input)

@@ -34,7 +34,8 @@ public sealed class StatsServiceTests
     {
         using var done = new ManualResetEventSlim();
         (byte[] Bytes, bool Close) got = ([], false);
-        rig.Plane.Local.Respond(new LocalRequest(2, method, target, headers, [], null) { Old = true }, (bytes, close) =>
+        rig.Plane.Local.Respond(
+            new LocalRequest(2, method, target, headers, [], null) { IsHttp10 = true }, (bytes, close) =>
         {
             got = (bytes, close);
             done.Set();

@@ -417,7 +417,7 @@ internal class GuardSimulation(Broken broken, int maxDelay, Func<int, int> rando
                 _term = h.Term;
             }
 
-            (_guard.PermittedUntil, _guard.IsAnothers) = (LeaseUntil(), State == GuardState.Probing && IsAnothers());
+            (_guard.PermittedUntil, _guard.RunsElsewhere) = (LeaseUntil(), State == GuardState.Probing && IsAnothers());
             var effects = _guard.Handle(e, Clock);
             for (int i = effects.Count - 1; i >= 0; i--)
             {

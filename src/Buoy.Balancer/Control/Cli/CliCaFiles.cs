@@ -200,7 +200,7 @@ internal sealed record CliCaFiles(string Word, string Kind)
     private HashSet<string> Named(CliContext c)
     {
         var config = c.Plane.State.Config;
-        var settings = config.Certificates.Entrances
+        var settings = config.Certificates.Listeners
             .SelectMany(static e => e.Entries).Select(static e => e.Settings).ToList();
         if (Word == "ca-file")
         {

@@ -77,14 +77,14 @@ internal static class CliErrors
             for (bool ended = false; !ended && at < e.Bytes.Length && s.Length - begin < Width; at++)
             {
                 ended = e.Bytes[at] == '\n';
-                s.Append(Sign(e.Bytes[at]));
+                s.Append(Escape(e.Bytes[at]));
             }
 
             s.Append(e.Bytes[at - 1] != '\n' && at < e.Bytes.Length ? "+\n" : "\n");
         }
     }
 
-    private static string Sign(byte b) => b switch
+    private static string Escape(byte b) => b switch
     {
         (byte)'\n' => "\\n", (byte)'\r' => "\\r", (byte)'\t' => "\\t", 0x1b => "\\e", (byte)'\\' => "\\\\",
         >= 0x20 and < 0x7f => ((char)b).ToString(), _ => $"\\x{b:X2}",

@@ -203,7 +203,7 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
             {
                 Stream = new(fd, l.Config), Exposed = l.Config.ExposeListeners,
                 SeverityOutput = l.Config.SeverityOutput,
-                IsClusters = l.Config.Text == plane.State.Config.ClusterSocket,
+                IsFromClusterSocket = l.Config.Text == plane.State.Config.ClusterSocket,
             });
         }
 

@@ -13,13 +13,13 @@ namespace Buoy.Balancer.Control.Cli;
 public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLevel level)
 {
     /// <summary>The prefix of a line with which the master process passes on the level of its own session.</summary>
-    internal const string Lower = "_level ";
+    internal const string LevelPrefix = "_level ";
 
     /// <summary>
     /// The prefix of a command that gets no response. The master process uses it to forward a setting of its own
     /// session.
     /// </summary>
-    internal const string Quiet = "_quiet ";
+    internal const string QuietPrefix = "_quiet ";
 
     /// <summary>
     /// The maximum size of a line or a payload, in bytes. A longer list must be sent in several commands.
@@ -84,7 +84,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     public bool Exposed { get; init; }
 
     /// <summary>Whether the session came through the socket reserved for the cluster daemon.</summary>
-    internal bool IsClusters { get; init; }
+    internal bool IsFromClusterSocket { get; init; }
 
     /// <summary>The payload lines that followed the running command, or null if there are none.</summary>
     public string? Payload { get; internal set; }
@@ -133,9 +133,9 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <summary>Stops the work of the waiting command, if the client leaves first.</summary>
     internal Action? Abandon { get; set; }
 
-    private void OnWritten() => loop.Post(Pour);
+    private void OnWritten() => loop.Post(SendRingMessages);
 
-    private void Pour()
+    private void SendRingMessages()
     {
         if (_closed || _writing || _followed is null)
         {
@@ -275,16 +275,16 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             int length = at < 0 ? _input.Count : at;
             string line = ByteText.Of([.. _input[..length]]).TrimEnd('\r');
             _input.RemoveRange(0, at < 0 ? length : length + 1);
-            if (line.StartsWith(Lower, StringComparison.Ordinal))
+            if (line.StartsWith(LevelPrefix, StringComparison.Ordinal))
             {
                 bool toOperator = line.EndsWith("operator", StringComparison.Ordinal) && Level > CliLevel.User;
                 Level = toOperator ? CliLevel.Operator : CliLevel.User;
                 continue;
             }
 
-            if (_payloadOf is null && line.StartsWith(Quiet, StringComparison.Ordinal))
+            if (_payloadOf is null && line.StartsWith(QuietPrefix, StringComparison.Ordinal))
             {
-                _ = CliCommands.Run(new CliContext(plane, this), CliParser.Split(line[Quiet.Length..])[0]);
+                _ = CliCommands.Run(new CliContext(plane, this), CliParser.Split(line[QuietPrefix.Length..])[0]);
                 continue;
             }
 
@@ -329,7 +329,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 return;
             }
 
-            if (line == "_replicate" && IsClusters)
+            if (line == "_replicate" && IsFromClusterSocket)
             {
                 Leave();
                 plane.Cli.Replicate(fd);
@@ -492,7 +492,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         if (_writing)
         {
             _writing = false;
-            Pour();
+            SendRingMessages();
         }
     }
 }

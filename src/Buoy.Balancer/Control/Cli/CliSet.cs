@@ -392,7 +392,7 @@ internal static class CliSet
 
         s.UserWeight = weight;
         c.Plane.Operations.Publish(s, now);
-        c.Plane.Operations.Backend(s, now);
+        c.Plane.Operations.UpdateBackend(s, now);
         return CliReply.Done;
     }
 

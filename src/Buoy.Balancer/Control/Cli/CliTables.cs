@@ -19,7 +19,7 @@ internal static class CliTables
         var tables = context.Plane.State.Tables;
         if (words.Length < 3)
         {
-            return new CliReply(string.Concat(tables.All.Select(Head)));
+            return new CliReply(string.Concat(tables.All.Select(HeaderLine)));
         }
 
         if (tables.Find(words[2]) is not { } table)
@@ -35,7 +35,7 @@ internal static class CliTables
                 return CliReply.Error("Permission denied");
             }
 
-            return new(Head(table) + "# contents not dumped due to insufficient privileges\n");
+            return new(HeaderLine(table) + "# contents not dumped due to insufficient privileges\n");
         }
 
         long now = EventLoop.Now;
@@ -50,7 +50,7 @@ internal static class CliTables
             var one = new Printer(table, null, new StringBuilder());
             if (table.Peek(key, now, ref one))
             {
-                return new CliReply(Head(table) + one.Text);
+                return new CliReply(HeaderLine(table) + one.Text);
             }
 
             return CliReply.Done;
@@ -84,7 +84,7 @@ internal static class CliTables
             yield return text;
         }
 
-        var printer = new Printer(table, filters, text.Append(Head(table)));
+        var printer = new Printer(table, filters, text.Append(HeaderLine(table)));
         int looked = 0;
         foreach (var key in keys.Drain())
         {
@@ -185,7 +185,7 @@ internal static class CliTables
         return CliReply.Done;
     }
 
-    private static string Head(StickTable table) => FormattableString.Invariant(
+    private static string HeaderLine(StickTable table) => FormattableString.Invariant(
         $"# table: {table.Name}, type: {TypeName(table)}, size:{table.Config.Size}, used:{table.Used}\n");
 
     private static string TypeName(StickTable table) => table.Config.Type.ToString().ToLowerInvariant();

@@ -20,7 +20,7 @@ internal sealed class RuntimeReplica : IDisposable
     private const int BusyBytes = 1 << 20;
 
     /// <summary>The longest time that a balancer waits for the stick tables while clients are waiting for it.</summary>
-    private const int LessonMs = 250;
+    private const int TableWaitMs = 250;
 
     /// <summary>
     /// An outdated process takes part in the digest comparison again if no other process has replaced it within this
@@ -529,7 +529,7 @@ internal sealed class RuntimeReplica : IDisposable
         }
         else if (!_plane.State.StandsBy)
         {
-            _loop.Schedule(LessonMs, EndWait);
+            _loop.Schedule(TableWaitMs, EndWait);
         }
     }
 

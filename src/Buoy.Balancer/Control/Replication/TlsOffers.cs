@@ -32,7 +32,7 @@ internal static class TlsOffers
         return TlsOffer.Write(
         [
             .. from bind in config.Binds
-               where !config.Proxies[bind.Proxy].Disabled && bind.Tls?.Entrance is { Forge: null }
+               where !config.Proxies[bind.Proxy].Disabled && bind.Tls?.Entrance is { Generator: null }
                group (bind.EndPoint ?? bind.Quic?.EndPoint)?.Port ?? 0 by bind.Tls!.Entrance! into ports
                select new TlsOffer([.. ports],
                    [.. ports.Key.Served().Select(s => Describe(s.Path, s.Use, managed.Contains(s.Path)))]),

@@ -224,7 +224,7 @@ internal sealed unsafe partial class Wire<TPoller>(
             return true;
         }
 
-        Hurry(dst);
+        EnsureNoDelay(dst);
         int sent = 0;
         if (dst->OutLength == 0)
         {
@@ -281,7 +281,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// </param>
     public bool SendFirst(Link* s, byte* request, int length, bool whole)
     {
-        Hurry(s);
+        EnsureNoDelay(s);
         bool isQueued = whole && !s->Has(LinkFlags.Stream) && PostRequest(s, request, length);
         nint r = isQueued ? length : Put(s, request, length);
         if (r < 0 && r is not (-EAGAIN or -EINTR))
@@ -302,7 +302,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// Sets TCP_NODELAY before the second send to a server. The first message is never delayed, but later ones would
     /// wait for its acknowledgement. Clients inherit TCP_NODELAY from their listener.
     /// </summary>
-    private static void Hurry(Link* dst)
+    private static void EnsureNoDelay(Link* dst)
     {
         if (dst->Kind != LinkKind.Server || dst->Has(LinkFlags.Hurries))
         {
@@ -328,7 +328,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     {
         while (dst->OutLength > keep)
         {
-            Hurry(dst);
+            EnsureNoDelay(dst);
             nint r = Put(dst, BufferPool.Start(dst->Out), dst->OutLength - keep);
             if (r > 0)
             {
@@ -408,7 +408,7 @@ internal sealed unsafe partial class Wire<TPoller>(
             }
         }
 
-        Hurry(dst);
+        EnsureNoDelay(dst);
         while (src->PipeBytes > 0)
         {
             nint r = _poller.Splice(_pipes.ReadEnd(src->Pipe), dst->Fd, src->PipeBytes);

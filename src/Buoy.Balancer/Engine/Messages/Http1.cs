@@ -269,7 +269,7 @@ internal sealed unsafe class Http1<TPoller>(
         CountRequestHead(c, _head);
         _accounts.Reach(c, Logging.LogStep.Accept);
         KeepRequestLine(c);
-        _accounts.Introduce(c);
+        _accounts.LogAccept(c);
         _accounts.Reach(c, Logging.LogStep.Request);
         var method = new ReadOnlySpan<byte>(_scratch + _head.Method, _head.MethodLength);
         bool http10 = _head.Minor == 0;

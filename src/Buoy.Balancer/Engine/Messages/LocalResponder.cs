@@ -78,7 +78,7 @@ internal sealed unsafe class LocalResponder<TPoller>(
             new byte[length],
             Sockets.Read(&c->Address))
         {
-            Admin = _streams.Of(c) is { StatsAdmin: true }, Old = c->Has(StreamFlags.Http10),
+            Admin = _streams.Of(c) is { StatsAdmin: true }, IsHttp10 = c->Has(StreamFlags.Http10),
         };
         int behind = have - _head.Length;
         int body = Math.Min(length, behind);

@@ -91,7 +91,7 @@ internal sealed unsafe class HttpRules<TPoller>(
             st.StatsAdmin = AnyHolds(page.StatsAdmin, run.Scope);
         }
 
-        if ((run.GoOn || run.Hints.Count > 0) && !SendInterim(c, run))
+        if ((run.SendsContinue || run.Hints.Count > 0) && !SendInterim(c, run))
         {
             return Next.ClientGone;
         }
@@ -258,8 +258,8 @@ internal sealed unsafe class HttpRules<TPoller>(
     private bool SendInterim(Stream* c, RuleRun run)
     {
         var w = new HeaderWriter(_headOut);
-        w.Raw(run.GoOn ? "HTTP/1.1 100 Continue\r\n\r\n"u8 : default);
-        run.GoOn = false;
+        w.Raw(run.SendsContinue ? "HTTP/1.1 100 Continue\r\n\r\n"u8 : default);
+        run.SendsContinue = false;
         foreach (byte[] line in run.Hints)
         {
             if (w.Length + line.Length > _work.ScratchSize)

@@ -51,7 +51,7 @@ internal sealed unsafe class TcpRules<TPoller>(
                 return Upgrade(c, null, backend);
             }
 
-            _accounts.Introduce(c);
+            _accounts.LogAccept(c);
             int target = frontend.DefaultBackend ?? (frontend.HasBackend ? frontend.Index : -1);
             return new Outcome(Next.Forward, length == 0 ? ReadFirst(c) : length, target);
         }
@@ -216,7 +216,7 @@ internal sealed unsafe class TcpRules<TPoller>(
             return Outcome.Drop('P', 'R', result == RuleResult.SilentDrop);
         }
 
-        _accounts.Introduce(c);
+        _accounts.LogAccept(c);
         if (result == RuleResult.Continue)
         {
             _stage.PrepareChoice(run, st, backend);
@@ -265,7 +265,7 @@ internal sealed unsafe class TcpRules<TPoller>(
 
     private void Hold(Stream* c, StreamRules st)
     {
-        _accounts.Introduce(c);
+        _accounts.LogAccept(c);
 
         if (c->State != StreamState.Held)
         {
@@ -288,7 +288,7 @@ internal sealed unsafe class TcpRules<TPoller>(
     /// </summary>
     private Outcome Upgrade(Stream* c, StreamRules? st, int backend)
     {
-        _accounts.Introduce(c);
+        _accounts.LogAccept(c);
         c->Backend = -1;
         c->RequestAt = 0;
         if (_config.Binds[c->Bind].Protocol == "none")

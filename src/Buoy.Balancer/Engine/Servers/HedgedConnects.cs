@@ -37,7 +37,7 @@ internal sealed unsafe class HedgedConnects<TPoller>(
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
     private readonly BalancerConfig _config = shard.Config;
-    private readonly ServerLatency? _reach = shard.Plane.State.Reach;
+    private readonly ServerLatency? _reach = shard.Plane.State.Latency;
     private readonly ServerChooser _chooser = chooser;
     private readonly ServerSockets _sockets = sockets;
     private readonly SniNames _names = names;
@@ -103,7 +103,7 @@ internal sealed unsafe class HedgedConnects<TPoller>(
         {
             if (server == _for->Server || server == _for->Avoid
                 || shard.Config.Servers[server] is { Socks4: not null } or { Redirect: not null }
-                || shard.Plane.State.Reach!.IsUnresponsive(server, shard.Now))
+                || shard.Plane.State.Latency!.IsUnresponsive(server, shard.Now))
             {
                 return true;
             }

@@ -175,7 +175,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
                 length = c->HoldLength;
             }
 
-            if (_config.Servers[server].Redirect is not null && IsPage(payload, length))
+            if (_config.Servers[server].Redirect is not null && IsGetOrHead(payload, length))
             {
                 if (payload != c->Hold)
                 {
@@ -202,7 +202,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
     }
 
     /// <summary>Only GET and HEAD requests can be redirected. Other methods go to the server.</summary>
-    private static bool IsPage(byte* request, int length)
+    private static bool IsGetOrHead(byte* request, int length)
     {
         var method = new StoredHeaders(new(request, length)).First;
         return method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8);
@@ -386,7 +386,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
     private Outcome ConnectFromNode(Stream* c)
     {
         _hedges.End(c);
-        Part(c);
+        CloseServerLink(c);
         SpliceSources.Withdraw(c, Splice.UnprotectedReason.NoAnswer);
         c->StateSince = _shard.Now;
         return Open(c, fromNode: true);
@@ -742,7 +742,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
             return false;
         }
 
-        Part(c);
+        CloseServerLink(c);
 
         // This response is not sent to the client, so its bytes are not counted.
         CountOut(c, (nint)(-c->BytesOut));
@@ -765,12 +765,12 @@ internal sealed unsafe class ServerConnector<TPoller>(
     /// </summary>
     public Outcome AskAnother(Stream* c)
     {
-        Part(c);
+        CloseServerLink(c);
         return SendRequest(c, c->Hold, c->HoldLength);
     }
 
     /// <summary>Closes the stream's connection to its server. The stream itself continues.</summary>
-    private void Part(Stream* c)
+    private void CloseServerLink(Stream* c)
     {
         var s = c->ServerLink;
         c->ServerLink = null;

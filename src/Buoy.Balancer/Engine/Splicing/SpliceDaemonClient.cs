@@ -34,7 +34,7 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
     /// Until when streams wait for the daemon to report its floating IPs. It is 0 after the report, or without a
     /// daemon.
     /// </summary>
-    private long _untoldUntil;
+    private long _firstReportDeadline;
 
     private SpliceDaemonClient(Plane plane, int listener)
     {
@@ -45,7 +45,7 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
         Sources.OnProbe(_findings.ReportSoon);
         _loop.Add(listener, PollEvents.Readable, _ => Accept());
         Accept();
-        _untoldUntil = _channel >= 0 ? MonotonicMs() + FirstMessageMs : 0;
+        _firstReportDeadline = _channel >= 0 ? MonotonicMs() + FirstMessageMs : 0;
         _thread = new Thread(_loop.Run, 256 * 1024) { IsBackground = true, Name = "buoy-splice" };
         _thread.Start();
     }
@@ -81,7 +81,7 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
     /// Whether the stream should delay its connect for a moment, until it is known whether it can be spliced.
     /// </summary>
     public bool IsAboutToKnow(Stream* c, long now) => SpliceSources.IsPlain(c)
-        && (now < Volatile.Read(ref _untoldUntil) || Sources.IsPending(c, now));
+        && (now < Volatile.Read(ref _firstReportDeadline) || Sources.IsPending(c, now));
 
     /// <summary>
     /// Hands two sockets to the daemon; the caller then closes its own descriptors. Returns false if the stream stays
@@ -229,7 +229,7 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
     {
         Sources.Use(fronts, namesPaths);
         _findings.ReportSoon();
-        Volatile.Write(ref _untoldUntil, 0);
+        Volatile.Write(ref _firstReportDeadline, 0);
     }
 
     private void PostAll(in Command command)

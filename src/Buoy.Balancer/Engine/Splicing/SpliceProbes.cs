@@ -46,7 +46,7 @@ internal sealed unsafe class SpliceProbes(
         public IPAddress Address => address;
 
         /// <summary>The probes, indexed by server.</summary>
-        public SourceProbe?[] Trials { get; } = new SourceProbe?[servers];
+        public SourceProbe?[] Probes { get; } = new SourceProbe?[servers];
     }
 
     /// <summary>A server at one address. A new instance is made when the address changes.</summary>
@@ -169,7 +169,7 @@ internal sealed unsafe class SpliceProbes(
             return null;
         }
 
-        var old = Volatile.Read(ref front.Trials[target.Server]);
+        var old = Volatile.Read(ref front.Probes[target.Server]);
         if (old?.Target == target && (old.Responds || old.Generation == target.Generation))
         {
             return old;
@@ -207,7 +207,7 @@ internal sealed unsafe class SpliceProbes(
 
     private SourceProbe? Renew(SourceProbe? old, SourceProbe next)
     {
-        var other = Interlocked.CompareExchange(ref next.ProbedIp.Trials[next.Target.Server], next, old);
+        var other = Interlocked.CompareExchange(ref next.ProbedIp.Probes[next.Target.Server], next, old);
         if (other != old)
         {
             return other?.Target == next.Target ? other : null;
@@ -264,7 +264,7 @@ internal sealed unsafe class SpliceProbes(
         if (Of(trial.ProbedIp, TargetOf(trial.Target.Server)) != trial)
         {
             // This probe is not repeated. If it is needed again, a new one is created.
-            _ = Interlocked.CompareExchange(ref trial.ProbedIp.Trials[trial.Target.Server], null, trial);
+            _ = Interlocked.CompareExchange(ref trial.ProbedIp.Probes[trial.Target.Server], null, trial);
             return false;
         }
 

@@ -35,7 +35,7 @@ internal sealed unsafe class SpliceSources
     /// <summary>The time (ms) by which the kernel has retransmitted a lost SYN.</summary>
     private const int RepeatedMs = 1100;
     private readonly BalancerState _state;
-    private readonly SpliceProbes _trials;
+    private readonly SpliceProbes _probes;
     private readonly bool[] _sensitive, _kubernetes;
 
     /// <summary>The connection counts of the current and the previous second, by frontend.</summary>
@@ -47,7 +47,7 @@ internal sealed unsafe class SpliceSources
     {
         var config = state.Config;
         _state = state;
-        _trials = new SpliceProbes(state, loop, NextPort, IsWanted);
+        _probes = new SpliceProbes(state, loop, NextPort, IsWanted);
         _sensitive = [.. config.Proxies.Select(p => p.HasBackend && SourceSensitivity.Of(config, p.Index) != null)];
         _kubernetes = [.. config.Proxies.Select(p => p.HasBackend && SourceSensitivity.IsKubernetes(config, p))];
         _rates = new (long, int, int)[config.Proxies.Count];
@@ -93,12 +93,12 @@ internal sealed unsafe class SpliceSources
         _known = new KnownFloatingIps(fronts, namesPaths, _state.Servers.Count, former, MonotonicMs());
         foreach (var front in _known.Own.Except(former.Own))
         {
-            _trials.TryAll(front);
+            _probes.TryAll(front);
         }
     }
 
     /// <inheritdoc cref="SpliceProbes.Concluded"/>
-    public void OnProbe(Action concluded) => _trials.Concluded = concluded;
+    public void OnProbe(Action concluded) => _probes.Concluded = concluded;
 
     /// <summary>
     /// Returns why a new client's connection from a floating IP to a server would be unprotected. Also returns None if
@@ -109,7 +109,7 @@ internal sealed unsafe class SpliceSources
         var known = _known;
         int backend = _state.Config.Servers[server].Proxy;
         if (known.Find(WireAddress.Of(front)) is not { } local || LeftOut(local, backend) is not null
-            || _state.Servers[server].Eligible == 0 || _trials.TargetOf(server) is not { At: { } at } target)
+            || _state.Servers[server].Eligible == 0 || _probes.TargetOf(server) is not { At: { } at } target)
         {
             return (UnprotectedReason.None, null);
         }
@@ -127,7 +127,7 @@ internal sealed unsafe class SpliceSources
     public bool IsPending(Stream* c, long now)
     {
         var known = _known;
-        var target = _trials.TargetOf(c->Server);
+        var target = _probes.TargetOf(c->Server);
         if (known.IsEmpty || target.At is null)
         {
             return false;
@@ -139,7 +139,7 @@ internal sealed unsafe class SpliceSources
             return known.IsArriving(address, now);
         }
 
-        return ProbeOf(known, local, target, c->Backend) is { } trial && _trials.Await(trial, now);
+        return ProbeOf(known, local, target, c->Backend) is { } trial && _probes.Await(trial, now);
     }
 
     /// <summary>
@@ -164,7 +164,7 @@ internal sealed unsafe class SpliceSources
     public bool IsIgnored(Stream* c, long now)
     {
         long late = now - c->ServerLink->LastActivity
-            - Math.Max(LateMs, LateTrips * (_trials.TargetOf(c->Server).Info.RoundTripMicros / 1000));
+            - Math.Max(LateMs, LateTrips * (_probes.TargetOf(c->Server).Info.RoundTripMicros / 1000));
         if (late < 0 || !Sockets.IsConnecting(c->ServerLink->Fd))
         {
             return false;
@@ -175,7 +175,7 @@ internal sealed unsafe class SpliceSources
             return true;
         }
 
-        return !_trials.Await(trial, now) && !trial.Responds;
+        return !_probes.Await(trial, now) && !trial.Responds;
     }
 
     /// <inheritdoc cref="SpliceProbes.Doubt"/>
@@ -186,7 +186,7 @@ internal sealed unsafe class SpliceSources
             return null;
         }
 
-        return _trials.Doubt(trial, c->ServerLink->LastActivity);
+        return _probes.Doubt(trial, c->ServerLink->LastActivity);
     }
 
     /// <inheritdoc cref="SpliceProbes.Recheck"/>
@@ -194,7 +194,7 @@ internal sealed unsafe class SpliceSources
     {
         if (ProbeOf(c) is { } trial)
         {
-            _trials.Recheck(trial, c->ServerLink->LastActivity);
+            _probes.Recheck(trial, c->ServerLink->LastActivity);
         }
     }
 
@@ -224,7 +224,7 @@ internal sealed unsafe class SpliceSources
         }
 
         var front = local.Front.Address;
-        var target = _trials.TargetOf(c->Server);
+        var target = _probes.TargetOf(c->Server);
         bool v6 = front.AddressFamily == AddressFamily.InterNetworkV6;
         if (_state.Config.Servers[c->Server].Tls.IsOn)
         {
@@ -310,7 +310,7 @@ internal sealed unsafe class SpliceSources
     {
         if (_known is { IsEmpty: false } known && known.Find(FrontOf(c)) is { } local)
         {
-            return ProbeOf(known, local, _trials.TargetOf(c->Server), c->Backend);
+            return ProbeOf(known, local, _probes.TargetOf(c->Server), c->Backend);
         }
 
         return null;
@@ -324,7 +324,7 @@ internal sealed unsafe class SpliceSources
     {
         if (!local.IsShared)
         {
-            return _trials.Of(local.Front, target);
+            return _probes.Of(local.Front, target);
         }
 
         if (LeftOut(local, backend) is not null || target.At?.AddressFamily != local.Front.Address.AddressFamily)
@@ -336,7 +336,7 @@ internal sealed unsafe class SpliceSources
         SpliceProbes.SourceProbe? first = null;
         foreach (var front in known.Own)
         {
-            var trial = _trials.Of(front, target);
+            var trial = _probes.Of(front, target);
             if (trial is { Responds: true })
             {
                 return trial;

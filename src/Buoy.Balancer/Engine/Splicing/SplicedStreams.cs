@@ -44,7 +44,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
 
         // A TLS ClientHello is kept until the server has responded, so that it can be sent to another server.
         bool holdsHello = c->HoldLength > 0 && c->BytesOut == 0;
-        if (holdsHello || !Rests(&c->Client) || !Rests(s))
+        if (holdsHello || !IsQuiescent(&c->Client) || !IsQuiescent(s))
         {
             return false;
         }
@@ -254,6 +254,6 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     /// <summary>
     /// Whether the link has no data in flight in this process, except in an output buffer that fits into the offer.
     /// </summary>
-    private static bool Rests(Link* l) =>
+    private static bool IsQuiescent(Link* l) =>
         l->Mode == InMode.Raw && l->Parcel == 0 && l->PipeBytes == 0 && l->InLength == 0 && l->OutLength <= MaxPending;
 }

@@ -64,7 +64,8 @@ internal sealed unsafe class Relay<TPoller>(
 
     /// <inheritdoc cref="HedgedConnects{TPoller}.IsFree"/>
     private readonly bool[] _free =
-        [.. shard.Config.Proxies.Select(p => shard.Plane.State.Reach is not null && HedgedConnects<TPoller>.IsFree(p))];
+        [.. shard.Config.Proxies.Select(
+            p => shard.Plane.State.Latency is not null && HedgedConnects<TPoller>.IsFree(p))];
 
     /// <summary>Returns the new count towards <see cref="SpliceAfter"/> after a read.</summary>
     /// <param name="first">True for the first read in this turn of the event loop.</param>

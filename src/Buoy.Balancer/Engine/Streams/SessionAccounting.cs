@@ -141,7 +141,7 @@ internal sealed unsafe class SessionAccounting
     /// <summary>
     /// Logs a connection when it begins, and not when it ends, if its frontend has no log format (manual 8.2.1).
     /// </summary>
-    public void Introduce(Stream* c)
+    public void LogAccept(Stream* c)
     {
         if (_config.Proxies[c->Frontend] is { LogFormat: LogFormatKind.None, LogSteps: null }
             && !c->Has(StreamFlags.Logged) && _logs.Wants(c->Frontend))

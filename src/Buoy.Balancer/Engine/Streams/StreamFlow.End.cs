@@ -70,7 +70,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
 
         c->Flags &= ~StreamFlags.HoldsServer;
-        _path.Leave(c);
+        _connector.Leave(c);
         c->ServerCounters[(int)Counter.SessionsCurrent]--;
         _plane.RemoveConnection(c->Server);
         if (Volatile.Read(ref _plane.Waiting[c->Backend]) > 0)
@@ -155,7 +155,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 if (server >= 0 && _plane.TakePlace(server))
                 {
                     _queue.Leave(c, served: true);
-                    Follow(c, _path.Assign(c, server, null, 0, taken: true));
+                    Follow(c, _connector.Assign(c, server, null, 0, taken: true));
                     return server;
                 }
 

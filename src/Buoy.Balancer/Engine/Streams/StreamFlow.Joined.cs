@@ -64,7 +64,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             case RelayResult.BadBody:
                 Follow(c, RefuseBody(src, c));
                 return;
-            case RelayResult.Ended when src != &c->Client && c->EndCause == 0 && _path.GoesOnElsewhere(c):
+            case RelayResult.Ended when src != &c->Client && c->EndCause == 0 && _connector.GoesOnElsewhere(c):
             case RelayResult.Ended when OnInEnd(src, dst, c):
                 return;
         }
@@ -174,11 +174,11 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
         if (dst->Has(LinkFlags.Unheard))
         {
-            Follow(c, _path.AskAnother(c));
+            Follow(c, _connector.AskAnother(c));
             return;
         }
 
-        if (dst == c->ServerLink && _path.ResendRefused(c, out var next))
+        if (dst == c->ServerLink && _connector.ResendRefused(c, out var next))
         {
             Follow(c, next);
             return;

@@ -55,7 +55,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     private readonly ConnectionPool<TPoller> _pool = pool;
     private readonly HedgedConnects<TPoller> _hedges = hedges;
     private readonly Relay<TPoller> _relay = relay;
-    private readonly ServerConnector<TPoller> _path = path;
+    private readonly ServerConnector<TPoller> _connector = path;
     private readonly Http1<TPoller> _http = http;
     private readonly IMultiplexer _multiplexer = carriers;
     private readonly TcpRules<TPoller> _tcpRules = tcpRules;
@@ -96,7 +96,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                     c->Avoid = c->Server;
                     c->ServerCounters[(int)Counter.BytesIn] -= c->BytesIn;
                     LeaveServer(c);
-                    outcome = _path.Dispatch(c, null, 0);
+                    outcome = _connector.Dispatch(c, null, 0);
                     break;
                 case Next.Redirect:
                     LeaveServer(c);
@@ -409,12 +409,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
 
             if ((events & (EPOLLERR | EPOLLHUP)) != 0)
             {
-                Follow(c, _path.ConnectFailed(c, timedOut: false, resources: false));
+                Follow(c, _connector.ConnectFailed(c, timedOut: false, resources: false));
             }
             else if ((events & EPOLLOUT) != 0 || s->Mode == InMode.Socks || s->Has(LinkFlags.Channeled))
             {
                 bool asks = _config.Servers[s->Server].Socks4 is not null && !s->Has(LinkFlags.Channeled);
-                Follow(c, (asks ? _path.AskSocksProxy(s) : null) ?? _path.Reached(s));
+                Follow(c, (asks ? _connector.AskSocksProxy(s) : null) ?? _connector.Reached(s));
             }
 
             return;
@@ -479,7 +479,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             && !c->Client.Has(LinkFlags.Dead);
         if (isSameStream && c->State == StreamState.Connecting && c->ServerLink == null && c->Server == loan.Server)
         {
-            Follow(c, _path.GoOnWith(c, s));
+            Follow(c, _connector.GoOnWith(c, s));
         }
         else if (s != null)
         {
@@ -508,7 +508,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         if (due > _shard.Now)
         {
             _deadlines.File(c, due);
-            if (_path.OnEarlyTimer(c) is { } next)
+            if (_connector.OnEarlyTimer(c) is { } next)
             {
                 Follow(c, next);
             }
@@ -537,10 +537,10 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 Follow(c, Outcome.Fail(503, 's', 'Q'));
                 break;
             case StreamState.Connecting:
-                Follow(c, _path.ConnectFailed(c, timedOut: true, resources: false));
+                Follow(c, _connector.ConnectFailed(c, timedOut: true, resources: false));
                 break;
             case StreamState.RetryWait or StreamState.SourceWait:
-                Follow(c, _path.Connect(c));
+                Follow(c, _connector.Connect(c));
                 break;
             case StreamState.Held:
             case StreamState.Joined when _streams.Of(c) is { IsWaiting: true } st && st.WaitUntil <= _shard.Now:

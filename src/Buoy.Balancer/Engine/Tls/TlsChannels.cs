@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Engine.Tls;
 /// <param name="keepsHellos">Whether ClientHello messages are kept for rules and logs.</param>
 internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, IDisposable
 {
-    private readonly ThreadLocal<TlsShard> _trays = new(static () => new TlsShard(), trackAllValues: true);
+    private readonly ThreadLocal<TlsShard> _shards = new(static () => new TlsShard(), trackAllValues: true);
     private readonly ThreadLocal<Stack<TlsChannel>> _closed = new(static () => new());
     private readonly ServerTlsSessions _sessions = new();
 
@@ -40,7 +40,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, I
         }
         else
         {
-            var trays = _trays.Value!;
+            var trays = _shards.Value!;
             channel = new TlsChannel(entrance.Open(trays), trays, below) { KeepsHello = keepsHellos, Pool = closed };
         }
 
@@ -64,7 +64,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, I
         ServerConfig server, TlsClientContext context, IUnderlyingSocket below, string? name, bool isRetry)
     {
         var tls = server.Tls;
-        var trays = _trays.Value!;
+        var trays = _shards.Value!;
         var key = new ServerTlsSessions.Key(server.Index, name, context);
         using var earlier = tls.NoReuse || isRetry ? null : _sessions.Find(key);
         var connection = TlsConnection.Connect(context, trays, name, name ?? tls.VerifyName, tls.TrafficWire, earlier);
@@ -78,12 +78,12 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannelFactory, I
     /// <summary>Call only after the shards have stopped.</summary>
     public void Dispose()
     {
-        foreach (var trays in _trays.Values)
+        foreach (var trays in _shards.Values)
         {
             trays.Dispose();
         }
 
-        _trays.Dispose();
+        _shards.Dispose();
         _closed.Dispose();
         _sessions.Dispose();
     }

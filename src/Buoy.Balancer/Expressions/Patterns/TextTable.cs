@@ -7,8 +7,8 @@ namespace Buoy.Balancer.Expressions.Patterns;
 /// </summary>
 internal sealed class TextTable(bool fold)
 {
-    private const int Least = 8;
-    private Table _table = new(Least);
+    private const int MinSize = 8;
+    private Table _table = new(MinSize);
     private int _count;
 
     private struct TextSlot
@@ -22,7 +22,7 @@ internal sealed class TextTable(bool fold)
     /// <summary>The number of slots is a power of two, and at least a quarter of them are empty.</summary>
     private sealed class Table(int size)
     {
-        public readonly TextSlot[] Places = new TextSlot[size];
+        public readonly TextSlot[] Slots = new TextSlot[size];
 
         /// <summary>
         /// The entries in the order in which they were added, so that the garbage collector reads memory in sequence.
@@ -36,7 +36,7 @@ internal sealed class TextTable(bool fold)
     public PatternEntry? Find(ReadOnlySpan<byte> key)
     {
         var table = Volatile.Read(ref _table);
-        var places = table.Places;
+        var places = table.Slots;
         uint hash = Hash(key);
         for (uint i = hash & table.Mask; ; i = (i + 1) & table.Mask)
         {
@@ -68,9 +68,9 @@ internal sealed class TextTable(bool fold)
     public void Remove(PatternEntry entry)
     {
         var table = _table;
-        for (uint i = Hash(entry.Text) & table.Mask; table.Places[i].Number > 0; i = (i + 1) & table.Mask)
+        for (uint i = Hash(entry.Text) & table.Mask; table.Slots[i].Number > 0; i = (i + 1) & table.Mask)
         {
-            int n = table.Places[i].Number;
+            int n = table.Slots[i].Number;
             if (ReferenceEquals(table.Entries[n - 1], entry))
             {
                 Volatile.Write(ref table.Entries[n - 1], null);
@@ -85,7 +85,7 @@ internal sealed class TextTable(bool fold)
     /// </summary>
     public void Reserve(int more)
     {
-        int size = Least;
+        int size = MinSize;
         while (size / 4 * 3 < _count + more)
         {
             size *= 2;
@@ -106,14 +106,14 @@ internal sealed class TextTable(bool fold)
     private void Put(Table table, PatternEntry entry)
     {
         uint hash = Hash(entry.Text), i = hash & table.Mask;
-        while (table.Places[i].Number > 0)
+        while (table.Slots[i].Number > 0)
         {
             i = (i + 1) & table.Mask;
         }
 
         table.Entries[table.Written++] = entry;
-        table.Places[i].Hash = hash;
-        Volatile.Write(ref table.Places[i].Number, table.Written);
+        table.Slots[i].Hash = hash;
+        Volatile.Write(ref table.Slots[i].Number, table.Written);
     }
 
     private uint Hash(ReadOnlySpan<byte> key)

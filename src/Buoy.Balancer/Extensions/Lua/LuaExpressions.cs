@@ -35,7 +35,7 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
     /// Whether the Lua method name refers to a fetch or converter that HAProxy has and Buoy does not.
     /// </summary>
     public static bool IsMissing(string method, bool isConverter) => Spellings(method).Any(name =>
-        IsBuoys(isConverter ? UnsupportedSamples.OfConverter(name) : UnsupportedSamples.OfFetch(name)));
+        IsBuoyLimitation(isConverter ? UnsupportedSamples.OfConverter(name) : UnsupportedSamples.OfFetch(name)));
 
     private static IEnumerable<string> Spellings(string method) =>
         Enumerable.Range(1, 3).Select(parts => string.Join('.', method.Split('_', parts)))
@@ -45,7 +45,7 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
     /// Whether a parser error is due to a feature or library that Buoy does not have. HAProxy would report any other
     /// error too.
     /// </summary>
-    private static bool IsBuoys(string error) => error.Contains("not supported", StringComparison.Ordinal)
+    private static bool IsBuoyLimitation(string error) => error.Contains("not supported", StringComparison.Ordinal)
         || error.Contains("cannot be loaded", StringComparison.Ordinal);
 
     /// <summary>Whether this fetch or converter refuses some arguments that HAProxy accepts from a script.</summary>
@@ -137,7 +137,8 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
         // A variable may have any type, so any converter may follow it.
         string text = $"{(isConverter ? "var(txn.input)," : "")}{s.Text(1)}({string.Join(',', quoted)})";
         var expression = SampleParser.Parse(text, context, out string error)
-            ?? throw (IsBuoys(error) || IsStricter(s.Text(1)) ? new LuaFaultException(error) : new LuaException(error));
+            ?? throw (IsBuoyLimitation(error) || IsStricter(s.Text(1))
+                ? new LuaFaultException(error) : new LuaException(error));
         context.Pending.ForEach(pending => Resolve(pending.Argument, call.Scope!));
         return expression;
     }

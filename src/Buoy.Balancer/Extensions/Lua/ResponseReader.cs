@@ -113,15 +113,15 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
     private int ReadBody(LuaStack s, ByteQueue input)
     {
         bool isChunked = _body.Kind == BodyKind.Chunked;
-        byte[] room = ArrayPool<byte>.Shared.Rent(isChunked ? BodyTracker.SpaceFor(input.Length) : 0);
-        fixed (byte* p = input.Bytes, into = room)
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(isChunked ? BodyTracker.SpaceFor(input.Length) : 0);
+        fixed (byte* p = input.Bytes, into = buffer)
         {
             int framed = 0, length = 0;
             int read = isChunked ? _body.Rewrite(p, input.Length, into, out framed) : _body.Advance(p, input.Length);
             for (int at = 0; read >= 0 && at < framed && !_chunks.Done;)
             {
-                at += _chunks.Read(room.AsSpan(at..framed), out var content);
-                content.CopyTo(room.AsSpan(length));
+                at += _chunks.Read(buffer.AsSpan(at..framed), out var content);
+                content.CopyTo(buffer.AsSpan(length));
                 length += content.Length;
             }
 
@@ -131,11 +131,11 @@ internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
             }
             else
             {
-                _ = s.Push(isChunked ? room.AsSpan(0, length) : input.Bytes[..read]);
+                _ = s.Push(isChunked ? buffer.AsSpan(0, length) : input.Bytes[..read]);
             }
         }
 
-        ArrayPool<byte>.Shared.Return(room);
+        ArrayPool<byte>.Shared.Return(buffer);
         input.Clear();
         return 1;
     }

@@ -28,12 +28,12 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     private const int MaxFreeStreams = 1024;
 
-    private readonly ControlStreams _theirs = new();
+    private readonly ControlStreams _clientControlStreams = new();
     private readonly QuicStream _control = new() { Id = -1 };
     private readonly List<Http3Stream> _waiting = [];
-    private FrameFloodBudget _idle = new(shard.Tools.Limits, shard.Host.Shard.Now);
-    private ShutdownPhase _farewell;
-    private bool _isAdmitted, _hurries;
+    private FrameFloodBudget _floodBudget = new(shard.Tools.Limits, shard.Host.Shard.Now);
+    private ShutdownPhase _shutdownPhase;
+    private bool _isAdmitted, _isShutdownUrgent;
     private long _stepEnds, _nextRequest, _requests, _progressAt;
     private int _turn;
 
@@ -73,7 +73,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     public bool IsOver => Native == 0 && Live == 0;
 
-    public bool IsLeaving => _farewell != ShutdownPhase.None;
+    public bool IsLeaving => _shutdownPhase != ShutdownPhase.None;
 
     /// <summary>The number of response bytes that the connection can still buffer.</summary>
     public long Room
@@ -147,7 +147,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         if (!IsRequest(id))
         {
             Grant(id, bytes.Length);
-            return Check(_theirs.Read(id, bytes, last, ref idle)) && Spend(idle);
+            return Check(_clientControlStreams.Read(id, bytes, last, ref idle)) && Spend(idle);
         }
 
         if (!Streams.TryGetValue(id, out var stream))
@@ -171,7 +171,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         Streams[id] = stream;
         stream.Begin(this, id);
         stream.OpenedAt = NowMs;
-        if (_farewell == ShutdownPhase.Final && id >= _nextRequest)
+        if (_shutdownPhase == ShutdownPhase.Final && id >= _nextRequest)
         {
             stream.Cancel(Http3Error.RequestRejected);
         }
@@ -266,7 +266,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     /// </summary>
     private bool Spend(int frames)
     {
-        while (frames > 0 && _idle.Take(Shard.Tools.Limits, NowMs))
+        while (frames > 0 && _floodBudget.Take(Shard.Tools.Limits, NowMs))
         {
             frames--;
         }
@@ -295,7 +295,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         int idle = 0;
         if (!IsRequest(id))
         {
-            return Check(_theirs.Read(id, [], last: true, ref idle)) && Spend(1);
+            return Check(_clientControlStreams.Read(id, [], last: true, ref idle)) && Spend(1);
         }
 
         if (!Streams.TryGetValue(id, out var stream))
@@ -407,7 +407,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         if (Find(id) is { } stream)
         {
             Acknowledge(stream, bytes);
-            _idle.Earn(Shard.Tools.Limits);
+            _floodBudget.Earn(Shard.Tools.Limits);
             _progressAt = NowMs;
         }
     }
@@ -471,8 +471,8 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     /// <param name="hurries">If true, the client gets no more time once it has acknowledged the first GOAWAY.</param>
     public void BeginLeaving(bool hurries)
     {
-        _hurries |= hurries;
-        if (Native != 0 && _farewell == ShutdownPhase.None)
+        _isShutdownUrgent |= hurries;
+        if (Native != 0 && _shutdownPhase == ShutdownPhase.None)
         {
             SendGoAway(ShutdownPhase.Announced, ControlStreams.AnyRequest);
 
@@ -486,7 +486,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     private void SendGoAway(ShutdownPhase step, long firstRefused)
     {
-        _farewell = step;
+        _shutdownPhase = step;
         _stepEnds = QuicShard.Now + StepTime;
         Span<byte> frame = stackalloc byte[16];
         Append(_control, frame[..ControlStreams.WriteGoAway(frame, firstRefused)]);
@@ -494,27 +494,27 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     protected override long BeforeWrite(long now)
     {
-        if (_farewell == ShutdownPhase.Announced && _control.Output.Length == 0)
+        if (_shutdownPhase == ShutdownPhase.Announced && _control.Output.Length == 0)
         {
-            _stepEnds = Math.Min(_stepEnds, _hurries ? now : now + StepTime);
+            _stepEnds = Math.Min(_stepEnds, _isShutdownUrgent ? now : now + StepTime);
         }
 
-        if (_farewell == ShutdownPhase.Announced && now >= _stepEnds)
+        if (_shutdownPhase == ShutdownPhase.Announced && now >= _stepEnds)
         {
             SendGoAway(ShutdownPhase.Final, _nextRequest);
         }
 
-        if (_farewell != ShutdownPhase.Final || Live > 0)
+        if (_shutdownPhase != ShutdownPhase.Final || Live > 0)
         {
-            return _farewell == ShutdownPhase.Announced ? _stepEnds : long.MaxValue;
+            return _shutdownPhase == ShutdownPhase.Announced ? _stepEnds : long.MaxValue;
         }
 
         // A close would discard responses that are not acknowledged, and requests that a later one has overtaken.
-        int patience = Shard.Host.Shard.Config.Proxies[Listener.Bind.Proxy].Timeouts.Client ?? LingerMs;
+        int timeoutMs = Shard.Host.Shard.Config.Proxies[Listener.Bind.Proxy].Timeouts.Client ?? LingerMs;
         long due;
         if (Buffered > _control.Output.Length || Streams.Values.Any(static s => s.IsFinished))
         {
-            due = now + ((_progressAt + patience - NowMs) * QuicShard.Millisecond);
+            due = now + ((_progressAt + timeoutMs - NowMs) * QuicShard.Millisecond);
         }
         else if (Buffered > 0 || Streams.Count > 0 || _requests < _nextRequest / 4)
         {

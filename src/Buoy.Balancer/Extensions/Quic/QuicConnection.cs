@@ -123,7 +123,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         }
 
         Native = made;
-        Handshake = new QuicHandshake(made, bind.Tls!.Entrance!, shard.Trays, config.Global.Tuning.CapturedHello > 0);
+        Handshake =
+            new QuicHandshake(made, bind.Tls!.Entrance!, shard.TlsBuffers, config.Global.Tuning.CapturedHello > 0);
         AddId(UsedId);
         AddId(first.Id);
         shard.AddHalfOpen(1);

@@ -87,9 +87,9 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         }
 
         var token = new ReadOnlySpan<byte>(header->Token, (int)header->TokenLength);
-        bool returns = QuicTokens.IsOfRetry(token);
-        var original = returns ? service.Tokens.Verify(token, arrival.Path, arrival.Id, WallTime) : null;
-        long beyond = (long)Volatile.Read(ref service.HalfOpen) - service.Settings.RetryThreshold;
+        bool hasRetryToken = QuicTokens.IsOfRetry(token);
+        var original = hasRetryToken ? service.Tokens.Verify(token, arrival.Path, arrival.Id, WallTime) : null;
+        long overThreshold = (long)Volatile.Read(ref service.HalfOpen) - service.Settings.RetryThreshold;
         QuicInitialAction action;
         if (isClosed)
         {
@@ -112,15 +112,16 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
             case var _ when !shard.Host.HasCapacity(bind):
                 shard.Count(QuicCount.Dropped);
                 break;
-            case var _ when beyond >= MaxProved:
+            case var _ when overThreshold >= MaxProved:
                 var state = shard.Host.Shard.Plane.State;
                 state.Guards.Report(Guard.QuicHandshakes, state.Config.Proxies[bind.Proxy].Name);
                 shard.Count(QuicCount.Dropped);
                 break;
-            case var _ when returns && original is null:
+            case var _ when hasRetryToken && original is null:
                 Refuse(arrival, client, StatelessPackets.InvalidToken, QuicCount.InvalidTokens);
                 break;
-            case var _ when !returns && (action == QuicInitialAction.Retry || bind.Quic!.ForcesRetry || beyond >= 0):
+            case var _ when !hasRetryToken
+                && (action == QuicInitialAction.Retry || bind.Quic!.ForcesRetry || overThreshold >= 0):
                 Retry(arrival, client);
                 break;
             default:

@@ -63,7 +63,7 @@ internal sealed unsafe class QuicShard : IShardTransport
 
     public Http2Scratch Tools { get; }
 
-    public TlsShard Trays { get; } = new();
+    public TlsShard TlsBuffers { get; } = new();
 
     public SendBlocks Blocks { get; } = new();
 
@@ -333,7 +333,7 @@ internal sealed unsafe class QuicShard : IShardTransport
         Connections.ToList().ForEach(static c => c.Close(Http3Error.NoError));
         _gate.Dispose();
         _io.Dispose();
-        Trays.Dispose();
+        TlsBuffers.Dispose();
         Blocks.Dispose();
         NativeMemory.Free(Packets);
     }

@@ -31,7 +31,7 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
     private readonly List<Sibling> _all = [];
     private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(MaxMessage);
     private Thread? _thread;
-    private int _door = -1;
+    private int _listenFd = -1;
     private uint? _user;
 
     private sealed class Sibling(int fd)
@@ -66,19 +66,19 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
     public string? Join(uint node)
     {
         int own = -1;
-        while (_door < 0 && ++own < Numbers)
+        while (_listenFd < 0 && ++own < Numbers)
         {
-            _door = ControlSocket.ListenUnix(NameOf(own), Numbers, packets: true);
+            _listenFd = ControlSocket.ListenUnix(NameOf(own), Numbers, packets: true);
         }
 
-        if (_door < 0)
+        if (_listenFd < 0)
         {
-            return $"cannot bind a socket for reloads ({ErrorText(-_door)}) [abnsz@buoy/quic/N]";
+            return $"cannot bind a socket for reloads ({ErrorText(-_listenFd)}) [abnsz@buoy/quic/N]";
         }
 
         Owner = ConnectionId.OwnerOf(node, own);
-        _user = ControlSocket.PeerUser(_door);
-        _loop.Add(_door, PollEvents.Readable, _ => Accept());
+        _user = ControlSocket.PeerUser(_listenFd);
+        _loop.Add(_listenFd, PollEvents.Readable, _ => Accept());
         _thread = new Thread(_loop.Run, 256 << 10) { IsBackground = true, Name = "quic siblings" };
         _thread.Start();
         foreach (int number in Enumerable.Range(0, Numbers).Where(n => n != own))
@@ -212,7 +212,7 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
 
     private void Accept()
     {
-        if (Trust(_loop.Accept(_door)) is { } younger)
+        if (Trust(_loop.Accept(_listenFd)) is { } younger)
         {
             Listen(younger);
         }
@@ -318,9 +318,9 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         _thread?.Join();
         _loop.Dispose();
         _all.ForEach(static s => ControlSocket.Close(s.Fd));
-        if (_door >= 0)
+        if (_listenFd >= 0)
         {
-            _ = close(_door);
+            _ = close(_listenFd);
         }
     }
 }

@@ -114,7 +114,7 @@ internal sealed class AgentConnection : SideLink
         }
         else if (WasConnected && !_session.IsOpen)
         {
-            MakeRoom();
+            CloseIdleIfOverLimit();
         }
     }
 
@@ -123,7 +123,7 @@ internal sealed class AgentConnection : SideLink
     /// each connection answers no more than <c>maxconn</c> connections, and other shards may keep those open without
     /// using them.
     /// </summary>
-    private void MakeRoom()
+    private void CloseIdleIfOverLimit()
     {
         var limit = Shard.Context.Plane.Limit(_server.Index);
         if (limit <= 0)

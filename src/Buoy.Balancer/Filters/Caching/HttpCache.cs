@@ -30,8 +30,8 @@ internal sealed unsafe class HttpCache(CacheConfig config)
                 if (e->IsComplete && e->Times.Expires > now && e->Vary.Fits(request) && FitsOrigin(e, request))
                 {
                     Interlocked.Increment(ref e->References);
-                    LeaveOrder(e);
-                    JoinOrder(e);
+                    RemoveFromLruList(e);
+                    AppendToLruList(e);
                     return e;
                 }
             }
@@ -84,7 +84,7 @@ internal sealed unsafe class HttpCache(CacheConfig config)
             }
 
             *LinkTo(null, e->Hash) = e;
-            JoinOrder(e);
+            AppendToLruList(e);
             return e;
         }
     }
@@ -255,7 +255,7 @@ internal sealed unsafe class HttpCache(CacheConfig config)
         {
             e->IsIndexed = false;
             *LinkTo(e, e->Hash) = e->NextInBucket;
-            LeaveOrder(e);
+            RemoveFromLruList(e);
             DropReference(e);
         }
     }
@@ -271,13 +271,13 @@ internal sealed unsafe class HttpCache(CacheConfig config)
         }
     }
 
-    private void LeaveOrder(CacheEntry* e)
+    private void RemoveFromLruList(CacheEntry* e)
     {
         (e->Older == null ? ref _oldest : ref e->Older->Newer) = e->Newer;
         (e->Newer == null ? ref _newest : ref e->Newer->Older) = e->Older;
     }
 
-    private void JoinOrder(CacheEntry* e)
+    private void AppendToLruList(CacheEntry* e)
     {
         e->Older = _newest;
         e->Newer = null;

@@ -267,11 +267,11 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         string lower = Level switch
         {
             CliLevel.Admin => "",
-            CliLevel.Operator => $"{CliSession.Lower}operator\n",
-            _ => $"{CliSession.Lower}user\n",
+            CliLevel.Operator => $"{CliSession.LevelPrefix}operator\n",
+            _ => $"{CliSession.LevelPrefix}user\n",
         };
         _ = ControlSocket.Adopt(_relay);
-        string settings = string.Concat(_settings.Values.Select(static s => $"{CliSession.Quiet}{s}\n"));
+        string settings = string.Concat(_settings.Values.Select(static s => $"{CliSession.QuietPrefix}{s}\n"));
         string lines = command.EndsWith('\n') ? command : command + "\n";
         _unrelayed = ByteText.Bytes(lower + settings + lines);
         loop.Add(_relay, PollEvents.Writable, _ => OnRelay());

@@ -93,12 +93,12 @@ internal static class CheckFinisher
     /// <summary>Checks that every <c>track</c> chain leads to a server with a health check or an agent check.</summary>
     public static void Tracking(LoadingContext context, List<ProxyBuilder> proxies)
     {
-        var tied = new HashSet<string>();
+        var linked = new HashSet<string>();
         foreach (var proxy in proxies)
         {
             foreach (var server in proxy.Servers.Where(s => s.Track is not null).ToList())
             {
-                if (Problem(proxies, proxy, server, tied) is { } problem)
+                if (Problem(proxies, proxy, server, linked) is { } problem)
                 {
                     context.Add(Severity.Alert,
                         $"config : [{server.Place}] : 'server {proxy.Name}/{server.Name}' : {problem}");
@@ -112,12 +112,12 @@ internal static class CheckFinisher
     /// so a loop is reported for the server that closes it.
     /// </summary>
     private static string? Problem(
-        List<ProxyBuilder> proxies, ProxyBuilder proxy, ServerConfig server, HashSet<string> tied)
+        List<ProxyBuilder> proxies, ProxyBuilder proxy, ServerConfig server, HashSet<string> linked)
     {
         string own = $"{proxy.Name}/{server.Name}";
         string? first = null;
-        tied.Add(own);
-        while (server.Track is { } track && tied.Contains($"{proxy.Name}/{server.Name}"))
+        linked.Add(own);
+        while (server.Track is { } track && linked.Contains($"{proxy.Name}/{server.Name}"))
         {
             int slash = track.IndexOf('/');
             if (slash >= 0)

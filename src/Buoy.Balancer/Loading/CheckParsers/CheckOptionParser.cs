@@ -140,7 +140,7 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
                 + "Please, consider to use 'http-check send' directive instead.");
             string rest = version[hidden..].TrimStart('\r')[1..];
             version = version[..hidden];
-            if (!Hidden(rest, headers, ref body))
+            if (!ParseHiddenHeaders(rest, headers, ref body))
             {
                 context.Alert($"'option httpchk' : unable to parse the request '{rest}\n'..");
                 return;
@@ -185,7 +185,7 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         }
     }
 
-    private static bool Hidden(string text, List<(string, string)> headers, ref string? body)
+    private static bool ParseHiddenHeaders(string text, List<(string, string)> headers, ref string? body)
     {
         while (text.Length > 0)
         {

@@ -71,7 +71,7 @@ internal static class CheckRuleParser
     /// <summary>
     /// Drops all rules inherited from the defaults section, because a proxy's own rules replace them.
     /// </summary>
-    public static void BeginOwn(ProxySettings settings, bool http)
+    public static void DropInheritedRules(ProxySettings settings, bool http)
     {
         if (http && settings.InheritedHttpRules)
         {
@@ -119,7 +119,7 @@ internal static class CheckRuleParser
 
     private static void Add(ProxySettings settings, bool http, CheckStep step)
     {
-        BeginOwn(settings, http);
+        DropInheritedRules(settings, http);
         settings.CheckRules = http
             ? settings.CheckRules with { Http = [.. settings.CheckRules.Http, step] }
             : settings.CheckRules with { Tcp = [.. settings.CheckRules.Tcp, step] };
@@ -352,7 +352,7 @@ internal static class CheckRuleParser
             }
         }
 
-        BeginOwn(settings, http: true);
+        DropInheritedRules(settings, http: true);
         var rules = settings.CheckRules.Http;
         if (settings.Check == CheckKind.Http && settings.HttpCheck is null
             && rules.Any(r => r is CheckHttpSend) && !rules.Any(r => r is CheckConnect))
@@ -361,7 +361,7 @@ internal static class CheckRuleParser
                 $"unable to add http-check send rule at step {rules.Count + 1} (missing connect rule)..");
         }
 
-        send = Over(send with { Headers = headers }, settings.HttpCheck);
+        send = WithOptionDefaults(send with { Headers = headers }, settings.HttpCheck);
         settings.HttpCheck = null;
         Add(settings, true, send);
     }
@@ -381,7 +381,7 @@ internal static class CheckRuleParser
     /// <summary>
     /// Fills in what a send rule leaves out from the preceding <c>option httpchk</c>, if there is one.
     /// </summary>
-    private static CheckHttpSend Over(CheckHttpSend send, HttpCheckConfig? option)
+    private static CheckHttpSend WithOptionDefaults(CheckHttpSend send, HttpCheckConfig? option)
     {
         if (option is null)
         {
@@ -403,7 +403,7 @@ internal static class CheckRuleParser
     public static void SetOption(ProxySettings settings, HttpCheckConfig? option)
     {
         var rules = settings.InheritedHttpRules ? [] : settings.CheckRules.Http.ToList();
-        BeginOwn(settings, http: true);
+        DropInheritedRules(settings, http: true);
         int first = rules.FindIndex(r => r is CheckHttpSend);
         if (first < 0)
         {

@@ -51,7 +51,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         bool apart = server is not { CheckPort: null, CheckAddress: null, CheckAddressPort: null }
             || server.Tls.HasPlainChecks;
         var tls = server.Tls.IsOn && !apart ? server.Tls with { Always = true } : server.Tls;
-        bool needed = tls.Always || tls.IsOn || IsRuled(server.HealthCheck ?? backend);
+        bool needed = tls.Always || tls.IsOn || HasTlsConnectRule(server.HealthCheck ?? backend);
         try
         {
             if (needed || tls.IsOffered)
@@ -90,7 +90,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
     }
 
     /// <summary>Returns true if a connect rule of the section's check uses TLS.</summary>
-    private static bool IsRuled(ICheckedSection section) =>
+    private static bool HasTlsConnectRule(ICheckedSection section) =>
         CheckFinisher.RulesOf(section).Any(static r => r is CheckConnect { Tls: true });
 
     private BackendTlsContext Make(CheckTls tls, ServerConfig server, string proxy)

@@ -155,7 +155,7 @@ internal static class CheckTlsParser
             return null;
         }
 
-        int one = o[(dash + 1)..] switch
+        int minorVersion = o[(dash + 1)..] switch
         {
             "sslv3" => 0,
             "tlsv10" => 1,
@@ -164,15 +164,15 @@ internal static class CheckTlsParser
             "tlsv13" => 4,
             _ => -1,
         };
-        if (one < 0)
+        if (minorVersion < 0)
         {
             return null;
         }
 
         return o[..dash] switch
         {
-            "force" => before with { Lowest = 0x300 + one, Highest = 0x300 + one },
-            "no" => before with { Without = before.Without | (1 << one) },
+            "force" => before with { Lowest = 0x300 + minorVersion, Highest = 0x300 + minorVersion },
+            "no" => before with { Without = before.Without | (1 << minorVersion) },
             _ => null,
         };
     }

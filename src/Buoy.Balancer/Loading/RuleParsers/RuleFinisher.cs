@@ -130,11 +130,11 @@ internal sealed class RuleFinisher(
                     break;
                 }
 
-                string holder = name.Length == 0 ? p.Context.Proxy : name;
-                p.Argument.Index = context.Rules.FindTable(proxies, holder).Index;
+                string tableName = name.Length == 0 ? p.Context.Proxy : name;
+                p.Argument.Index = context.Rules.FindTable(proxies, tableName).Index;
                 if (p.Argument.Index < 0)
                 {
-                    Problem(p, $"unable to find table '{holder}' referenced");
+                    Problem(p, $"unable to find table '{tableName}' referenced");
                 }
 
                 break;

@@ -105,11 +105,11 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
                 + "connections will fail (use 'crt').");
         }
 
-        Outdated(entries, proxy.Name, where);
+        ReportExpired(entries, proxy.Name, where);
         WarnOfDefaultDh(entries, where);
         int first = certificates.Count > 0 ? certificates[0].First : 1;
         var entrance = new ListenerTlsContext(context.Certificates, general, entries, first, strict,
-            tls.Tickets ?? context.Tickets) { Forge = tls.MakesCertificates ? Forge(tls, where) : null };
+            tls.Tickets ?? context.Tickets) { Generator = tls.MakesCertificates ? Forge(tls, where) : null };
         if (!entrance.Renew(out var wrong))
         {
             throw new ConfigurationException(Problem(wrong.Problem, wrong.Settings) + $" {where}.");
@@ -122,7 +122,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
                 + "its clients will fail. Replace it, or lower 'ssl-security-level'.");
         }
 
-        context.Certificates.Entrances.Add(entrance);
+        context.Certificates.Listeners.Add(entrance);
         return tls with { Entrance = entrance };
     }
 
@@ -173,7 +173,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
     /// Reports expired certificates, which clients reject and HAProxy does not mention. The message is a notice,
     /// because a warning can prevent a start (<c>zero-warning</c>).
     /// </summary>
-    private void Outdated(List<CertificateEntry> entries, string proxy, string where)
+    private void ReportExpired(List<CertificateEntry> entries, string proxy, string where)
     {
         foreach (string path in entries.SelectMany(static e => e.Paths).Distinct())
         {

@@ -205,7 +205,7 @@ internal sealed class WaitForBodyAction(int? time, long atLeast) : RuleAction, I
         if (expect >= 0 && System.Text.Ascii.EqualsIgnoreCase(m.Lines[expect].ValueBytes, "100-continue"u8))
         {
             m.RemoveAt(expect);
-            run.GoOn = true;
+            run.SendsContinue = true;
         }
     }
 

@@ -32,8 +32,8 @@ internal sealed class TrackAction(
     public override RuleResult Run(RuleRun run)
     {
         var scope = run.Scope;
-        int holder = Table >= 0 ? Table : scope.CurrentProxy;
-        if (scope.Tracked(number).Entry is not null || scope.State?.Tables[holder] is not { } table)
+        int tableIndex = Table >= 0 ? Table : scope.CurrentProxy;
+        if (scope.Tracked(number).Entry is not null || scope.State?.Tables[tableIndex] is not { } table)
         {
             return RuleResult.Continue;
         }

@@ -296,15 +296,15 @@ internal sealed unsafe class NormalizeUriAction(UriNormalization kind) : RuleAct
             _ => (0, whole.Length),
         };
         var text = whole[from..to];
-        int room = uri.Length + (text.Length * 2) + 1;
-        byte* made = run.Scope.Temporary.Take(room);
+        int capacity = uri.Length + (text.Length * 2) + 1;
+        byte* made = run.Scope.Temporary.Take(capacity);
         if (made == null)
         {
             return run.Failed();
         }
 
-        uri[..(start + from)].CopyTo(new Span<byte>(made, room));
-        var into = new Span<byte>(made + start + from, room - start - from);
+        uri[..(start + from)].CopyTo(new Span<byte>(made, capacity));
+        var into = new Span<byte>(made + start + from, capacity - start - from);
         int n = kind switch
         {
             UriNormalization.FragmentEncode => UriNormalizer.EncodeFragment(text, into),

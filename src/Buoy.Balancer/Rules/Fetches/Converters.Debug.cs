@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Rules.Fetches;
 internal static class DebugConverters
 {
     /// <summary>The sink that is used if none is named.</summary>
-    private const string UsualSink = "buf0";
+    private const string DefaultSink = "buf0";
 
     public static IEnumerable<ConverterEntry> Entries() =>
     [
@@ -20,7 +20,7 @@ internal static class DebugConverters
         var copy = sample;
         string text = SampleCasts.Apply(scope, ref copy, SampleType.Str) ? ByteText.Of(copy.Bytes) : "";
         string type = sample.Type == SampleType.Method ? "meth" : sample.Type.ToString().ToLowerInvariant();
-        string sink = arguments[1] is { Length: > 0 } named ? named.Text : UsualSink;
+        string sink = arguments[1] is { Length: > 0 } named ? named.Text : DefaultSink;
         string shown = string.Concat(text.Select(c => c is < ' ' or > '~' ? '.' : c));
         scope.State?.Events?.Invoke(sink, $"[debug] {arguments[0]?.Text}: type={type} <{shown}>");
         return true;

@@ -140,7 +140,7 @@ internal sealed class ImpairmentPublisher
             if (_node.Clock.Now - host.Machine!.StalledAgainAt < StallsMs)
             {
                 _node.Health.Fail(requirement, "it has stalled again, and another node had to take over",
-                    Certainty.Certain, servesSome: !host.Machine.LeavesItThere);
+                    Certainty.Certain, servesSome: !host.Machine.StaysPassiveAfterStall);
             }
             else
             {

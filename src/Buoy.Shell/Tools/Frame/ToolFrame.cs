@@ -52,7 +52,7 @@ internal static class ToolFrame
     public static string ThisNode(ICibSource source, ControlConnection connection) =>
         source.IsLive ? connection.Membership().NodeName : HostName.Full;
 
-    public static int Bad(string tool, string problem, TextWriter error)
+    public static int ReportUsageError(string tool, string problem, TextWriter error)
     {
         error.Write($"{tool}: {problem}\n");
         return ControlStatus.Usage;

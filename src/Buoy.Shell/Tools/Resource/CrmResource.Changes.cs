@@ -116,7 +116,7 @@ internal sealed partial class CrmResource
         c.Edits.Prefer(rsc, node, until, Promoted(c));
         if (c.Options.Has("force") && active is [var from] && from != node)
         {
-            Keep(c, rsc, from, until);
+            BanFromNode(c, rsc, from, until);
         }
 
         return ExitCode.Ok;
@@ -142,11 +142,11 @@ internal sealed partial class CrmResource
             return status;
         }
 
-        Keep(c, rsc, node, until);
+        BanFromNode(c, rsc, node, until);
         return ExitCode.Ok;
     }
 
-    private static void Keep(ToolCall c, string rsc, string node, DateTimeOffset? until)
+    private static void BanFromNode(ToolCall c, string rsc, string node, DateTimeOffset? until)
     {
         if (!c.Options.Has("quiet"))
         {

@@ -45,7 +45,7 @@ internal static unsafe class BufferFetches
         }
 
         sample.SetInteger(scope.RequestLength);
-        Open(scope, ref sample);
+        MarkMayChange(scope, ref sample);
         return true;
     }
 
@@ -58,7 +58,7 @@ internal static unsafe class BufferFetches
         }
 
         sample.SetInteger(scope.ResponseLength);
-        Open(scope, ref sample);
+        MarkMayChange(scope, ref sample);
         return true;
     }
 
@@ -130,7 +130,7 @@ internal static unsafe class BufferFetches
         long wanted = arguments.Integer(1, 0);
         if (data == null || offset + wanted > length)
         {
-            Open(scope, ref sample);
+            MarkMayChange(scope, ref sample);
             return false;
         }
 
@@ -138,7 +138,7 @@ internal static unsafe class BufferFetches
         sample.SetText(data + Math.Min(offset, length), (int)size, SampleType.Bin);
         if (wanted == 0)
         {
-            Open(scope, ref sample);
+            MarkMayChange(scope, ref sample);
         }
 
         return true;
@@ -166,7 +166,7 @@ internal static unsafe class BufferFetches
         long digits = arguments.Integer(1, 0);
         if (data == null || at + digits > length)
         {
-            Open(scope, ref sample);
+            MarkMayChange(scope, ref sample);
             return false;
         }
 
@@ -189,7 +189,7 @@ internal static unsafe class BufferFetches
 
         if (start + size > length)
         {
-            Open(scope, ref sample);
+            MarkMayChange(scope, ref sample);
             return false;
         }
 
@@ -219,7 +219,7 @@ internal static unsafe class BufferFetches
 
         if (scope.RequestBytes == null)
         {
-            Open(scope, ref sample);
+            MarkMayChange(scope, ref sample);
             return false;
         }
 
@@ -256,7 +256,7 @@ internal static unsafe class BufferFetches
         var head = new ReadOnlySpan<byte>(scope.RequestBytes, scope.RequestBytes == null ? 0 : scope.RequestLength);
         if (head.Length <= RdpHead)
         {
-            Open(scope, ref sample);
+            MarkMayChange(scope, ref sample);
             return false;
         }
 
@@ -275,7 +275,7 @@ internal static unsafe class BufferFetches
         int end = head[at..].IndexOfAny((byte)'\r', (byte)'\n');
         if (end < 0)
         {
-            Open(scope, ref sample);
+            MarkMayChange(scope, ref sample);
             return false;
         }
 
@@ -311,7 +311,7 @@ internal static unsafe class BufferFetches
     }
 
     /// <summary>Marks the sample as not final if more bytes may arrive.</summary>
-    private static void Open(SampleScope scope, ref Sample sample)
+    private static void MarkMayChange(SampleScope scope, ref Sample sample)
     {
         if (scope.AwaitsBytes)
         {
