@@ -17,6 +17,7 @@ public readonly record struct EarlyTakeoverChoice(string Address, string Balance
 /// <summary>
 /// Decides which floating IPs this node may take over before the cluster has noticed that their owner is lost.
 /// 1. The configuration must allow it: the parameter is on, and <see cref="EarlyTakeoverRules"/> has no objection.
+///    A shared floating IP is never taken over.
 /// 2. The floating IP must run on another node.
 /// 3. The scheduler must plan to start it on this node if that owner were lost.
 /// 4. Each stateless service that is tied to it must run on this node already.

@@ -7,10 +7,12 @@ namespace Buoy.Network.Floating;
 /// The state machine of one floating IP on one node. It is pure: facts and the time go in, and effects and a status
 /// come out. The cluster decides where the address should be, and the machine brings it there:
 /// 1. A shared address is active wherever it is started, and needs no handover (<see cref="DecideShared"/>).
-/// 2. An active node releases the address when a node with a later epoch serves it. Once it is stopped, it also
-///    releases it to a node that requests it, and gives it up at its limit (<see cref="WhileActive"/>).
+/// 2. An active node releases the address when a node with precedence serves it, or when its guard has lost it. While
+///    it is not started, it also releases it on request, and gives it up at its limit or when it is stopped everywhere
+///    (<see cref="WhileActive"/>).
 /// 3. A node cancels its take when the reason is gone, or another owner appears (<see cref="WhileTaking"/>).
-/// 4. A started node requests the address from its owner, or takes it if there is none (<see cref="WhileStarted"/>).
+/// 4. A started node requests the address from an owner that is not started, and yields to one that is. It takes the
+///    address if there is no owner, or if the owner is out of contact (<see cref="WhileStarted"/>).
 /// 5. Any other node takes it back if it still drains and its successor is lost, or takes it early if the owner is
 ///    out of contact (<see cref="WhilePassive"/>).
 /// 6. A drain ends with its last connection, at drain_limit, or when the resource is stopped everywhere

@@ -4,9 +4,11 @@ namespace Buoy.Network.Guard;
 /// Keeps two nodes from answering ARP for one address. It is pure: (event, now) goes in, and effects come out.
 /// 1. The guard knows the MAC addresses of the cluster's nodes (<see cref="MembersChanged"/>).
 /// 2. The address answers ARP only while a lease in the kernel lasts, so a daemon that hangs loses it by itself.
-/// 3. Before a node takes the address, it sends a window of probes to the segment.
+/// 3. Before a node takes the address, it sends a window of probes to the segment. It skips them if the owner has
+///    just released the address, or if the address is shared.
 /// 4. If a foreign host responds, the take is refused. If a node responds, its daemon is queried: a valid lease
-///    refuses the take, and without a response the guard waits for the lease to end.
+///    refuses the take, and without a response the guard waits for the lease to end. If the node still answers ARP
+///    after two lease times, the take is refused.
 /// 5. If two nodes probe at once, the higher epoch has precedence, and then the higher MAC address.
 /// 6. If nobody responds, the address is activated, but only while that result is fresh.
 /// 7. An owner gives the address up when a node with precedence announces it, and otherwise announces it again.

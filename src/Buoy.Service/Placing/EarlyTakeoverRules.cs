@@ -5,9 +5,9 @@ namespace Buoy.Service.Placing;
 
 /// <summary>
 /// Decides whether the configuration allows an early takeover, in which a floating IP moves before the cluster has
-/// decided. The rules are applied in this order:
+/// decided. The rules are applied in this order, 3 to 5 to each resource in turn:
 /// 1. Refuse if fencing is on, or if a rule could turn it on.
-/// 2. Refuse if there are more than <see cref="MaxResources"/> resources.
+/// 2. Refuse if there are more than <see cref="MaxResources"/> primitives.
 /// 3. Of the resources that groups or constraints tie to the floating IP, ignore checks and stateless clones.
 /// 4. Refuse if any other of them is neither a built-in floating IP nor the built-in balancer. Two balancers that
 ///    forward connections at once do little harm, but two services that write do.

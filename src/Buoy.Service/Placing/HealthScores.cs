@@ -13,7 +13,7 @@ namespace Buoy.Service.Placing;
 /// 4. A node that cannot serve gets nothing.
 /// 5. A node gets <see cref="HealthierScore"/> if the owner yields to it, or if there is no owner and no better node.
 /// 6. Any other node without an impairment gets <see cref="HealthyScore"/>, also on top of rule 5.
-/// 7. A node is banned if a better node has passed the checks that it fails.
+/// 7. A node is banned if a better node has passed the checks that it fails. Restarts and stalls need no such proof.
 /// </summary>
 public static class HealthScores
 {

@@ -7,12 +7,13 @@ namespace Buoy.Service.Verdicts;
 /// Predicts what would happen if a node failed now, from the <see cref="Placement"/> after its loss. The first step
 /// that finds something gives the result:
 /// 1. Report a state that rules out a failover: maintenance, no other available node, or fencing that would fail.
-/// 2. Compute the placement without the node, and find its resources that would then run nowhere.
+/// 2. Compute the placement without the node, and find its resources that would then run nowhere. Fence devices do
+///    not count, nor do clones other than a shared floating IP.
 /// 3. If a floating IP is among them, report that quorum is missing, or that it follows the service's primary, or else
 ///    the scheduler's reasons.
 /// 4. If a floating IP would run only on nodes that cannot serve its clients, report the impairment.
 /// 5. If other resources would run nowhere, the failover is only partly ready.
-/// 6. If no resource would move, report that.
+/// 6. If no node would take anything over, or would serve a shared floating IP, report that.
 /// 7. Report a successor that cannot run the balancer, has a stopped service unit, or fails a check of unknown kind.
 /// 8. Otherwise the successors are ready.
 /// </summary>

@@ -38,7 +38,9 @@ internal unsafe struct Listener
     public readonly bool MayAccept => !IsPaused && !IsDisabled;
 }
 
-/// <summary>Accepts clients from a shard's listeners in batches, enforces the limits, and pauses listeners.</summary>
+/// <summary>
+/// Step 1: accepts clients from a shard's listeners in batches, enforces limits, and pauses listeners.
+/// </summary>
 internal sealed unsafe class Acceptor<TPoller>(
     ShardContext shard, ClientDestinations destinations, ServerSockets sockets, Wire<TPoller> wire, TimerWheel wheel,
     RunQueue runQueue)

@@ -532,7 +532,7 @@ internal sealed unsafe class Http1<TPoller>(
         }
     }
 
-    /// <summary>Sends the response headers to the client, with the part of the body that has arrived.</summary>
+    /// <summary>Step 7: sends the response headers to the client, with the part of the body that has arrived.</summary>
     public Outcome PassResponse(Stream* c, Link* s, int have, bool tunnel)
     {
         int headLength = _head.Length;

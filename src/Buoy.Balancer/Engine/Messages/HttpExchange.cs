@@ -34,7 +34,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
     private readonly HttpRules<TPoller> _rules = rules;
 
     /// <summary>
-    /// Handles a request whose complete headers are in the scratch buffer, perhaps followed by more bytes.
+    /// Step 3: handles a request whose complete headers are in the scratch buffer, perhaps followed by more bytes.
     /// </summary>
     public Outcome TakeRequest(Stream* c, int have)
     {
@@ -158,7 +158,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         return Outcome.Fail(408, 'c', 'R');
     }
 
-    /// <summary>Handles a response whose headers are in the scratch buffer.</summary>
+    /// <summary>Step 7: handles a response whose headers are in the scratch buffer.</summary>
     public Outcome TakeResponse(Stream* c, Link* s, int have)
     {
         int status = _head.Status;

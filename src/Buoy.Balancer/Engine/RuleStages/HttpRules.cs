@@ -10,9 +10,9 @@ using static Buoy.Balancer.Engine.StreamCounters;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Runs the HTTP rules between a request's headers and its backend, and between a response's headers and the client,
-/// for frontends that have rules. Their decision is returned as an outcome. While a rule waits, the headers are kept as
-/// the rules left them, and the stream remembers where to resume.
+/// Step 4: runs the HTTP rules between a request's headers and its backend, and between a response's headers and the
+/// client, for frontends that have rules. Their decision is returned as an outcome. While a rule waits, the headers are
+/// kept as the rules left them, and the stream remembers where to resume.
 /// </summary>
 internal sealed unsafe class HttpRules<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
