@@ -106,9 +106,11 @@ internal static class StatsPage
         }
 
         s.Append(
-            $"<title>Statistics Report for {EscapeHtml(info["Name"] + node)}</title>\n<style>{Style}</style></head><body>\n");
+            $"<title>Statistics Report for {EscapeHtml(info["Name"] + node)}</title>\n"
+            + $"<style>{Style}</style></head><body>\n");
         s.Append(
-            $"<h1>{EscapeHtml(info["Name"] + version)}: statistics report for pid {EscapeHtml(info["Pid"])}{EscapeHtml(node)}</h1>\n");
+            $"<h1>{EscapeHtml(info["Name"] + version)}: statistics report for pid "
+            + $"{EscapeHtml(info["Pid"])}{EscapeHtml(node)}</h1>\n");
         if (stats.ShowDescription is not null)
         {
             s.Append(

@@ -138,7 +138,8 @@ internal static class DrainCommand
             if (!detached.End())
             {
                 throw new CibException(ControlStatus.Error,
-                    $"connections of {detached.Resource} are still open; ss -tnp src {detached.Address} names their process");
+                    $"connections of {detached.Resource} are still open; "
+                    + $"ss -tnp src {detached.Address} names their process");
             }
         }
         else if (!detached.Shorten(seconds * 1000L, idle))
