@@ -4,7 +4,7 @@ namespace Buoy.Repository.Tests;
 
 /// <summary>A top-level type, or one file's part of it, as the source text declares it.</summary>
 /// <param name="File">Relative to the directory that was searched.</param>
-/// <param name="Lines">From its declaration to the next type's comment, or to the end of the file.</param>
+/// <param name="Lines">Its lines of code. Comments, blank lines and braces are free, so packing gains little.</param>
 internal sealed partial record SourceType(string File, string FullName, int Lines)
 {
     /// <summary>All types below a directory of the repository.</summary>
@@ -21,8 +21,11 @@ internal sealed partial record SourceType(string File, string FullName, int Line
         int[] starts = [.. Enumerable.Range(0, lines.Length).Where(i => Declaration().IsMatch(lines[i]))];
         return starts.Zip([.. starts.Skip(1), lines.Length], (from, to) => new SourceType(
             file, $"{space}.{Declaration().Match(lines[from]).Groups[1].Value}",
-            lines[from..to].Count(static l => !l.StartsWith("///", StringComparison.Ordinal))));
+            lines[from..to].Count(IsCode)));
     }
+
+    private static bool IsCode(string line) =>
+        line.Trim() is not ("" or "{" or "}") && !line.TrimStart().StartsWith("//", StringComparison.Ordinal);
 
     [GeneratedRegex(@"^(?:[a-z]+ )+?(?:class|struct|interface|enum|record(?: struct| class)?|delegate \S+) (\w+)")]
     private static partial Regex Declaration();

@@ -4,14 +4,14 @@ using System.Text.RegularExpressions;
 namespace Buoy.Repository.Tests;
 
 /// <summary>
-/// A type has one job, so 800 lines in three files hold it. <c>large.txt</c> names the types from before that rule.
+/// A type has one job, so 460 lines of code in three files hold it. <c>large.txt</c> names the larger types.
 /// </summary>
 public sealed partial class TypeSizeTests
 {
-    private const int MostFiles = 3, MostLines = 800;
+    private const int MostFiles = 3, MostLines = 460;
 
     /// <summary>How far a listed limit may lie above its type: a fix fits in, but a split must lower it.</summary>
-    private const int Slack = 100;
+    private const int Slack = 60;
 
     /// <summary>The length of <c>large.txt</c>. It is never raised.</summary>
     private const int MostLarge = 17;
@@ -59,7 +59,7 @@ public sealed partial class TypeSizeTests
             "namespace N;", "", "/// <summary>A class B.</summary>", "public sealed partial class A<T>", "{",
             "    private sealed class Inner;", "}", "", "internal readonly record struct B(", "    int X);",
         ];
-        Assert.Equal([new("f", "N.A", 5), new("f", "N.B", 2)], SourceType.Parse("f", text));
+        Assert.Equal([new("f", "N.A", 2), new("f", "N.B", 2)], SourceType.Parse("f", text));
     }
 
     [Fact]
