@@ -25,7 +25,8 @@ public static class LeaseJson
             throw new FormatException($"the Lease is held by '{name}', expected one that no other program uses");
         }
 
-        return new LeaseState(version, new LeaseSpec(owner, int.TryParse(Annotation(lease, Token), out int ms) ? ms : 0,
+        return new LeaseState(
+            version, new LeaseTerms(owner, int.TryParse(Annotation(lease, Token), out int ms) ? ms : 0,
             owner != 0 && Annotation(lease, Long) == "true", Annotation(lease, Wanted) == "true"));
     }
 

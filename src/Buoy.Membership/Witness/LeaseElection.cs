@@ -5,16 +5,16 @@ namespace Buoy.Membership.Witness;
 /// <param name="TokenMs">The duration of that lease, in ms.</param>
 /// <param name="IsLong">True if the lease does not expire, and lasts until its holder releases it.</param>
 /// <param name="IsWanted">True if the other node has marked the Lease to show that it is alive and wants it.</param>
-public readonly record struct LeaseSpec(uint Holder, int TokenMs, bool IsLong = false, bool IsWanted = false);
+public readonly record struct LeaseTerms(uint Holder, int TokenMs, bool IsLong = false, bool IsWanted = false);
 
 /// <summary>A Lease as the store returned it. Each write gives it a version that it never had before.</summary>
-public sealed record LeaseState(string Version, LeaseSpec Spec);
+public sealed record LeaseState(string Version, LeaseTerms Spec);
 
 /// <summary>Read the Lease.</summary>
 public sealed record ReadLease : LeaseStep;
 
 /// <summary>Write the Lease, if it still has this version.</summary>
-public sealed record WriteLease(string Version, LeaseSpec Spec) : LeaseStep;
+public sealed record WriteLease(string Version, LeaseTerms Spec) : LeaseStep;
 
 /// <summary>Pass this response to the node's request.</summary>
 public sealed record LeaseResponse(WitnessResponse Response) : LeaseStep;
@@ -159,7 +159,7 @@ public sealed class LeaseElection(ulong run)
             return null;
         }
 
-        var own = new LeaseSpec(_request.Node, _request.TokenMs);
+        var own = new LeaseTerms(_request.Node, _request.TokenMs);
         if (terms.Holder != _request.Node)
         {
             bool isOver = !terms.IsLong && now - _knownSince >= Math.Max(terms.TokenMs, own.TokenMs);
