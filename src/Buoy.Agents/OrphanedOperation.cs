@@ -15,10 +15,15 @@ namespace Buoy.Agents;
 internal sealed record OrphanedOperation(int Pid, string ResourceId, string Task, DateTimeOffset Deadline)
 {
     private const string Variable = "BUOY_OPERATION";
+
+    /// <summary>The path of a process's network namespace, below its directory in /proc.</summary>
     private const string Network = "/ns/net";
     private const char Separator = '|';
 
-    /// <summary>Returns the environment variable that marks an operation's process.</summary>
+    /// <summary>
+    /// Returns the environment variable that marks an operation's process. <paramref name="path"/> is the agent's
+    /// executable.
+    /// </summary>
     public static KeyValuePair<string, string> Marker(AgentRequest r, string stateDirectory, string path,
         DateTimeOffset now) => new(
         Variable, string.Join(Separator, now.AddMilliseconds(r.TimeoutMs).ToUnixTimeMilliseconds().ToString(

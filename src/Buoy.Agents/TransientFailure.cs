@@ -12,8 +12,8 @@ namespace Buoy.Agents;
 internal sealed record TransientFailure(Action<Action<bool>> Check)
 {
     /// <summary>
-    /// A failure whose cause cannot be observed. Only another attempt shows whether it is gone, and the cluster makes
-    /// one if nothing has to stop for it.
+    /// A failure whose cause cannot be observed. Only another attempt shows whether it is gone, and the cluster tries
+    /// again only if no resource has to stop for that.
     /// </summary>
     public static TransientFailure Unknown { get; } = Until(static () => true) with { IsGuess = true };
 
@@ -34,8 +34,8 @@ internal sealed record TransientFailure(Action<Action<bool>> Check)
 /// <summary>
 /// Remembers the transient cause of each resource's last failure on this node, and reports once when it is gone. It
 /// checks when the kernel reports a change (<see cref="Check()"/>), and every second for causes that have no
-/// notification. A mere guess is reported repeatedly, at growing intervals, until a start succeeds or the failure is
-/// cleaned up.
+/// notification. A cause that cannot be observed is guessed to be gone, and reported as such at growing intervals,
+/// until a start succeeds or the failure is cleaned up.
 /// </summary>
 /// <param name="clock">Returns the monotonic time in milliseconds.</param>
 /// <param name="later">Schedules an action after the given number of milliseconds.</param>
@@ -55,6 +55,8 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
 
     private const int MaxWaitMs = 60_000, BriefWaitMs = 8000;
     private readonly Dictionary<string, Entry> _entries = [];
+
+    /// <summary>For each resource, the time at which its last cause was gone, and the current back-off.</summary>
     private readonly Dictionary<string, (long At, long WaitMs)> _tries = [];
     private readonly Dictionary<string, (long First, long Last)> _guesses = [];
     private bool _isPolling;
@@ -103,9 +105,9 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     }
 
     /// <summary>
-    /// Checks the causes without their back-off, after a membership change. A node that was refused while it was cut
-    /// off must be eligible as a successor at once, or a stop of the active node would close all connections.
-    /// Membership changes are too rare to cause a retry loop.
+    /// Checks the causes without their back-off, after a membership change. If a start was refused on this node while
+    /// the node was cut off, the node must be eligible as a successor at once, or a stop of the active node would close
+    /// all connections. Membership changes are too rare to cause a retry loop.
     /// </summary>
     public void CheckAtOnce()
     {
@@ -121,8 +123,9 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     public void Dispose() => _entries.Clear();
 
     /// <summary>
-    /// Returns the delay before a guess is reported. No node may be serving meanwhile, so the delay is as long as the
-    /// failures have lasted, but beyond a few seconds only a tenth of that.
+    /// Returns the delay before the next attempt after a failure whose cause cannot be observed. The delay equals the
+    /// time that the failures have lasted, from 1 s up to 8 s. It stays at 8 s until a tenth of that time is longer,
+    /// and is at most 60 s. It grows so slowly because it is possible that no node serves meanwhile.
     /// </summary>
     private long GuessWait(string resource, long now)
     {

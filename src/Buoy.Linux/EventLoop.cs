@@ -20,8 +20,8 @@ public enum PollEvents : uint
 /// <summary>
 /// The event loop of the cluster daemon and of the balancer's control thread. Callbacks for descriptors, timers and
 /// posted work all run on the one thread that calls <see cref="Run"/>. It uses level-triggered epoll, a binary heap of
-/// deadlines, and an eventfd for waking up. One iteration is called a turn. The balancer's data path does not use it:
-/// its shards have a poller of their own.
+/// deadlines, and an eventfd for waking up. The balancer's data path does not use it: its shards have a poller of their
+/// own.
 /// </summary>
 /// <remarks>Only <see cref="Post"/> and <see cref="Stop"/> may be called from another thread.</remarks>
 public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
@@ -49,8 +49,8 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
         public bool Removed { get; set; }
 
         /// <summary>
-        /// The turn in which the watch was added. Events from that turn's wait belong to an earlier descriptor with the
-        /// same number.
+        /// The iteration in which the watch was added. Events from that iteration's wait belong to an earlier
+        /// descriptor with the same number.
         /// </summary>
         public long Turn { get; init; }
     }
@@ -102,7 +102,7 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     }
 
     /// <summary>
-    /// Called at the end of each turn, before the next wait: for upkeep that is best done between events.
+    /// Called at the end of each iteration, before the next wait: for upkeep that is best done between events.
     /// </summary>
     public Action? AfterTurn { get; set; }
 
@@ -188,7 +188,8 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     }
 
     /// <summary>
-    /// Runs <paramref name="callback"/> on the loop once, <paramref name="milliseconds"/> from now (0 = next turn).
+    /// Runs <paramref name="callback"/> on the loop once, <paramref name="milliseconds"/> from now (0 means in the next
+    /// iteration).
     /// </summary>
     public LoopTimer Schedule(long milliseconds, Action callback)
     {
@@ -200,7 +201,7 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
 
     /// <summary>
     /// Runs <paramref name="callback"/> once, when the clock reaches the next multiple of <paramref name="period"/> ms.
-    /// That way all periodic work with the same period shares one turn.
+    /// That way all periodic work with the same period shares one iteration.
     /// </summary>
     public LoopTimer ScheduleAligned(int period, Action callback) => Schedule(period - (Now % period), callback);
 
@@ -215,7 +216,7 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
         }
     }
 
-    /// <summary>Ends <see cref="Run"/> after the current turn. Thread-safe.</summary>
+    /// <summary>Ends <see cref="Run"/> after the current iteration. Thread-safe.</summary>
     public void Stop()
     {
         _stopping = true;
@@ -223,8 +224,8 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     }
 
     /// <summary>
-    /// Receives the exceptions of callbacks. The loop then goes on, unless many turns in a row fail. If this is null,
-    /// an exception ends <see cref="Run"/>.
+    /// Receives the exceptions of callbacks. The loop then goes on, unless many iterations in a row fail. If this is
+    /// null, an exception ends <see cref="Run"/>.
     /// </summary>
     public Action<Exception>? Fault { get; set; }
 
@@ -253,7 +254,8 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     }
 
     /// <summary>
-    /// One turn: waits at most <paramref name="maxWait"/> ms (-1 = until something happens), then runs what is due.
+    /// One iteration: waits at most <paramref name="maxWait"/> ms (-1 = until something happens), then runs what is
+    /// due.
     /// </summary>
     public void RunOnce(int maxWait)
     {
@@ -282,7 +284,7 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
             work();
         }
 
-        // Timers that these callbacks schedule wait for the next turn, so that a timer of 0 ms cannot starve other
+        // Timers that these callbacks schedule wait for the next iteration, so that a timer of 0 ms cannot starve other
         // work.
         long now = Now;
         long before = _order;

@@ -48,7 +48,7 @@ public sealed class AddressProbe(
     /// <summary>The MAC address of another host that is probing for the same address, or null.</summary>
     public byte[]? RivalMac { get; private set; }
 
-    /// <summary>When <see cref="OnTime"/> must be called next, in the clock of <c>now</c>.</summary>
+    /// <summary>The time at which <see cref="OnTime"/> must be called next, in the clock of <c>now</c>.</summary>
     public long NextAt => _next;
 
     /// <summary>The probe to send.</summary>

@@ -15,7 +15,7 @@ public sealed class AddressProbeHost : IDisposable
     private readonly byte[] _buffer = new byte[256];
     private EventLoop.LoopTimer? _timer;
 
-    /// <summary>Sends the first probe now; <paramref name="done"/> gets the verdict on the loop.</summary>
+    /// <summary>Sends the first probe now. <paramref name="done"/> gets the verdict on the event loop.</summary>
     public AddressProbeHost(EventLoop loop, LinkInfo link, IPAddress address, Action<AddressProbe> done, int probes = 3)
     {
         _loop = loop;

@@ -11,8 +11,8 @@ namespace Buoy.Network;
 internal sealed class KernelTables : IDisposable
 {
     /// <summary>
-    /// The most times that a dump is repeated. If the table keeps changing, the union of these dumps must do: a lasting
-    /// entry is missing from only a few of them.
+    /// The maximum number of times that a dump is repeated. If the table keeps changing, the union of these dumps is
+    /// used, because a lasting entry is missing from only a few of them.
     /// </summary>
     private const int DumpTries = 10;
 
@@ -27,7 +27,10 @@ internal sealed class KernelTables : IDisposable
     private readonly List<NetlinkMessage> _messages = [];
     private uint _sequence;
 
-    /// <summary>The kernel makes each part of a dump as long as the socket's longest read so far.</summary>
+    /// <summary>
+    /// The size of each read. It sets the size of a dump's parts, because the kernel makes each part as long as the
+    /// socket's longest read so far.
+    /// </summary>
     private int _readSize = BufferSize;
 
     public IEnumerable<LinkInfo> DumpLinks() => Dump(NetlinkCodec.DumpLinks, static m => m.Link, static l => l.Index);
@@ -106,9 +109,9 @@ internal sealed class KernelTables : IDisposable
     }
 
     /// <summary>
-    /// A dump can skip entries when others are removed during it, and the kernel does not always report that. So it is
-    /// repeated until it finds nothing new. The result may include entries that were removed meanwhile. Their netlink
-    /// notifications remove them later.
+    /// Repeats a dump until it finds nothing new, because a dump can skip entries when others are removed during it,
+    /// and the kernel does not always report that. The result may include entries that were removed meanwhile. Their
+    /// netlink notifications remove them later.
     /// </summary>
     private Dictionary<object, T>.ValueCollection Dump<T>(
         Func<uint, byte[]> request, Func<NetlinkMessage, T?> entry, Func<T, object> key)

@@ -12,7 +12,10 @@ namespace Buoy.Network;
 /// <param name="Mac">The MAC address, or empty if the interface has none.</param>
 public sealed record LinkInfo(int Index, string Name, LinkFlags Flags, int Mtu, ushort HardwareType, byte[] Mac)
 {
-    /// <summary>True if it is a port of a bridge, a bond or Open vSwitch, which then receives its packets.</summary>
+    /// <summary>
+    /// True if the interface is a port of a bridge, a bond or Open vSwitch. That master device then receives the
+    /// interface's packets.
+    /// </summary>
     public bool IsPort { get; init; }
 
     /// <summary>Administratively up.</summary>
@@ -78,10 +81,10 @@ public sealed record AddressInfo(int Interface, IPAddress Address, byte PrefixLe
     /// <summary>IFA_PROTO, 0 = not given.</summary>
     public byte Protocol { get; init; }
 
-    /// <summary>Seconds it may be used as a source of new connections.</summary>
+    /// <summary>The number of seconds for which the address may be the source of new connections.</summary>
     public uint PreferredLifetime { get; init; } = Forever;
 
-    /// <summary>Seconds it exists.</summary>
+    /// <summary>The number of seconds until the kernel removes the address.</summary>
     public uint ValidLifetime { get; init; } = Forever;
 
     /// <summary>The key that identifies an address entry: its interface, address and prefix length.</summary>
@@ -89,7 +92,7 @@ public sealed record AddressInfo(int Interface, IPAddress Address, byte PrefixLe
 
     internal bool IsIPv4 => Address.AddressFamily == AddressFamily.InterNetwork;
 
-    /// <summary>Whether another address is in its subnet.</summary>
+    /// <summary>Returns whether another address is in this address's subnet.</summary>
     public bool Covers(IPAddress other) => other.AddressFamily == Address.AddressFamily
         && other.IsIPv6LinkLocal == Address.IsIPv6LinkLocal && new IPNetwork(Address, PrefixLength).Contains(other);
 }

@@ -48,7 +48,7 @@ public sealed class NetworkStack : IDisposable
     /// </summary>
     public RouteInfo? ConnectedRoute(IPAddress address, int? onInterface = null)
     {
-        // A local route hides the network's, so the next address is looked up too.
+        // Look up the adjacent address too, because a local route for the address itself hides the network's route.
         byte[] next = address.GetAddressBytes();
         next[^1] ^= 1;
         var subnets = View.Addresses(static l => l.IsUp && !l.Flags.HasFlag(LinkFlags.Loopback))
@@ -147,8 +147,8 @@ public sealed class NetworkStack : IDisposable
     }
 
     /// <summary>
-    /// Adds a local route, so that this node accepts packets to an address even if no interface has it. Its connections
-    /// then survive the removal of the address.
+    /// Adds a local route, so that this node accepts packets to an address even if no interface has it. The address's
+    /// connections then survive its removal from the interface.
     /// </summary>
     public void KeepLocal(IPAddress address, int link) =>
         AddLocalRoute(address, link, OwnAddress(address, link));
@@ -163,9 +163,9 @@ public sealed class NetworkStack : IDisposable
         .MinBy(a => (!a.Covers(floating), a.PreferredLifetime == 0, a.Flags.HasFlag(AddressFlags.Secondary)))?.Address;
 
     /// <summary>
-    /// Returns true if another interface has taken over from this one: it has no address of its own, and either it is a
-    /// port, or its former address is on another interface. A floating IP on it would add a subnet route that cuts the
-    /// whole node off.
+    /// Returns true if another interface has replaced <paramref name="link"/>. That is so if the link has no address of
+    /// its own, and either is a port or has lost its former address to another interface. A floating IP on such a link
+    /// would add a subnet route that cuts the whole node off.
     /// </summary>
     public bool IsReplaced(LinkInfo link, IPAddress floating, IPAddress? formerOwn = null) =>
         OwnAddress(floating, link.Index) is null && (link.IsPort || (formerOwn is not null
@@ -182,14 +182,15 @@ public sealed class NetworkStack : IDisposable
             "RTM_NEWROUTE", 17);
         if (!to.IsIPv4)
         {
-            // No IPv6 route can go before the kernel's own. Replacing the address brings that one back.
+            // Delete the kernel's own local route, because no IPv6 route can take precedence over it. Replacing the
+            // address brings the kernel's route back.
             DeleteLocalRoute(to.Address, KernelProtocol);
         }
     }
 
     /// <summary>
-    /// IPv6 sockets keep their cached route to an address that has become local, until the main table changes. This
-    /// adds and removes a route to force that.
+    /// Adds and removes a route to make IPv6 sockets look their route up again. They would otherwise keep their cached
+    /// route to an address that has become local, until the main table changes.
     /// </summary>
     internal void RerouteSockets(AddressInfo to)
     {

@@ -16,7 +16,7 @@ namespace Buoy.Network;
 public readonly record struct SocketFlows(
     IReadOnlyList<FlowKey> All, int Alive, IReadOnlyList<FlowKey> Clients, IReadOnlyList<FlowKey> Open)
 {
-    /// <summary>How many are open in both directions, by this node's port.</summary>
+    /// <summary>The number of connections that are open in both directions, by this node's port.</summary>
     public IReadOnlyDictionary<ushort, int>? ByPort { get; init; }
 }
 
@@ -194,7 +194,7 @@ public sealed class SocketTable : IDisposable
         if (NetlinkFrame.Next(ref response, out var frame) && frame.Sequence == _sequence
             && frame is { Type: ByFamily, Body.Length: >= MessageBytes } && frame.Body[2] == timeWaitTimer)
         {
-            // The response has the socket's cookie, so a new connection with these ports is safe.
+            // The response has the old socket's cookie, so the reset cannot hit a new connection with the same ports.
             _ = Reset(new IdleSocket(0, [frame.Body[0], .. frame.Body.Slice(4, 48)]));
         }
     }

@@ -21,11 +21,11 @@ public enum UnprotectedReason : byte
     Terminated,
 
     /// <summary>
-    /// <c>protection=auto</c> excludes its backend, because the servers depend on the client's address.
+    /// <c>protection=auto</c> excludes the connection's backend, because the servers depend on the client's address.
     /// </summary>
     AddressMatters,
 
-    /// <summary>Its backend has a <c>source</c>, or its server has no fixed address.</summary>
+    /// <summary>The connection's backend has a <c>source</c>, or its server has no fixed address.</summary>
     Source,
 
     /// <summary>The server's replies do not reach the floating IP.</summary>

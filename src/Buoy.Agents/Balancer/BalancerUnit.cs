@@ -13,7 +13,9 @@ public static class BalancerUnit
     /// <summary>The program's internal command for this unit.</summary>
     public const string Command = "balancer-unit";
 
-    /// <summary>The file that exists while the unit is active as a handle.</summary>
+    /// <summary>
+    /// The file that exists while the unit is active only as a handle, a placeholder for the cluster's balancer.
+    /// </summary>
     public const string HandleFile = "/run/buoy-balancer.handle";
 
     public static bool IsHandle(string unit = Name) => unit is Name or Alias && File.Exists(HandleFile);

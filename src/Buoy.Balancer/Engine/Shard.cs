@@ -5,10 +5,10 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// One thread of the data plane, with everything that it owns. One turn of its loop does this: (1) wait for events, (2)
-/// read the clock, (3) handle the events, (4) continue the connections that used up their share of an earlier turn, (5)
-/// fire the due timers, (6) send the queued output, (7) free the closed connections. They are not freed earlier,
-/// because the batch may still hold events for them.
+/// One thread of the data plane, with everything that it owns. One iteration of its loop does this: (1) wait for
+/// events, (2) read the clock, (3) handle the events, (4) continue the connections that used up their share of an
+/// earlier iteration, (5) fire the due timers, (6) send the queued output, (7) free the closed connections. They are
+/// not freed earlier, because the batch may still hold events for them.
 /// </summary>
 internal sealed unsafe class Shard<TPoller> : IShard
     where TPoller : struct, IPoller
@@ -140,7 +140,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
         try
         {
-            // The link stays dead until the next turn ends, so an event that the wait has fetched for it is skipped.
+            // The link stays dead until the next event loop iteration ends, so an event that the wait has fetched for
+            // it is skipped.
             return _pool.Fill(loan);
         }
         finally

@@ -5,7 +5,7 @@ namespace Buoy.Balancer.Engine;
 
 /// <summary>
 /// The state that every part of a shard uses: the configuration, the state shared between shards, the shard's clients,
-/// and the time of the current turn.
+/// and the time of the current event loop iteration.
 /// </summary>
 internal sealed unsafe class ShardContext(Plane plane, int id)
 {
@@ -22,7 +22,7 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
     /// <summary>The channels, such as TLS, of the links that are not plain sockets.</summary>
     public readonly ChannelTable Channels = new();
 
-    /// <summary>When this turn began, ms (monotonic).</summary>
+    /// <summary>When this event loop iteration began, ms (monotonic).</summary>
     public long Now = Linux.DataSyscalls.MonotonicMs();
 
     private int* _errno;

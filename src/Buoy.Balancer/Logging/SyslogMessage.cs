@@ -8,7 +8,10 @@ namespace Buoy.Balancer.Logging;
 /// be sent in another format. Absent fields are null.
 /// </summary>
 /// <param name="Priority">Facility × 8 + level, or -1 if the message has none.</param>
+/// <param name="Iso">True if the message has the format of RFC 5424, with an ISO time stamp.</param>
 /// <param name="Time">The time stamp as written.</param>
+/// <param name="Id">RFC 5424's MSGID.</param>
+/// <param name="Data">RFC 5424's STRUCTURED-DATA.</param>
 internal sealed record SyslogMessage(
     int Priority, bool Iso, string? Time, string? Host, string? Tag, string? Pid, string? Id, string? Data, string Text)
 {

@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Rules;
 
 /// <summary>
-/// What a stream waits for in the middle of a rule. The scope and its messages belong to the shard, so nothing here may
-/// point into them.
+/// An action that suspends a stream in the middle of a rule. It must keep no pointer into the rule's sample scope or
+/// its HTTP messages, because those belong to the shard (the worker thread) and not to the waiting stream.
 /// </summary>
 internal interface IPendingAction
 {
@@ -10,7 +10,8 @@ internal interface IPendingAction
     bool WantsBytes => false;
 
     /// <summary>
-    /// The letter for the log's termination state if the request was already refused before the wait, otherwise 0.
+    /// The letter for the log's termination state if the request was already refused before the wait, as in a tarpit,
+    /// otherwise 0.
     /// </summary>
     char RefusalPhase => '\0';
 
@@ -35,7 +36,10 @@ internal interface IStreamWakeups
     void Wake(int index, int generation);
 }
 
-/// <summary>Resumes a stream's pending action, from any thread. It does nothing once the stream is gone.</summary>
+/// <summary>
+/// Resumes a stream's pending action, from any thread. It does nothing once the stream is gone. The generation tells
+/// the stream from a later one with the same index.
+/// </summary>
 internal readonly struct StreamWaker(IStreamWakeups shard, int index, int generation)
 {
     public void Wake() => shard.Wake(index, generation);

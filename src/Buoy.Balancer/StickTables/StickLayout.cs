@@ -183,7 +183,10 @@ internal sealed class StickLayout
         return true;
     }
 
-    /// <summary>Adds to an element, if it is stored.</summary>
+    /// <summary>
+    /// Adds an amount to one of the entry's counters. Does nothing if the table does not store that data type and
+    /// index.
+    /// </summary>
     public void Add(StickEntry e, StickData type, int index, long amount, long now)
     {
         if (RecordsEdits && type != StickData.ConnCur && PlaceOf(type, index) is { } place)

@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.StickTables;
 
 /// <summary>
-/// Assigns numbers to the server names that a table's entries store, with 0 for none. A name is dropped with its last
-/// entry, because peers and changing addresses keep bringing new names.
+/// Assigns reference-counted numbers to the server names that a stick table's entries store, with 0 for none. A name is
+/// dropped with the last entry that uses it, because new names keep arriving, for example from peers.
 /// </summary>
 internal sealed class StickNames
 {
@@ -12,7 +12,10 @@ internal sealed class StickNames
     private readonly Stack<int> _free = [];
     private volatile string?[] _names = [null];
 
-    /// <summary>Needs no lock: the caller's entry keeps the number in use.</summary>
+    /// <summary>
+    /// Returns the name with this number. That needs no lock, because the caller's stick-table entry holds a reference
+    /// to the number, so the number cannot be reused meanwhile.
+    /// </summary>
     public string? this[int number] => _names[number];
 
     /// <summary>
@@ -20,6 +23,7 @@ internal sealed class StickNames
     /// </summary>
     public int Exchange(int old, string? name)
     {
+        // This read needs no lock, because the caller still holds a reference to the old number.
         if (_names[old] == name)
         {
             return old;

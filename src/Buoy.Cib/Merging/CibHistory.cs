@@ -58,7 +58,8 @@ public sealed class CibHistory
         Writers.Values.Select(static c => c.Id).Concat(Conflicts.Select(static c => c.Key)).Distinct().Order();
 
     /// <summary>
-    /// Reads the history from a CIB's status and removes it there. If the CIB has none, a new history starts from it.
+    /// Removes the stored history from a CIB's status section, and returns that history. If none is stored, returns a
+    /// new history that starts from this CIB.
     /// </summary>
     public static CibHistory TakeFrom(XElement cib)
     {

@@ -85,7 +85,7 @@ public sealed class CibStore
         return new CibLoad(best.Document, messages);
     }
 
-    /// <summary>Writes a CIB, and returns when it is on disk. Throws <see cref="IOException"/> if that fails.</summary>
+    /// <summary>Writes a CIB, and waits until it is on disk. Throws <see cref="IOException"/> if that fails.</summary>
     public void Write(string xml)
     {
         byte[] content = Encoding.UTF8.GetBytes(xml);

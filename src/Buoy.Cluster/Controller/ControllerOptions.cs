@@ -3,8 +3,8 @@ using Buoy.Cib;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>Applies CIB operations to a copy. Throws <see cref="CibException"/> if one fails.</summary>
-/// <param name="cib">The CIB, which the editor may change.</param>
+/// <summary>Applies CIB operations. Throws <see cref="CibException"/> if one fails.</summary>
+/// <param name="cib">The caller's copy of the CIB, which the editor may change.</param>
 /// <param name="operations">The operations, in the order in which they are applied.</param>
 /// <returns>The CIB after them; its version numbers are set by the controller.</returns>
 public delegate XElement CibEditor(XElement cib, IReadOnlyList<CibOperation> operations);
@@ -33,8 +33,8 @@ public sealed record ControllerOptions
     public required XElement InitialCib { get; init; }
 
     /// <summary>
-    /// The parameters that earlier runs of the daemon have stored with <see cref="StoreParameters"/> since the machine
-    /// booted.
+    /// The agents and parameters with which resources may still be running on this node. Earlier runs of the daemon
+    /// have stored them with <see cref="StoreParameters"/> since the machine booted.
     /// </summary>
     public IReadOnlyList<Transitions.ParameterSet> RunningParameters { get; init; } = [];
 
@@ -42,8 +42,8 @@ public sealed record ControllerOptions
     public string DcVersion { get; init; } = "0.1.0-buoy";
 
     /// <summary>
-    /// How long a node that just came up waits for the others, ms, before it schedules without them; dc-deadtime
-    /// replaces it where the CIB sets it.
+    /// The time in ms that a node that has just started waits for the others, before it schedules without them. The
+    /// CIB's dc-deadtime overrides it.
     /// </summary>
     public long StartupWindowMs { get; init; } = 2000;
 
@@ -53,16 +53,18 @@ public sealed record ControllerOptions
     /// <summary>How many operations this node can run at once, or 0 for no limit.</summary>
     public int ActionLimit { get; init; }
 
-    /// <summary>After how many ms without feeding the watchdog resets this node, or 0 if it has no watchdog.</summary>
+    /// <summary>
+    /// The watchdog's timeout in ms, or 0 if this node has no watchdog. The node is reset if the watchdog is not fed
+    /// for this long.
+    /// </summary>
     public long WatchdogMs { get; init; }
 
     /// <summary>The previous daemon exited without disarming the watchdog, and its resources may still run.</summary>
     public bool WatchdogWasLeftArmed { get; init; }
 
-    /// <summary>How long an orderly stop may take, ms (shutdown-escalation replaces it where the CIB sets
-    /// it).</summary>
+    /// <summary>The time in ms that an orderly stop may take. The CIB's shutdown-escalation overrides it.</summary>
     public long ShutdownEscalationMs { get; init; } = 20 * 60_000;
 
-    /// <summary>For tests only.</summary>
+    /// <summary>The rules that a test makes the controller break, to see that the simulator notices.</summary>
     internal BrokenRules Broken { get; init; }
 }

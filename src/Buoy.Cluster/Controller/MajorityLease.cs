@@ -7,7 +7,8 @@ namespace Buoy.Cluster.Controller;
 /// on this ring.
 /// </summary>
 /// <param name="backedAt">
-/// Returns when they last showed it, or <see cref="long.MaxValue"/> if no other member is needed.
+/// Returns the time at which enough members last showed that they are on this ring, or <see cref="long.MaxValue"/> if
+/// no other member is needed.
 /// </param>
 internal sealed class MajorityLease(Func<long> backedAt)
 {

@@ -3,7 +3,8 @@ using Buoy.Cluster.Controller.Transitions;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// The DC multicasts its quorum state, and every member writes it into the CIB at the same point in the message order.
+/// Sends and handles the reports of quorum. The DC multicasts its quorum state, and every member writes it into the CIB
+/// at the same point in the message order.
 /// </summary>
 internal sealed class QuorumReport(
     ControllerContext context, ViewState state, NodeStates nodeStates, TransitionPlanner planner)
@@ -20,8 +21,9 @@ internal sealed class QuorumReport(
     public void Send() => context.Send(new QuorumMessage(state.Quorate, state.View!.RingId.Seq, state.View.RingId.Rep));
 
     /// <summary>
-    /// Ignores a report from another ring: one that was sent while two rings merged arrives on the new ring, but does
-    /// not describe it. Members of the first release accept it anyway, so all do while one of them is present.
+    /// Writes the reported quorum state into the CIB. A report that names another ring is ignored, because it was sent
+    /// while two rings merged and does not describe the new ring. Buoy's first release accepts such a report, so while
+    /// any member runs that release, all members accept it too.
     /// </summary>
     public void OnMessage(QuorumMessage q)
     {

@@ -42,6 +42,7 @@ public sealed unsafe class CmapSession : IDisposable
         }
 
         var c = CultureInfo.InvariantCulture;
+        // The numbers are libcmap's cmap_value_types_t, from CMAP_VALUETYPE_INT8 (1) to CMAP_VALUETYPE_STRING (11).
         return type switch
         {
             1 => (*(sbyte*)value).ToString(c),
@@ -117,6 +118,7 @@ public sealed unsafe class CmapSession : IDisposable
         public readonly delegate* unmanaged<ulong, int> Close =
             (delegate* unmanaged<ulong, int>)GetExport("cmap_finalize");
 
+        /// <summary>Why libcmap cannot be used, or null if it can.</summary>
         public CorosyncStatus? Fault => L.Fault;
 
         private static nint GetExport(string name) => L[name];

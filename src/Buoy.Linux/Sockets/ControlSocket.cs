@@ -239,7 +239,7 @@ public static unsafe partial class ControlSocket
 
     /// <summary>
     /// Blocks until one of the events occurs or a signal arrives. Returns false after <paramref name="timeout"/> ms. A
-    /// null timeout means no limit.
+    /// timeout that is null, 0 or negative means no limit.
     /// </summary>
     public static bool Wait(int fd, PollEvents events, int? timeout)
     {

@@ -32,7 +32,10 @@ public sealed unsafe partial class PacketSocket : IDisposable
     /// <summary>The descriptor, for an event loop.</summary>
     public int Fd { get; private set; }
 
-    /// <summary>True if a packet that this socket sent is still in the interface's queue (SIOCOUTQ).</summary>
+    /// <summary>
+    /// True if a packet that this socket sent is still in the interface's queue. The ioctl is SIOCOUTQ, the same that
+    /// gives a TCP socket's unacknowledged bytes.
+    /// </summary>
     public bool HasUnsent => TcpSequenceState.Unacknowledged(Fd) > 0;
 
     /// <summary>The firewall mark of outgoing packets (SO_MARK). Throws <see cref="LinuxException"/>.</summary>
@@ -89,6 +92,8 @@ public sealed unsafe partial class PacketSocket : IDisposable
     /// <param name="withResets">If true, every segment with SYN or RST set is received.</param>
     public static PacketSocket OpenForSyns(ReadOnlySpan<byte> address, ReadOnlySpan<byte> mask, bool withResets = false)
     {
+        // Classic BPF opcodes. ByteBehind loads a byte at an offset from register X, which HeaderLength sets to the
+        // length of the IPv4 header.
         const ushort Word = 0x20, Half = 0x28, Byte = 0x30, ByteBehind = 0x50, HeaderLength = 0xB1, And = 0x54;
         const ushort IsEqual = 0x15, HasAny = 0x45, Return = 0x06;
         const uint Tcp = 6, FlagsAt = 13, Syn = 2, Rst = 4, Ack = 16, FragmentOffset = 0x1FFF;
@@ -116,8 +121,7 @@ public sealed unsafe partial class PacketSocket : IDisposable
 
     /// <summary>
     /// Opens a send-only socket, for which each send names the interface. One shared socket is better than many,
-    /// because closing a packet socket blocks the caller, or a child that is being spawned at that time, for
-    /// milliseconds.
+    /// because closing a packet socket takes milliseconds (see <see cref="Dispose"/>).
     /// </summary>
     public static PacketSocket OpenSender(ushort protocol) => Open(0, protocol, receive: false);
 
@@ -157,6 +161,7 @@ public sealed unsafe partial class PacketSocket : IDisposable
     /// <summary>Sets the receive buffer with SO_RCVBUFFORCE or, failing that, as far as rmem_max allows.</summary>
     public void SetReceiveBuffer(int bytes)
     {
+        // 1 is SOL_SOCKET, 33 is SO_RCVBUFFORCE, and 8 is SO_RCVBUF.
         if (setsockopt(Fd, 1, 33, &bytes, sizeof(int)) != 0)
         {
             _ = setsockopt(Fd, 1, 8, &bytes, sizeof(int));
@@ -223,6 +228,7 @@ public sealed unsafe partial class PacketSocket : IDisposable
             int errno = Marshal.GetLastPInvokeError();
             if (errno != Eintr)
             {
+                // 100 is ENETDOWN.
                 if (errno is Eagain or 100)
                 {
                     return -1;

@@ -19,8 +19,8 @@ internal interface ITotemSink
 }
 
 /// <summary>
-/// Runs the pure <see cref="TotemCore"/>. Each turn measures how late this node woke up, feeds the core every waiting
-/// datagram, and then runs its timers. After each step the core's effects are performed in order.
+/// Runs the pure <see cref="TotemCore"/>. Each event loop iteration measures how late this node woke up, feeds the core
+/// every waiting datagram, and then runs its timers. After each step the core's effects are performed in order.
 /// </summary>
 internal sealed class TotemHost : IDisposable
 {

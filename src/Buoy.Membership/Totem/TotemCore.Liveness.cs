@@ -77,8 +77,8 @@ public sealed partial class TotemCore
         Math.Max(SignsOf(id).RespondedAt, _myMemb.Contains(id) ? _roundAt : long.MinValue / 2);
 
     /// <summary>
-    /// Returns when this node last left a ring that it shared with a node from which it still receives packets. That
-    /// node is alive, and may not know of the change yet.
+    /// Returns the time of the latest ring split that separated this node from a peer whose packets still arrive. Such
+    /// a peer is alive, and may not know of the split yet.
     /// </summary>
     public long PartedAt(long now) => HeardSet(now).Except(_myMemb).Select(id => _peers[id])
         .Where(static p => !p.Departed).Select(static p => p.PartedAt).DefaultIfEmpty(long.MinValue / 2).Max();

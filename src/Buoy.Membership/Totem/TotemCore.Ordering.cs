@@ -203,7 +203,10 @@ public sealed partial class TotemCore
         _behindToken.Clear();
     }
 
-    /// <summary>Units that may be sent in this visit of the token (design/ring.md, "Flow control").</summary>
+    /// <summary>
+    /// Returns how much data this node may send while it holds the token, in multiples of
+    /// <see cref="TotemLimits.FlowUnit"/> bytes (design/ring.md, "Flow control").
+    /// </summary>
     private long Allowance(uint fcc, uint waiting, long total)
     {
         long window = Math.Max(0, _parameters.Window - fcc);
@@ -219,7 +222,9 @@ public sealed partial class TotemCore
         return allowance;
     }
 
-    /// <summary>Returns the units that a message counts as in the flow control window.</summary>
+    /// <summary>
+    /// Returns a message's size for flow control, in multiples of <see cref="TotemLimits.FlowUnit"/> bytes.
+    /// </summary>
     private static uint Units(RegularMessage m) =>
         1 + (uint)((m.Contents.Length + (m.Encapsulated?.Contents.Length ?? 0)) / TotemLimits.FlowUnit);
 

@@ -71,12 +71,15 @@ public sealed record TokenMessage : TotemMessage
     public bool RetransFlag { get; init; }
 
     /// <summary>
-    /// The flow control count: the units (<see cref="TotemLimits.FlowUnit"/>) that all members broadcast in the last
-    /// rotation.
+    /// The flow control count: the data (in multiples of <see cref="TotemLimits.FlowUnit"/> bytes) that all members
+    /// broadcast in the last rotation.
     /// </summary>
     public uint Fcc { get; init; }
 
-    /// <summary>The units waiting to be sent, summed over all members.</summary>
+    /// <summary>
+    /// The data that waits to be sent on all members together, in multiples of <see cref="TotemLimits.FlowUnit"/>
+    /// bytes.
+    /// </summary>
     public uint Backlog { get; init; }
 }
 

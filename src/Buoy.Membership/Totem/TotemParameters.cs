@@ -74,17 +74,17 @@ public sealed record TotemParameters
     public int MaxMessages { get; init; } = 17;
 
     /// <summary>
-    /// The units (<see cref="TotemLimits.FlowUnit"/>) that one message stands for in <see cref="WindowSize"/> and
-    /// <see cref="MaxMessages"/>. Corosync counts messages of netmtu bytes, which over knet are far larger than a
-    /// datagram. Buoy's messages are datagrams, so taking the counts literally would allow very little in each visit of
-    /// the token.
+    /// The amount of data (in multiples of <see cref="TotemLimits.FlowUnit"/> bytes) that one message stands for in
+    /// <see cref="WindowSize"/> and <see cref="MaxMessages"/>. Corosync counts messages of netmtu bytes, which over
+    /// knet are far larger than a datagram. Buoy's messages are datagrams, so taking the counts literally would allow
+    /// very little in each visit of the token.
     /// </summary>
     public int MessageUnits { get; init; } = 1;
 
     /// <summary>
-    /// The units of new messages that are sent before the token is forwarded. The rest are sent after it. This many fit
-    /// into one system call, so a few messages are delivered sooner, and many messages delay the token by no more than
-    /// that call.
+    /// How much new data is sent before the token is forwarded, in multiples of <see cref="TotemLimits.FlowUnit"/>
+    /// bytes. The rest is sent after the token. This much fits into one system call, so a few messages are delivered
+    /// sooner, and many messages delay the token by no more than that call.
     /// </summary>
     public int UnitsBeforeToken { get; init; } = 43;
 
@@ -115,10 +115,15 @@ public sealed record TotemParameters
     /// </summary>
     public int StallLimit => Math.Max(1000 - Token, Token / 2);
 
-    /// <summary>Units all members may send in one rotation of the token.</summary>
+    /// <summary>
+    /// How much all members may send in one rotation of the token, in multiples of <see cref="TotemLimits.FlowUnit"/>
+    /// bytes.
+    /// </summary>
     public long Window => (long)WindowSize * MessageUnits;
 
-    /// <summary>Units one member may send in one visit of the token.</summary>
+    /// <summary>
+    /// How much one member may send while it holds the token, in multiples of <see cref="TotemLimits.FlowUnit"/> bytes.
+    /// </summary>
     public long VisitWindow => (long)MaxMessages * MessageUnits;
 
     /// <summary>

@@ -9,7 +9,7 @@ namespace Buoy.Membership.Transport;
 /// </summary>
 internal sealed class RingTransport : IDisposable
 {
-    /// <summary>Datagrams fed in one turn; more stay in the kernel's buffer for the next one.</summary>
+    /// <summary>Datagrams fed in one event loop iteration; more stay in the kernel's buffer for the next one.</summary>
     private const int MaxDrain = 4096;
 
     private readonly EventLoop _loop;

@@ -3,7 +3,7 @@ namespace Buoy.Network.Announcing;
 /// <summary>The values of IPaddr2's parameter <c>announce</c>: how the network learns where a floating IP is.</summary>
 public enum AnnounceKind
 {
-    /// <summary>By ARP or neighbour discovery. Only here can a node probe for another owner.</summary>
+    /// <summary>By ARP or neighbour discovery. Only with this kind can a node probe for another owner.</summary>
     Arp,
 
     /// <summary>By a route that BIRD or FRR announces.</summary>

@@ -12,7 +12,7 @@ public sealed class ProbeAnnouncer(EventLoop loop, AddressFamily family, ushort 
     /// <summary>Google's load balancer wants two good probes by default, Azure's one.</summary>
     private const int EnoughProbes = 2;
 
-    /// <summary>Short, so that the port of a daemon that hangs soon stops responding.</summary>
+    /// <summary>The listen backlog. It is short, so that the port soon stops responding if the daemon hangs.</summary>
     private const int Backlog = 8;
 
     private int _listener = -1, _probes;

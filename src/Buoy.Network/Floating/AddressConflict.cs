@@ -20,7 +20,7 @@ public sealed class AddressConflict
 
     /// <summary>
     /// Records a claim of the address by a host outside the cluster. Returns true if the claim must not be passed to
-    /// the guard.
+    /// the <see cref="AddressGuard"/>.
     /// </summary>
     /// <param name="wasServed">
     /// True if a node has answered ARP for the address, and the address has not been stopped since.

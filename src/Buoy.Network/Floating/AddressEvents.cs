@@ -5,7 +5,9 @@ namespace Buoy.Network.Floating;
 /// <summary>What an <see cref="AddressMachine"/> must know at each step, beside the other nodes' statuses.</summary>
 public readonly record struct AddressFacts
 {
-    /// <summary>True if the guard owns the address, or is briefly muted and will own it again.</summary>
+    /// <summary>
+    /// True if the <see cref="AddressGuard"/> owns the address, or is briefly muted and will own it again.
+    /// </summary>
     public bool GuardWants { get; init; }
 
     /// <summary>True if the kernel answers ARP for the address.</summary>
@@ -133,7 +135,8 @@ public sealed record StartRequested : AddressEvent;
 public sealed record StopRequested(bool Moves, bool IsInPlace = false) : AddressEvent;
 
 /// <summary>
-/// The guard has acquired the address or, if <paramref name="Refused"/> is not null, has failed for that reason.
+/// The <see cref="AddressGuard"/> has acquired the address or, if <paramref name="Refused"/> is not null, has failed
+/// for that reason.
 /// </summary>
 public sealed record AcquireEnded(string? Refused) : AddressEvent;
 
@@ -149,7 +152,7 @@ public sealed record LimitChanged(long Ms) : AddressEvent;
 /// <summary>The drain closes idle connections from now on.</summary>
 public sealed record CloseIdleRequested : AddressEvent;
 
-/// <summary>Something that the host must do.</summary>
+/// <summary>An action that the <see cref="AddressHost"/> must carry out for its <see cref="AddressMachine"/>.</summary>
 public abstract record AddressEffect;
 
 public sealed record NotifyGuard(GuardEvent Event) : AddressEffect;

@@ -3,7 +3,7 @@ using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
 
-// The host's periodic checks, and the status that it exchanges with the other nodes.
+// The periodic checks of an AddressHost, and the status that it exchanges with the other nodes.
 public sealed partial class AddressHost
 {
     private const int CountMs = 1000, LostCountMs = 10_000;
@@ -51,8 +51,8 @@ public sealed partial class AddressHost
 
     internal void OnView(IReadOnlyCollection<uint> members, IReadOnlyCollection<uint> leftInOrder)
     {
-        // A node of an earlier release that shuts down stops answering ARP when it gets the request, and can leave
-        // before it has reported that.
+        // Treat the owner's clean exit as its release of the address. A node of an earlier Buoy release that shuts down
+        // stops answering ARP when it gets the request, and can leave before it has reported that.
         if (Machine is { Role: AddressRole.Requesting, CurrentOwner: { IsLegacy: true } giver }
             && leftInOrder.Contains(giver.Node))
         {
@@ -141,7 +141,8 @@ public sealed partial class AddressHost
     }
 
     /// <summary>
-    /// Without heartbeats, a node whose link has come back can detect a split brain only by probing for another owner.
+    /// Returns whether this node must probe for another owner. Without heartbeats, that is the only way in which a node
+    /// whose link has come back can detect a split brain.
     /// </summary>
     private bool SeeksOwner(AddressMachine m) =>
         m is { SeemsCutOff: true, HasJustArrived: true } && !_node.SendsHeartbeats;

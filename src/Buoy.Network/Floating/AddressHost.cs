@@ -103,7 +103,7 @@ public sealed partial class AddressHost
     /// </summary>
     public bool SharesInterface => _parts is { Settings.Announce: AnnounceKind.Agent, Kernel.CanBeMuted: true };
 
-    /// <summary>True while the kernel rules that guard the address are installed.</summary>
+    /// <summary>True while the nftables rules that mute the address without a lease are installed.</summary>
     public bool IsOpen => _isOpen;
 
     internal uint Name { get; }
@@ -147,7 +147,8 @@ public sealed partial class AddressHost
     /// still be muted at that point.
     /// </summary>
     /// <param name="answersArp">
-    /// True if the address already answers ARP without a guard. It then continues to do so while the segment is probed.
+    /// True if the address already answers ARP without the lease's nftables rules. It then continues to do so while the
+    /// segment is probed.
     /// </param>
     public void Start(Action<string?> done, bool answersArp = false)
     {
@@ -189,7 +190,7 @@ public sealed partial class AddressHost
     {
         if (_parts is { } parts && !_isOpen && !parts.Machine.IsStarted)
         {
-            // This host never set the address up, so if it is on the interface, it must stay.
+            // This object never set the address up, so if the address is on the interface, it must stay there.
             Abandon();
         }
         else if (_parts is { } used)
@@ -203,7 +204,8 @@ public sealed partial class AddressHost
     }
 
     /// <summary>
-    /// Removes the guard and leaves the address in service. The other nodes stop watching it, and end their drains.
+    /// Removes the lease's nftables rules and leaves the address in service. The other nodes stop watching the address,
+    /// and end their drains.
     /// </summary>
     public void Unguard()
     {
@@ -294,7 +296,9 @@ public sealed partial class AddressHost
         });
     }
 
-    /// <summary>Called when the view, the permission to renew leases, or the ring's silence has changed.</summary>
+    /// <summary>
+    /// Called when the membership, the permission to renew leases, or the ring's silence has changed.
+    /// </summary>
     internal void NotifyContext()
     {
         _guardEvents.Enqueue(new MembersChanged(_node.Members));
@@ -322,7 +326,8 @@ public sealed partial class AddressHost
         {
             if (p.Guard.NextAt <= Now)
             {
-                // Packets that arrived before the deadline must be handled before it.
+                // Read the socket first, because packets that arrived before the deadline must be handled before the
+                // timeout.
                 Try("segment", p.Kernel.Read);
                 _guardEvents.Enqueue(new GuardTick());
             }
@@ -369,9 +374,9 @@ public sealed partial class AddressHost
             _closingUntil = Now + AddressTimes.ClosingMs;
         }
 
-        // Set up the route and forwarding first, because the guard's next step attracts packets that need them. A node
-        // that is barred from the address does not watch it, because its probes would only end the active node's long
-        // lease.
+        // Set up the route and forwarding first, because the AddressGuard's next step attracts packets that need them.
+        // A node that is barred from the address does not probe for it, because its probes would only end the active
+        // node's long lease.
         bool watches = ((_node.Suspicious && !Plan.IsBarred) || p.Machine.Watch.Suspects) && p.Kernel.IsUsable;
         if (!_isOpen && (watches || p.Machine is not { Role: AddressRole.Passive, Drains: false, IsPrepared: false })
             && !Open(p))
@@ -385,7 +390,8 @@ public sealed partial class AddressHost
             Carry(p, effect);
         }
 
-        // An attempt to acquire the address ends the guard's watch, so the watch must be requested again.
+        // Ask the AddressGuard again to probe ahead of a takeover, because an attempt to acquire the address ends those
+        // probes.
         bool mustRenewWatch = watches && effects.Count > 0 && p.Guard.State != GuardState.Probing
             && p.Machine.Role is AddressRole.Passive or AddressRole.Requesting;
         if (_isOpen && (watches != _isWatching || mustRenewWatch))
@@ -585,7 +591,8 @@ public sealed partial class AddressHost
     }
 
     /// <summary>
-    /// Logs an error, unless it is the same as the last one, so that a failure in every turn is logged only once.
+    /// Logs an error, unless it is the same as the last one, so that a failure that recurs at every step is logged only
+    /// once.
     /// </summary>
     internal void Report(string what, string error)
     {

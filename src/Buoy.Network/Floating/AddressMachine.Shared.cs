@@ -8,17 +8,20 @@ namespace Buoy.Network.Floating;
 // it.
 public sealed partial class AddressMachine
 {
-    /// <summary>The other nodes must have put this one into their circle before a connection begins here.</summary>
+    /// <summary>
+    /// How long a joining node waits before it becomes active. The other nodes must have added it to their forwarding
+    /// circle before a connection begins here.
+    /// </summary>
     private const int JoinMs = 200;
 
     private SharedRoutes _routes = new();
 
-    /// <summary>When the resource was last seen started on any node.</summary>
+    /// <summary>The time at which the resource was last seen started on any node.</summary>
     private long _startedAt = PeerContact.Never;
 
     /// <summary>
-    /// Protected connections whose servers respond to this address pass here. They need one node that sees both of
-    /// their directions, so of several active nodes it is the one with the lowest id.
+    /// Whether this node carries the protected connections whose servers respond to this address. Of several active
+    /// nodes only the one with the lowest id does, because one node must see both directions of such a connection.
     /// </summary>
     public bool Leads => Role == AddressRole.Active && (!IsShared || !SharedRoutes.HasActiveBelow(node, peers, _now));
 
@@ -29,7 +32,10 @@ public sealed partial class AddressMachine
     /// </summary>
     private bool IsAbandoned => IsShared && _now - _startedAt >= AddressTimes.LeaseMs;
 
-    /// <summary>The cluster restarts nothing when a resource is cloned, so the change happens in place.</summary>
+    /// <summary>
+    /// Switches the running address between being active on all nodes (shared) and on only one. That happens in place,
+    /// because the cluster restarts nothing when a resource becomes a clone.
+    /// </summary>
     private void FollowSharing()
     {
         bool isAtRest = State is AddressState.Passive or AddressState.Active or AddressState.Draining;
@@ -48,7 +54,8 @@ public sealed partial class AddressMachine
             _startedAt = _now;
         }
 
-        // A node whose lease has ended drops its packets, so its route must not keep up with the others'.
+        // A node whose lease has ended does not follow the others' epoch. It drops its packets, so the router must
+        // prefer the others' routes.
         if (Role != AddressRole.Active || _facts.AnswersArp)
         {
             _epoch = Math.Max(_epoch, seen.Epoch);
@@ -70,7 +77,8 @@ public sealed partial class AddressMachine
         }
         else if (Role == AddressRole.Requesting && _now - _requestedAt >= JoinMs)
         {
-            // The first node may meet the route of one that died before it came.
+            // The first active node raises the epoch, because the router may still have the route of a node that died
+            // earlier.
             if (seen.Active is null)
             {
                 _epoch = Math.Max(_epoch + 1, _facts.Ring);

@@ -5,12 +5,16 @@ using static Buoy.Network.Floating.AddressState;
 
 namespace Buoy.Network.Floating;
 
-// Only these methods set the state. Each asserts from which states it may be called, and what must hold then.
-// An epoch must be earned. A node that reaches nobody may be the last one alive, so it serves. But its switch port may
-// only be blocked while the other node has all the clients. So it serves with epoch 0, and yields to any other node.
+// Only these methods set the state. Each asserts from which states it may be called, and what must hold then. A node
+// that reaches no other host still serves, because it may be the last one alive. But its port on the Ethernet switch
+// may merely be blocked while the other node has all the clients. So it serves with epoch 0 and yields to any other
+// node. It earns a real epoch only when other hosts respond again.
 public sealed partial class AddressMachine
 {
-    /// <summary>Two of the guard's probes would have found another owner by then.</summary>
+    /// <summary>
+    /// How long a node with epoch 0 must find no other owner before it raises its epoch. Two ARP probes would have
+    /// found another owner by then.
+    /// </summary>
     private const int EarnMs = 600;
 
     private ulong _highestEpoch;
@@ -18,12 +22,14 @@ public sealed partial class AddressMachine
     private bool _isUnproven, _wasCutOff;
 
     /// <summary>
-    /// Only tests set it. A daemon that exited for an assertion would cause the outage that it is to prevent.
+    /// Whether a failed assertion throws. Only tests set this, because a daemon that exited would cause the outage that
+    /// it exists to prevent.
     /// </summary>
     private static readonly bool AssertionsThrow = AppContext.TryGetSwitch("Buoy.AssertionsThrow", out bool on) && on;
 
     /// <summary>
-    /// Each failed assertion is logged once, because the host repeats a step for as long as that has effects.
+    /// The assertions that have failed. Each is logged only once, because a log line is an effect, and the
+    /// <see cref="AddressHost"/> repeats a step for as long as the step has effects.
     /// </summary>
     private readonly HashSet<string> _failedAssertions = [];
 
@@ -44,8 +50,8 @@ public sealed partial class AddressMachine
     public bool IsOffering => State == Offering;
 
     /// <summary>
-    /// Whether a successor is still taking the address. If it saw this node leave the cluster before it has read the
-    /// release, it would have to probe.
+    /// Whether a successor is still taking the address. The successor would have to probe if it saw this node leave the
+    /// cluster before it has read that this node released the address.
     /// </summary>
     public bool AwaitsSuccessor => Drains && peers.Any(static p => p is { IsInView: true, IsLegacy: false }
         && p.Status is { IsStarted: true, Role: AddressRole.Requesting or AddressRole.Taking });
@@ -54,7 +60,8 @@ public sealed partial class AddressMachine
     public bool IsUnproven => _isUnproven && Role is AddressRole.Taking or AddressRole.Active;
 
     /// <summary>
-    /// Whether it has epoch 0 although its neighbours used to respond. It then leaves the protected connections alone.
+    /// Whether this node has epoch 0 although its neighbours used to respond. This node then leaves the protected
+    /// connections alone.
     /// </summary>
     public bool SeemsCutOff => IsUnproven && _wasCutOff;
 
@@ -198,7 +205,8 @@ public sealed partial class AddressMachine
         Assert(!_startWaits || (IsStarted && State != Active));
         Assert(!IsUnproven || _epoch == 0);
 
-        // A node that still named its release would let the other one take the address without a probe.
+        // The status must no longer report that this node released the address, because the other node could then take
+        // it without a probe.
         Assert(Role is AddressRole.Passive or AddressRole.Requesting || _released == default);
     }
 

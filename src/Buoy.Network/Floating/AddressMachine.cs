@@ -49,7 +49,10 @@ public sealed partial class AddressMachine(
     /// <summary>The node whose status is stale while this one takes the address.</summary>
     private AddressPeer? _against;
 
-    /// <summary>The key of that node's heartbeats when the takeover began. Each daemon has a new one.</summary>
+    /// <summary>
+    /// The heartbeat key of <see cref="_against"/> when the takeover began. Each daemon has a new key, so a change
+    /// shows a restart.
+    /// </summary>
     private byte[]? _againstKey;
 
     private enum Purpose
@@ -72,10 +75,12 @@ public sealed partial class AddressMachine(
     /// <summary>The address is on the interface so that services can bind it, but does not answer ARP.</summary>
     public bool IsPrepared { get; private set; }
 
-    /// <summary>When this node stops serving or draining an address whose resource is not started here.</summary>
+    /// <summary>
+    /// The time at which this node stops serving or draining an address whose resource is not started here.
+    /// </summary>
     public long Until { get; private set; }
 
-    /// <summary>From when on a drain closes idle connections.</summary>
+    /// <summary>The time from which a drain closes idle connections.</summary>
     public long IdleFrom { get; private set; }
 
     /// <summary>The address has just come here, and the cluster may not have started its balancer yet.</summary>
@@ -87,7 +92,7 @@ public sealed partial class AddressMachine(
     /// </summary>
     public bool AwaitsQuorum => IsOffering && _isInPlace && !_facts.MayRenew;
 
-    /// <summary>When another node last had to take over because this one stalled repeatedly.</summary>
+    /// <summary>The time at which another node last had to take over because this one stalled repeatedly.</summary>
     public long StalledAgainAt { get; private set; } = PeerContact.Never;
 
     /// <summary>
@@ -119,7 +124,8 @@ public sealed partial class AddressMachine(
     };
 
     /// <summary>
-    /// Handles one event. The host carries the effects out in order, and then calls again with fresh facts.
+    /// Handles one event. The <see cref="AddressHost"/> carries the effects out in order, and then calls again with
+    /// fresh facts.
     /// </summary>
     public IReadOnlyList<AddressEffect> Handle(AddressEvent e, in AddressFacts facts, long now)
     {
@@ -161,7 +167,8 @@ public sealed partial class AddressMachine(
                 IdleFrom = left.IdleFrom;
                 EnterDraining(isInherited: true);
 
-                // The host must first take the rules over. If the drain ended at once, they would be left behind.
+                // Return without deciding, because the AddressHost must first take over the previous daemon's nftables
+                // rules. If the drain ended at once, those rules would be left behind.
                 return _effects.ToArray();
             case ConnectionsCounted counted:
                 // One empty count is not enough: the last connection may have been spliced, and its record be on its
@@ -250,15 +257,15 @@ public sealed partial class AddressMachine(
     private bool MayReturnEarly => Drains && _facts.AllowsEarly;
 
     /// <summary>
-    /// After a split brain the cluster stops it everywhere and starts it here. A node that requests it just now has not
-    /// got its stop yet.
+    /// Whether this node briefly ignores requests for the address. After a split brain the cluster stops the resource
+    /// everywhere and starts it here, so a requesting node has merely not got its own stop yet.
     /// </summary>
     private bool AwaitsOtherStops => IsOffering && _isInPlace && _now - _stoppedAt < StopsMs;
 
     /// <summary>
-    /// Whether the rival has precedence. Two nodes that do not receive each other's probes can take the same epoch. The
-    /// guard's order then applies here too, because no probe may follow. With an earlier release a planned move keeps
-    /// the epoch.
+    /// Returns whether the rival has precedence. Two nodes that do not receive each other's probes can take the same
+    /// epoch. The higher MAC address then wins, as in <see cref="AddressGuard"/>, because no probe may follow. That
+    /// does not apply beside an earlier Buoy release, with which a planned move keeps the epoch.
     /// </summary>
     private bool HasPrecedence(AddressPeer rival)
     {
@@ -325,7 +332,8 @@ public sealed partial class AddressMachine(
         Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
         if (IsStarted && _facts.MovesToHealthiest && seen.Server is not { Status.IsStarted: true })
         {
-            // Without a stall of its own, it may be the other node's link that flaps.
+            // Count the takeover against this node only if its daemon has stalled. Otherwise the cause may be that the
+            // other node's link flaps.
             bool isAgain = _now - _replacedAt < RememberMs && _now - _wokeAt < DecideMs;
             if (isAgain)
             {
@@ -405,7 +413,8 @@ public sealed partial class AddressMachine(
                 EnterUnproven();
             }
 
-            // This node has lacked quorum too. If a switch has restarted, the active node is back in a moment.
+            // Delay the resets of the lost node's clients, because this node has lacked quorum too. If an Ethernet
+            // switch has restarted, the active node is back in a moment.
             if (_facts.AllowsEarly && _watch.Owner is { IsInView: false } lost && _now - _deniedAt < ResponseMs)
             {
                 _effects.Add(new PreserveClients(lost, _now + WindowMs));
@@ -470,8 +479,9 @@ public sealed partial class AddressMachine(
         }
         else if (_now - _requestedAt >= TicketMs)
         {
-            // The ticket comes first: however long this daemon stalls, the kernel refuses what comes too late.
-            // A new daemon must not repeat a number that another node still names in its status.
+            // Place the ticket, a short-lived kernel entry that activation requires, before the request is sent. The
+            // kernel then refuses a late activation however long this daemon stalls. The number is taken from the
+            // clock, because a new daemon must not repeat one that another node still names in its status.
             _request = Math.Max(_request + 1, (uint)_now);
             _requestedAt = _now;
             NotifyGuard(new HandoverExpected(TicketMs));
@@ -493,7 +503,7 @@ public sealed partial class AddressMachine(
         }
     }
 
-    /// <summary>Whether this draining node has lost its successor, and nothing speaks against its return.</summary>
+    /// <summary>Returns whether this draining node has lost its successor, and may take the address back.</summary>
     private bool ShouldTakeBack(in PeerSummary seen)
     {
         bool hasLostSuccessor = Drains && _mayTakeBack && !seen.AnyInCharge && !IsStoppedForGood(seen);
@@ -603,7 +613,8 @@ public sealed partial class AddressMachine(
     {
         bool wasStarted = IsStarted;
 
-        // Without quorum it is only stopped here. The majority may start it on a node that drains.
+        // Report the resource as stopped everywhere only if this node has quorum. Otherwise the majority may start it
+        // on a node that drains.
         if (wasStarted && _hasServed && !stop.Moves && _facts.MayRenew)
         {
             _epoch = Math.Max(_epoch, new PeerSummary(peers, _now).Epoch);
@@ -637,7 +648,8 @@ public sealed partial class AddressMachine(
         }
         else if (Drains && (wasStarted || stop.Moves))
         {
-            // The start has not succeeded, so the earlier drain goes on.
+            // This node is still draining connections from an earlier time as the active node, and has not become
+            // active again. The stop cancels any attempt to take the address, and the drain continues.
             StepBack();
             IsPrepared = false;
             KeepDraining();

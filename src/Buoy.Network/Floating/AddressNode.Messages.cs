@@ -61,7 +61,8 @@ public sealed partial class AddressNode
     public bool HasShortLease => Clock.Now < _shortUntil;
 
     /// <summary>
-    /// When the short lease expires that the other node's heartbeats grant, or <see cref="long.MaxValue"/> without one.
+    /// The time at which the short lease expires, or <see cref="long.MaxValue"/> without one. The other node's
+    /// heartbeats grant that lease.
     /// </summary>
     public long ShortLeaseUntil
     {
@@ -77,9 +78,9 @@ public sealed partial class AddressNode
     }
 
     /// <summary>
-    /// When this node must stop answering ARP if it is isolated, in a cluster where a majority decides. A standby may
-    /// take over early, and this node must not keep answering until the token is lost. So its permission ends one lease
-    /// after its last heartbeat that another node has received.
+    /// The time at which this node must stop answering ARP if it is isolated, in a cluster where a majority decides.
+    /// That is one lease after the last of its heartbeats that another node has received. It cannot wait for the loss
+    /// of the Totem token, because a standby may take over earlier.
     /// </summary>
     public long IsolatedUntil
     {
@@ -271,7 +272,9 @@ public sealed partial class AddressNode
 
     internal void SendHandover(byte[] word) => Cluster?.SendOrdered([HandoverPrefix, .. word]);
 
-    /// <summary>Called when an <see cref="AddressHost"/> has finished a turn.</summary>
+    /// <summary>
+    /// Called when an <see cref="AddressHost"/> has processed its pending events and published its status.
+    /// </summary>
     internal void OnTurn(AddressHost host, bool hasNewStatus)
     {
         if (host.Machine!.Watch.Suspects)
@@ -328,9 +331,9 @@ public sealed partial class AddressNode
     }
 
     /// <summary>
-    /// A member that keeps forwarding the token for a long time while no heartbeats are exchanged is behind a firewall.
-    /// From then on only the ring decides whether it is alive, as if the heartbeat port had always been closed.
-    /// Otherwise it would stay suspect, and never get a floating IP.
+    /// Stops expecting heartbeats from a member that has long forwarded the Totem token without exchanging any, because
+    /// it must be behind a firewall. From then on only the ring decides whether the member is alive. Otherwise the
+    /// member would stay suspect, and never get a floating IP.
     /// </summary>
     private void ForgetBlockedContacts(long now)
     {
@@ -368,7 +371,7 @@ public sealed partial class AddressNode
             _calmAt = now + CalmAfterMs;
         }
 
-        // A witness's short lease leaves no time for rare heartbeats.
+        // With a witness the heartbeats stay frequent, because the short lease leaves no time for rare ones.
         _heartbeatAt = now;
         IsCalm = now >= _calmAt;
         Heartbeats.Rests = IsCalm && !HasWitness;
@@ -494,7 +497,7 @@ public sealed partial class AddressNode
 
     private void Send()
     {
-        // Changed statuses go first. If not all the others fit, they take turns.
+        // Changed statuses go first. If not all the others fit, they are sent round-robin.
         int count = 0;
         foreach (var host in _unsent)
         {

@@ -195,8 +195,9 @@ public sealed partial class AddressNode
     }
 
     /// <summary>
-    /// Like <see cref="ServerOf"/>, but in a planned move it is the successor. The previous owner only answers until
-    /// that node requests the address, which can be seconds after the cluster has started it there.
+    /// Like <see cref="ServerOf"/>, but returns the successor during a planned move. The previous owner answers ARP
+    /// only until the successor requests the address, which can be seconds after the cluster has started the resource
+    /// there.
     /// </summary>
     public uint? OwnerOf(string resource)
     {
@@ -365,7 +366,10 @@ public sealed partial class AddressNode
     /// </summary>
     public void NotifyContext() => Array.ForEach(_all, static h => h.NotifyContext());
 
-    /// <summary>Runs a turn of every host, after a change that one of them may be waiting for.</summary>
+    /// <summary>
+    /// Makes every <see cref="AddressHost"/> process its events and timers, after a change that one of them may be
+    /// waiting for.
+    /// </summary>
     public void Turn() => Array.ForEach(_all, static h => h.Turn());
 
     private void Poll() => Array.ForEach(_all, static h => h.Poll());

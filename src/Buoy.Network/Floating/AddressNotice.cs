@@ -1,6 +1,8 @@
 namespace Buoy.Network.Floating;
 
-/// <summary>Log events about a floating IP, in addition to the guard's notices. Scripts match these names.</summary>
+/// <summary>
+/// Log events about a floating IP, in addition to each <see cref="Guard.GuardNotice"/>. Scripts match these names.
+/// </summary>
 public enum AddressNotice
 {
     /// <summary>This node has the floating IP from now on.</summary>

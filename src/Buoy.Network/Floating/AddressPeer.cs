@@ -120,7 +120,8 @@ public sealed class AddressPeer(uint node, PeerContact contact)
             Forget(drains: !IsInView || !IsLegacy || hasLeftInOrder);
         }
 
-        // A peer that was given up may be reachable again. It needs its clients' resets to end its drain.
+        // Resume probing a peer that was given up, because it may be reachable again. It needs its clients' resets to
+        // end its drain.
         IsInView = isMember;
         Misses = Math.Min(Misses, ForwardPlan.MaxMisses);
     }

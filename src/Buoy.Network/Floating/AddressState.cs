@@ -20,7 +20,9 @@ public enum AddressState
     /// </summary>
     Requesting,
 
-    /// <summary>The guard probes for the address, or activates it.</summary>
+    /// <summary>
+    /// The <see cref="Guard.AddressGuard"/> probes for another owner of the address, or activates the address.
+    /// </summary>
     Taking,
 
     /// <summary>This node serves the address, and the cluster has started the resource here.</summary>

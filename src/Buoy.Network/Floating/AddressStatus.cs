@@ -14,7 +14,7 @@ public enum AddressRole : byte
     /// <summary>The node asks the active node to release the address.</summary>
     Requesting,
 
-    /// <summary>The node's guard probes the segment.</summary>
+    /// <summary>The node probes the segment for another owner of the address.</summary>
     Taking,
     Active,
 }

@@ -65,8 +65,8 @@ public static class AddressTimes
     public const int MarginMs = 30;
 
     /// <summary>
-    /// The lifetime of the ticket that renews a lease with a fixed deadline. The lease can end half of this time after
-    /// its deadline. Glance &lt; Margin.
+    /// The lifetime of the ticket (see <see cref="Guard.PlaceTicket"/>) for renewing a lease that has a fixed deadline.
+    /// The lease can end half of this time after its deadline. Glance &lt; Margin.
     /// </summary>
     public const int GlanceMs = 20;
 

@@ -8,7 +8,10 @@ namespace Buoy.Network.Floating;
 /// </summary>
 /// <param name="Next">The next node in the circle, or null if nothing is forwarded.</param>
 /// <param name="Hops">The number of nodes in the circle.</param>
-/// <param name="IsActive">New connections begin here, so closed ones must leave the kernel's set.</param>
+/// <param name="IsActive">
+/// Whether new connections begin on this node. Closed ones must then be removed from the nftables set of its
+/// connections.
+/// </param>
 /// <param name="Probed">The nodes that are probed to see whether their rule still receives and returns packets.</param>
 public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IReadOnlyList<MacAddress> Probed)
 {
@@ -111,8 +114,8 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
     }
 
     /// <summary>
-    /// Returns whether the peer is one of several active nodes and has stopped responding, but is not given up yet. Its
-    /// clients must get no reset.
+    /// Returns whether the peer is one of several active nodes and has stopped responding, but is not given up yet.
+    /// That peer's clients must get no reset.
     /// </summary>
     internal static bool IsInDoubt(AddressMachine machine, AddressPeer peer, long now) =>
         Serves(machine, peer) && peer.IsSuspect(now) && peer.Misses is > 0 and < MaxMisses;

@@ -65,7 +65,7 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
 
     public void Poll(IAddressKernel kernel)
     {
-        // Probes that this node's own link loses say nothing about the other node.
+        // Probe only while this node's own link works, because probes lost there say nothing about the other node.
         if (Plan is not null && Now >= _probeAt && kernel.IsUsable)
         {
             _probeAt = Now + ProbeMs;

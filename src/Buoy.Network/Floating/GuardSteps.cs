@@ -4,12 +4,13 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.Floating;
 
 /// <summary>
-/// Carries out those effects of the guard whose result or failure is returned to the guard as an event.
+/// Carries out those effects of the <see cref="AddressGuard"/> whose result or failure is returned to it as an event.
 /// </summary>
 internal static class GuardSteps
 {
     /// <summary>
-    /// Carries out an effect whose result the guard may need. Returns null if there is no result to report.
+    /// Carries out an effect whose result the <see cref="AddressGuard"/> may need. Returns null if there is no result
+    /// to report.
     /// </summary>
     public static GuardEvent? ResultOf(GuardEffect effect, IAddressKernel kernel, ulong epoch, int leaseMs, long now)
     {

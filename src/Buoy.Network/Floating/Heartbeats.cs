@@ -9,22 +9,25 @@ public sealed class PeerContact
 {
     internal const long Never = long.MinValue / 2;
 
-    /// <summary>When the peer's last heartbeat arrived.</summary>
+    /// <summary>The time at which the peer's last heartbeat arrived.</summary>
     public long ReceivedAt { get; internal set; } = Never;
 
     /// <summary>
-    /// When the peer last showed that it receives this node's heartbeats. Time in which this node stalled is not
-    /// counted.
+    /// The time at which the peer last showed that it receives this node's heartbeats. Time in which this node stalled
+    /// is not counted.
     /// </summary>
     public long ContactAt { get; internal set; } = Never;
 
     /// <summary>
-    /// When the last of the peer's heartbeats arrived that this node answered with its consent flag, which prolongs the
+    /// The arrival time of the last heartbeat to which this node consented. This node's consent flag prolongs the
     /// peer's lease.
     /// </summary>
     public long ConsentedAt { get; internal set; } = Never;
 
-    /// <summary>When this node sent the last heartbeat that the peer answered with its consent flag.</summary>
+    /// <summary>
+    /// The send time of this node's last heartbeat to which the peer consented. The peer's consent flag prolongs this
+    /// node's lease.
+    /// </summary>
     public long Evidence { get; internal set; } = Never;
 
     /// <summary>

@@ -40,15 +40,16 @@ public interface IAddressKernel : IDisposable
     void Attach(AddressHost host);
 
     /// <summary>
-    /// Starts to guard the address and to listen for packets about it. From then on the address is muted unless it has
-    /// a lease.
+    /// Puts the address under the lease's rules, and starts to listen for packets about it. From then on the address is
+    /// muted unless it has a lease.
     /// </summary>
     /// <param name="openMs">How long packets to the address are accepted.</param>
     /// <param name="leaseMs">If the kernel already answers for the address, how long it continues to.</param>
     void Open(long openMs, long leaseMs);
 
     /// <summary>
-    /// Removes the local route and the guard. If the address is on the interface, the kernel answers for it again.
+    /// Removes the local route, and exempts the address from the lease's rules. If the address is on the interface, the
+    /// kernel answers ARP for it again.
     /// </summary>
     void Close();
 
@@ -63,7 +64,10 @@ public interface IAddressKernel : IDisposable
 
     void PlaceTicket(int ms);
 
-    /// <summary>Adds the address and turns the ticket into a lease. Returns false if the ticket has expired.</summary>
+    /// <summary>
+    /// Adds the address and grants it a lease. Returns false if the ticket, the short-lived entry from
+    /// <see cref="PlaceTicket"/>, has expired.
+    /// </summary>
     bool Activate(int ms);
 
     /// <summary>Renews the lease. Returns false if it has already expired.</summary>
@@ -131,7 +135,9 @@ public interface IAddressKernel : IDisposable
     /// </summary>
     void HoldResets(long ms);
 
-    /// <summary>Makes each client send a packet. The active node resets it if its connection is over.</summary>
+    /// <summary>
+    /// Makes each client send a packet. The active node responds with a reset if that client's connection is over.
+    /// </summary>
     void ResetClients(IEnumerable<FlowKey> flows);
 
     /// <summary>Makes each socket send a packet, to which a client that has forgotten it responds with a reset.

@@ -43,14 +43,16 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// </summary>
     private (AddressPeer? Peer, long Until) _spared;
 
-    /// <summary>When <see cref="ResetLost"/> has something to do.</summary>
+    /// <summary>The time at which <see cref="ResetLost"/> next has ACKs to send.</summary>
     public long NextAt => _isResetting ? long.MaxValue : _lost.NextAt;
 
     private long Now => node.Clock.Now;
 
     private long ResetDelayMs => node.PlanOf(host.Resource).ResetDelayMs ?? AddressTimes.ResetDelayMs;
 
-    /// <summary>A reset cannot be undone, so the clients of a node that may return get none for a while.</summary>
+    /// <summary>
+    /// Delays the resets for the clients of a node that may return, because a reset cannot be undone.
+    /// </summary>
     public void Spare(AddressPeer peer, long since)
     {
         long until = since + ResetDelayMs, left = until - Now;
@@ -88,8 +90,9 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// <summary>Reads the connections, sends them to the other nodes and stores them, each when it is due.</summary>
     public void Poll(AddressMachine m, IAddressKernel kernel, ISplicedDrain? spliced)
     {
-        // Another node may have reset clients of this one. Their sockets would keep the drain until its limit,
-        // or stay until they time out where the address comes back before the first check.
+        // Check that the clients still know their connections, because another node may have reset them. Their sockets
+        // would keep the drain going until its limit, or stay until they time out if the address comes back before the
+        // first check.
         long now = Now;
         _isUnchecked = m.Drains || (_isUnchecked && m.Role != AddressRole.Passive);
         if (!_isUnchecked || !IsInTouch(m))
@@ -150,7 +153,8 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     {
         if (m is { Role: not AddressRole.Active, Drains: false } && _ledger.Lasting.Count > 0)
         {
-            // The last packets of these connections may not have left this node.
+            // Treat this node's own former clients as lost, because the last packets of their connections may not have
+            // been sent.
             _lost.Add(_ledger.Clear(), areCertain: false);
         }
 
@@ -186,7 +190,8 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
             _lost.Restart();
         }
 
-        // A round of many clients takes seconds. A second one beside it would only delay it.
+        // Run one round of ACKs at a time. A round of many clients takes seconds, and a second round would only delay
+        // the first.
         if (!_isResetting && _lost.Due(server, Now) is { Length: > 0 } due)
         {
             _isResetting = true;
@@ -331,7 +336,8 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
             return false;
         }
 
-        // A client responds to only one such ACK in half a second, and that one must be the active node's.
+        // Send no ACK yet for a peer that may only be paused. A client responds to only one such ACK in half a second,
+        // and that one must be the active node's.
         bool mayBePaused = peer.IsSuspect(Now) && Now - peer.Contact.ContactAt < ResetDelayMs;
         return !mayBePaused;
     }

@@ -8,7 +8,7 @@ namespace Buoy.Network.Floating;
 /// </summary>
 internal sealed class LocalRoute(AddressHost host)
 {
-    /// <summary>The node has lost quorum, and the address was taken off the interface for that.</summary>
+    /// <summary>True if the address was taken off the interface because this node has lost quorum.</summary>
     private bool _isUnlisted;
 
     public bool IsSet { get; private set; }

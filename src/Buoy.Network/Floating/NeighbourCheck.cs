@@ -8,7 +8,7 @@ public enum NeighbourVerdict
     /// <summary>No neighbour is known to respond at all.</summary>
     Unknown,
 
-    /// <summary>The neighbours have responded throughout the time that the guard has probed.</summary>
+    /// <summary>The neighbours have responded throughout the time that this node has probed for the address.</summary>
     Respond,
 
     /// <summary>The neighbours responded earlier, but have not responded recently.</summary>
@@ -16,8 +16,8 @@ public enum NeighbourVerdict
 }
 
 /// <summary>
-/// A node whose own link is broken loses the active node just as if that had died. Whether other hosts on the segment
-/// respond distinguishes the two cases. The class does no I/O.
+/// Asks other hosts on the segment whether they respond, to tell a dead active node from this node's own broken link.
+/// Both cases look the same otherwise. The class does no I/O.
 /// </summary>
 internal sealed class NeighbourCheck
 {
@@ -34,8 +34,8 @@ internal sealed class NeighbourCheck
     public bool IsUrgent(long now) => now < _urgentUntil;
 
     /// <param name="isProbing">
-    /// Whether the guard is probing. Its result counts only if the neighbours responded throughout. Probes that begin
-    /// later need no such wait.
+    /// Whether this node is probing for the address. The probes' result counts only if the neighbours responded
+    /// throughout. Probes that begin later need no such wait.
     /// </param>
     public NeighbourVerdict Verdict(long now, bool isProbing)
     {

@@ -6,7 +6,10 @@ namespace Buoy.Network.Floating;
 /// </summary>
 internal sealed class OutageWatch
 {
-    /// <summary>A shorter gap belongs to a planned move, where the status that ends it is still on its way.</summary>
+    /// <summary>
+    /// The shortest gap that counts as an outage. A shorter one belongs to a planned move, in which the successor's
+    /// status is still on its way.
+    /// </summary>
     private const int MinMs = AddressTimes.SuspectMs;
 
     private AddressPeer? _server;
@@ -59,7 +62,7 @@ internal sealed class OutageWatch
         _answered = false;
     }
 
-    /// <summary>Returns when the node that served at the last poll was last known to be alive, or 0.</summary>
+    /// <summary>Returns the time at which the previous poll's serving node was last known to be alive, or 0.</summary>
     private long LastSeenServed(bool hasHeartbeat, long now)
     {
         if (_answered)

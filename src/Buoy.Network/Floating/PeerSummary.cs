@@ -54,7 +54,9 @@ internal readonly struct PeerSummary
     /// <summary>Of the active nodes, the one that took over last, even if it is muted for a moment.</summary>
     public AddressPeer? Active { get; }
 
-    /// <summary>The active node, if the cluster has not started the address there: it releases it on request.</summary>
+    /// <summary>
+    /// The active node, if the cluster has not started the resource there. Such a node releases the address on request.
+    /// </summary>
     public AddressPeer? Giver => (Server ?? Active) is { Status.IsStarted: false } peer ? peer : null;
 
     /// <summary>A node on which the cluster has started the resource, and which is ready to take the address.</summary>

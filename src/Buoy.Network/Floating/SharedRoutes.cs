@@ -8,8 +8,8 @@ namespace Buoy.Network.Floating;
 internal sealed class SharedRoutes
 {
     /// <summary>
-    /// A node that receives nothing raises its epoch too, so the others need a second bid. With more, the bidding could
-    /// go on for ever.
+    /// The maximum number of bids against one node. A second bid is needed because a node that receives nothing raises
+    /// its epoch too. With more, the bidding could go on for ever.
     /// </summary>
     private const int MaxBids = 2;
 

@@ -14,7 +14,8 @@ public sealed class TakeoverWatch
     public AddressPeer? Owner { get; private set; }
 
     /// <summary>
-    /// Whether the owner is out of contact and this node may take over. The guard then probes continuously.
+    /// Whether the owner is out of contact and this node may take over. This node then probes for the address
+    /// continuously.
     /// </summary>
     public bool Suspects { get; private set; }
 

@@ -1,6 +1,6 @@
 namespace Buoy.Network.Guard;
 
-/// <summary>The states Held and Muted: rules 2, 7 and 8.</summary>
+/// <summary>The states Held and Muted: rules 2, 7 and 8 in the list in AddressGuard.cs.</summary>
 public sealed partial class AddressGuard
 {
     /// <summary>

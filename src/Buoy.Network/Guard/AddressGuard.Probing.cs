@@ -1,6 +1,6 @@
 namespace Buoy.Network.Guard;
 
-/// <summary>The state Probing: rules 3 to 6.</summary>
+/// <summary>The state Probing: rules 3 to 6 in the list in AddressGuard.cs.</summary>
 /// <remarks>
 /// <code>
 ///            window over: PlaceTicket was sent with the last probe            ok
@@ -21,7 +21,10 @@ public sealed partial class AddressGuard
 
     private const int StarvedAfter = 5;
 
-    /// <summary>A cloud's network may answer for this address alone, and that looks just like an owner.</summary>
+    /// <summary>
+    /// The hint in the error message for a foreign owner. A cloud's network may answer ARP for this address alone, and
+    /// that looks just like an owner.
+    /// </summary>
     private const string WayOut = " (if the network itself answers ARP, set guard=false)";
 
     private Purpose _purpose;
@@ -78,8 +81,9 @@ public sealed partial class AddressGuard
     }
 
     /// <summary>
-    /// How many milliseconds this daemon may be late beyond the usual. A starved machine would never be in time. It
-    /// takes the small risk of a second owner, which the next announcement settles, rather than serve nobody.
+    /// How many additional milliseconds this daemon may be late after several late probe windows. A machine that is
+    /// starved of CPU would otherwise never be in time, and serve nobody. The price is a small risk of a second owner,
+    /// which the next announcement resolves.
     /// </summary>
     private int Slack
     {
@@ -158,8 +162,8 @@ public sealed partial class AddressGuard
     }
 
     /// <summary>
-    /// The ticket was placed before the address was requested from its owner, so the kernel refuses an activation that
-    /// comes too late.
+    /// Activates the address without a probe window, because its owner has released it. The kernel still refuses an
+    /// activation that comes too late, because the ticket was placed before the address was requested.
     /// </summary>
     private void OnHandedOver(HandedOver h, long now)
     {
@@ -182,8 +186,9 @@ public sealed partial class AddressGuard
     }
 
     /// <summary>
-    /// Whether the probes that were sent ahead of the start can count for it. They must fill a whole window without a
-    /// pause, and no member outside this node's view, which might get a start as well, may have probed lately.
+    /// Returns whether the probes that were sent ahead of a start make a new probe window unnecessary. They must fill a
+    /// whole window without a pause. Also, no member outside this node's view may have probed lately, because that
+    /// member might get a start too.
     /// </summary>
     private bool HasProbedAhead(long now)
     {
@@ -480,7 +485,8 @@ public sealed partial class AddressGuard
     {
         if (_purpose == Purpose.Watch)
         {
-            // The owner is only slow, and probes for hundreds of addresses would slow it further.
+            // Probe less often if there are many addresses. The owner is only slow, and probes for hundreds of
+            // addresses would slow it further.
             _sent = 0;
             _windowStart = now;
             if (RetryMs > parameters.FrozenRetryMs)

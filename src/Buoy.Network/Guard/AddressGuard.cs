@@ -38,7 +38,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     private string? _denied;
     private ulong _epoch;
 
-    /// <summary>Until then draining connections are served here, whichever node owns the address.</summary>
+    /// <summary>The time until which draining connections are served here, whichever node owns the address.</summary>
     private long? _servesUntil;
     private long _now;
 
@@ -46,18 +46,18 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     private MacAddress? _previousOwner;
 
     /// <summary>
-    /// Until when this node may answer ARP for the address, even if its daemon stalls. The host sets it before each
-    /// event.
+    /// The time until which this node may answer ARP for the address, even if its daemon stalls. The caller sets it
+    /// before each event.
     /// </summary>
     public long PermittedUntil { get; set; } = long.MaxValue;
 
     /// <summary>
-    /// The cluster has the address on another member, so this node does not take it back after a loss. The host sets it
-    /// before each event while the guard is probing.
+    /// True if the cluster has the address on another member, so that this node does not take it back after a loss. The
+    /// caller sets it before each event in the state Probing.
     /// </summary>
     public bool RunsElsewhere { get; set; }
 
-    /// <summary>Any other node that answers has precedence. The host sets it before each event.</summary>
+    /// <summary>True if any other node that answers ARP has precedence. The caller sets it before each event.</summary>
     public bool Yields { get; set; }
 
     /// <summary>
@@ -69,7 +69,8 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     public GuardState State { get; private set; }
 
     /// <summary>
-    /// When the next <see cref="GuardTick"/> is due, in the clock of <c>now</c>, or null if none is needed.
+    /// The time at which the next <see cref="GuardTick"/> is due, in the clock of <c>now</c>, or null if none is
+    /// needed.
     /// </summary>
     public long? NextAt => State switch
     {
@@ -104,7 +105,8 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
         _now = now;
         if (State == GuardState.Held && now >= _leaseUntil && e is not ReleaseRequested)
         {
-            // Rule 8: the daemon has stalled or was not allowed to renew. No event may find it still as the owner.
+            // Rule 8: the daemon has stalled or was not allowed to renew. End the lease first, so that no event is
+            // handled as if this node were still the owner.
             OnLeaseOver(now);
         }
 
@@ -194,7 +196,8 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
             && packet.Term <= _epoch;
         if (isOldClaim && (State == GuardState.Held || _phase == Phase.Deciding))
         {
-            // The previous owner sent it before the handover, and it is read only now. Neighbours may have believed it.
+            // The previous owner sent this claim before the handover, and it is read only now. An owner announces the
+            // address again, because neighbours may have believed the claim.
             if (State == GuardState.Held)
             {
                 Do(new BeginAnnouncing());

@@ -4,10 +4,10 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Network.Guard;
 
-/// <summary>Identifies one TCP connection between a client and a guarded address.</summary>
+/// <summary>Identifies one TCP connection between a client and a floating IP.</summary>
 /// <param name="Client">The client's address as a number.</param>
 /// <param name="ClientPort">The client's port.</param>
-/// <param name="Port">The port of the guarded address.</param>
+/// <param name="Port">The port of the floating IP.</param>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public readonly record struct FlowKey(UInt128 Client, ushort ClientPort, ushort Port)
 {

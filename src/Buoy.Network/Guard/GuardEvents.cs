@@ -1,6 +1,6 @@
 namespace Buoy.Network.Guard;
 
-/// <summary>The state of an address in this node's guard.</summary>
+/// <summary>The state of an <see cref="AddressGuard"/>.</summary>
 public enum GuardState
 {
     /// <summary>This node does not own the address, and nothing is under way.</summary>
@@ -63,7 +63,10 @@ public readonly record struct AddressPacket(AddressPacketKind Kind, MacAddress M
 /// <param name="InView">Whether the node is in the same view as this node, so that one scheduler controls both.</param>
 public readonly record struct GuardMember(string Name, bool InView);
 
-/// <summary>An input of the guard's state machine.</summary>
+/// <summary>
+/// An input of an <see cref="AddressGuard"/>, the state machine that keeps two nodes from answering ARP for one
+/// address.
+/// </summary>
 public abstract record GuardEvent;
 
 /// <summary>
@@ -92,8 +95,9 @@ public sealed record ReleaseRequested : GuardEvent;
 public sealed record DrainRequested(long Ms) : GuardEvent;
 
 /// <summary>
-/// The active node is being asked for the address. It will report when it is muted, and will not answer ARP again
-/// before the ticket that is placed now has expired.
+/// This node is asking the active node for the address. The active node will report when it is muted, and will not
+/// answer ARP again for <paramref name="Ms"/>. That is the lifetime of the <see cref="PlaceTicket"/> that this event
+/// causes.
 /// </summary>
 public sealed record HandoverExpected(int Ms) : GuardEvent;
 
@@ -155,12 +159,12 @@ public enum ActivationResult
 {
     Done,
 
-    /// <summary>The ticket had expired, so the kernel refused the lease.</summary>
+    /// <summary>The entry of <see cref="PlaceTicket"/> had expired, so the kernel refused the lease.</summary>
     TooLate,
     Failed,
 }
 
-/// <summary>An output of the guard's state machine. The caller must carry the effects out in order.</summary>
+/// <summary>An output of an <see cref="AddressGuard"/>. The caller must carry the effects out in order.</summary>
 public abstract record GuardEffect;
 
 /// <summary>Probe the whole segment, or only one MAC address.</summary>
@@ -168,7 +172,8 @@ public abstract record GuardEffect;
 public sealed record SendProbe(bool Claiming, MacAddress? To = null) : GuardEffect;
 
 /// <summary>
-/// Put a ticket into the kernel that runs out by itself: <see cref="Activate"/> only works while it is there.
+/// Place a ticket: an entry in the kernel that expires by itself. <see cref="Activate"/> works only while the ticket
+/// exists, so a daemon that has stalled cannot act on an outdated probe result.
 /// </summary>
 /// <param name="Confirm">
 /// Whether to deliver the received packets to the guard afterwards, and then a <see cref="TicketPlaced"/>.
@@ -176,7 +181,8 @@ public sealed record SendProbe(bool Claiming, MacAddress? To = null) : GuardEffe
 public sealed record PlaceTicket(int Ms, bool Confirm) : GuardEffect;
 
 /// <summary>
-/// Add the address and turn the ticket into a lease, then deliver <see cref="Activated"/> to the guard.
+/// Add the address and grant it a lease if the entry of <see cref="PlaceTicket"/> still exists. Then deliver
+/// <see cref="Activated"/> to the <see cref="AddressGuard"/>.
 /// </summary>
 /// <param name="Until">The latest time at which the lease ends.</param>
 public sealed record Activate(long Until = long.MaxValue) : GuardEffect;
@@ -212,7 +218,7 @@ public sealed record AddressLost(string Reason) : GuardEffect;
 /// <summary>Write a line to the log and increment the notice's counter.</summary>
 public sealed record GuardReport(GuardNotice Notice, string Text) : GuardEffect;
 
-/// <summary>What the guard reports; each has a counter.</summary>
+/// <summary>The log events of an <see cref="AddressGuard"/>. Each has a counter.</summary>
 public enum GuardNotice
 {
     /// <summary>This node may not take the address, because a member owns it.</summary>

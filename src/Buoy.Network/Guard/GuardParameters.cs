@@ -2,8 +2,10 @@ using Buoy.Network.Floating;
 
 namespace Buoy.Network.Guard;
 
-/// <summary>The guard's times, all in ms. The defaults are measured ones; design/address.md has the
-/// reasons.</summary>
+/// <summary>
+/// The timing of an <see cref="AddressGuard"/>, in ms. The defaults are measured ones; design/address.md has the
+/// reasons.
+/// </summary>
 public sealed record GuardParameters
 {
     /// <summary>

@@ -44,7 +44,8 @@ public sealed class NodeMacTable
         bool news = !_nodes.TryGetValue(node, out var old) || old.Text != reported.Text;
         _nodes[node] = reported;
 
-        // Without a node list a new address means a new id. The former entry would send checks to the old address.
+        // Remove the entries of the same machine under another id, because they would send checks to its old address.
+        // Without a node list, a machine gets a new id with a new address.
         bool IsSameMachine(Node other) =>
             other.Name == reported.Name && other.Interfaces.Keys.Any(reported.Interfaces.ContainsKey);
         var formerIds = _nodes.Where(n => n.Key != node && IsSameMachine(n.Value)).Select(static n => n.Key).ToList();
@@ -55,7 +56,7 @@ public sealed class NodeMacTable
     /// <summary>Returns whether a node has ever reported its MAC addresses. The first release reports none.</summary>
     public bool Knows(uint node) => _nodes.ContainsKey(node);
 
-    /// <summary>Returns the MAC addresses of all nodes, for the guards.</summary>
+    /// <summary>Returns the MAC addresses of all nodes, for each <see cref="AddressGuard"/>.</summary>
     /// <param name="view">The nodes in the current view.</param>
     public Dictionary<MacAddress, GuardMember> Members(IReadOnlyCollection<uint> view)
     {

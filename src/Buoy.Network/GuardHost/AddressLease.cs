@@ -5,7 +5,10 @@ namespace Buoy.Network.GuardHost;
 /// <summary>Lets the kernel answer for an address for a limited time.</summary>
 internal interface IAddressLease
 {
-    /// <summary>Places the short-lived ticket that <see cref="Activate"/> needs.</summary>
+    /// <summary>
+    /// Places a ticket: an entry that expires by itself, and without which <see cref="Activate"/> fails. It keeps a
+    /// daemon that has stalled from activating the address too late.
+    /// </summary>
     void PlaceTicket(int ms);
 
     /// <summary>Adds the address and makes the kernel answer for it. Returns false if the ticket has expired.</summary>
@@ -18,7 +21,7 @@ internal interface IAddressLease
     void Drop(bool drains);
 
     /// <summary>
-    /// Ends the guarding. If the address is still on the interface, the kernel answers for it without a lease.
+    /// Stops requiring a lease. If the address is still on the interface, the kernel answers ARP for it without one.
     /// </summary>
     void Close();
 }

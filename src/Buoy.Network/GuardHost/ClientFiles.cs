@@ -70,7 +70,7 @@ public sealed class ClientFiles(string directory, Action<string> problem) : ICli
         _ = _wake.Set();
     }
 
-    /// <summary>Returns when what was saved is written, unless the disk hangs.</summary>
+    /// <summary>Waits until everything that was saved is written, unless the disk hangs.</summary>
     public void Dispose()
     {
         _isEnding = true;
@@ -143,7 +143,8 @@ public sealed class ClientFiles(string directory, Action<string> problem) : ICli
             file.Write(record);
         }
 
-        // Setting the length costs a commit of the file system's journal, also if it stays the same.
+        // Pad the file to whole pages and set its length only if it shrinks. Setting the length costs a commit of the
+        // file system's journal, even if it stays the same.
         file.Write(new byte[(PageBytes - (file.Position % PageBytes)) % PageBytes]);
         if (file.Length > file.Position)
         {

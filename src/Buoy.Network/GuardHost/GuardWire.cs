@@ -6,8 +6,8 @@ using Buoy.Network.Guard;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// The guard's packets of one address on one link: ARP (RFC 5227) for IPv4, neighbour discovery (RFC 4861, probes as in
-/// RFC 4862 section 5.4) for IPv6.
+/// Builds and parses the probes and announcements of one address on one link: ARP (RFC 5227) for IPv4, neighbour
+/// discovery (RFC 4861, probes as in RFC 4862 section 5.4) for IPv6.
 /// </summary>
 /// <remarks>
 /// Members append a tag to the packet, in bytes that Ethernet would pad anyway, for what no field can carry: "BUOY",

@@ -4,10 +4,10 @@ using Buoy.Linux;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// Closes draining connections of an address at a moment when nothing is in flight. A client like Kubernetes' keeps one
-/// connection for ever, and would keep it until the drain limit. Closed like this, it opens the next one to the
-/// address's new owner and loses no response. The client reads the end of the stream, which libraries take better than
-/// a reset: many try again without an error.
+/// Closes draining connections of an address at a moment when nothing is in flight. Some clients, such as those of
+/// Kubernetes, would otherwise keep one connection until the drain limit. After the close, the client connects to the
+/// address's new owner and loses no response. The close is a FIN and not a reset, because many libraries then try again
+/// without an error.
 /// </summary>
 public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
 {
@@ -34,7 +34,8 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
             return;
         }
 
-        // The search for idle ones is repeated each second, so it must not hold up the loop.
+        // Search for idle connections on another thread, because the search is repeated each second and must not hold
+        // up the event loop.
         var table = onlyIdle ? new SocketTable() : null;
         _busy = true;
         var closing = Task.Run(() =>

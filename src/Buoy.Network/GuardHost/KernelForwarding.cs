@@ -77,7 +77,8 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
     /// </summary>
     public void Apply(ForwardPlan? plan)
     {
-        // A stale set stays in use until a new one is ready, which lacks the connections whose close went unnoticed.
+        // A stale set of connections stays in use until a new one is ready. The new set drops the connections whose
+        // close went unnoticed.
         bool isStale = _drain is null && plan is not null && _plan is not null
             && (plan.IsActive, plan.Filling) != (_plan.IsActive, _plan.Filling);
         if (_here is null && plan is { HasNoConnections: true })
@@ -129,7 +130,8 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
     /// </summary>
     public byte[] Probe(FlowKey? sample)
     {
-        // It must come back with a TTL of 1, also from a node that can only lower it.
+        // The probe starts with a TTL of 2, because it must come back with a TTL of 1 even from a node that can only
+        // decrement the TTL.
         const int segmentBytes = 20, discardPort = 9, hops = 2;
         byte[] to = address.GetAddressBytes();
         bool v4 = to.Length == 4;
@@ -181,7 +183,7 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
             SeesOwnSyns = owner.SeesOwnSyns,
         };
 
-        // A previous daemon's rule stays until this one can do its work.
+        // Remove a previous daemon's forwarding rule only once this daemon's rule has its set of connections.
         if (_here is not null)
         {
             ruleset.Replace(resource, address);

@@ -10,7 +10,9 @@ namespace Buoy.Network.GuardHost;
 /// </summary>
 internal sealed class KernelLease : IAddressLease
 {
-    /// <summary>A lease that must end at a given time is renewed with a ticket of this length.</summary>
+    /// <summary>
+    /// The lifetime of the ticket (see <see cref="LeaseRules"/>) for renewing a lease that must end at a given time.
+    /// </summary>
     private const int GlanceMs = AddressTimes.GlanceMs;
 
     private readonly Ruleset _ruleset;
@@ -53,7 +55,9 @@ internal sealed class KernelLease : IAddressLease
     /// <summary>Whether the nf_tables tables were there at the last check.</summary>
     public bool IsInstalled { get; set; }
 
-    /// <summary>Whether the kernel does not guard the address, and is not about to.</summary>
+    /// <summary>
+    /// Whether the lease's nftables rules are not in effect for the address, and are not about to be.
+    /// </summary>
     public bool HasFailed { get; private set; }
 
     private static long Now => EventLoop.Now;
@@ -73,7 +77,8 @@ internal sealed class KernelLease : IAddressLease
     }
 
     /// <summary>
-    /// Detaches this object from the ruleset. An address that is still open stays guarded, and its lease expires.
+    /// Detaches this object from the ruleset. An address that is still open stays under the lease's rules, and its
+    /// lease expires.
     /// </summary>
     public void Leave()
     {
@@ -96,8 +101,8 @@ internal sealed class KernelLease : IAddressLease
     }
 
     /// <summary>
-    /// Called when the address has got a new lifetime. Until the lease is dropped, the guard expires after that
-    /// lifetime.
+    /// Called when the address has got a new lifetime. Until the lease is dropped, the lease's rules stop applying to
+    /// the address after that lifetime.
     /// </summary>
     public void Expire(bool isLong)
     {
@@ -120,7 +125,7 @@ internal sealed class KernelLease : IAddressLease
         if (!(IsInstalled && ticket.Key is { } key && _commands.Grant(_key, key, ms))
             && (Verify() || Now >= ticket.Until))
         {
-            // One of the two tables may have been in time.
+            // Withdraw the lease, because one of the two tables (ip and arp) may have granted it in time.
             End();
             return false;
         }
@@ -236,7 +241,10 @@ internal sealed class KernelLease : IAddressLease
         }
     }
 
-    /// <summary>Whether the kernel still guards the open address. If not, all floating IPs are restored.</summary>
+    /// <summary>
+    /// Returns whether the lease's nftables rules still apply to the open address. If not, the rules of all floating
+    /// IPs are installed again.
+    /// </summary>
     public bool Verify()
     {
         if (IsInstalled && !(_commands.AreWhole(Rules.IsV4) && _commands.IsGuarded(Rules.Address)))
@@ -259,7 +267,10 @@ internal sealed class KernelLease : IAddressLease
         }
     }
 
-    /// <summary>The lease comes before the guard, so that an address that serves loses no packet.</summary>
+    /// <summary>
+    /// Sends the lease and the state to the kernel again. The lease goes first, so that the rules drop no packet of an
+    /// address that is serving.
+    /// </summary>
     private void Restore()
     {
         _state &= ~LeaseState.KeepsLease;

@@ -6,8 +6,9 @@ using Buoy.Network.Rules;
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// Sends the frames that <see cref="LeaseRules"/> act on, and reads the result. As a rule the kernel has acted when the
-/// call returns. Under load it can queue a frame or drop it, so only what was read counts.
+/// Changes the lease's nftables sets by sending the command packets that <see cref="LeaseRules"/> act on, and reads the
+/// result. Usually the kernel has acted when the send call returns. Each result is still read back, because under load
+/// the kernel can queue or drop a packet.
 /// </summary>
 internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDisposable
 {
@@ -41,12 +42,12 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
     }
 
     /// <summary>
-    /// Places a ticket that expires at most <paramref name="ms"/> after this returns. Returns null if the tables have
-    /// not accepted it.
+    /// Places a ticket (see <see cref="NewTicket"/>) that expires at most <paramref name="ms"/> after this returns.
+    /// Returns null if the nftables tables have not accepted it.
     /// </summary>
     public byte[]? PlaceTicket(byte[] key, int ms)
     {
-        // A repeated frame that comes late must not prolong the ticket, so each has its own.
+        // Each repeated packet gets a new ticket, because one that arrives late must not prolong an earlier ticket.
         List<byte[]> sent = [];
         byte[]? placed = null;
         return Await(key, SendTicket, IsPlaced) ? placed : null;
@@ -83,7 +84,8 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
         _ = _socket.Send(packet, mac, LocalRules.LoopbackIndex,
             to.Length == 4 ? PacketSocket.ProtocolIPv4 : PacketSocket.ProtocolIPv6);
 
-        // A set belongs to one table, and only ARP reaches the table arp. Operation 0 means nothing to the kernel.
+        // Send the command as an ARP packet too, because the table arp has its own sets and only ARP reaches it. The
+        // kernel's ARP code ignores operation 0.
         if (to.Length == 4)
         {
             _ = _socket.Send([0, 1, 8, 0, 6, 4, 0, 0, .. mac, .. from, .. mac, .. to], mac,
@@ -98,15 +100,17 @@ internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDi
     }
 
     /// <summary>
-    /// Returns a new ticket, which is a loopback or link-local source address. If the tables are gone, no packet from
-    /// such a source leaves the node.
+    /// Returns a new ticket: a made-up source address for a command packet, which the nftables rules can store as a
+    /// short-lived key. It is a loopback or link-local address, because such a packet cannot leave the node even if the
+    /// rules are gone.
     /// </summary>
     private byte[] NewTicket(byte[] key) =>
         [.. key.Length == 4 ? [127] : (byte[])[0xFE, 0x80, .. new byte[11]], .. NftField.Bytes(++_tickets, 3)];
 
     private bool Await(byte[] key, Action send, Func<bool> isDone)
     {
-        // A second long wait would cost heartbeats at each retry, and the standby would try to take over.
+        // Wait only briefly if the last command had no effect. A long wait at each retry would delay heartbeats, and
+        // the standby would try to take over.
         int patienceMs = IsDeaf ? RepeatMs : TimeoutMs;
         IsDeaf = false;
         for (int waited = 0; waited < patienceMs; waited++)

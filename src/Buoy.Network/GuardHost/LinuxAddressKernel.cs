@@ -93,7 +93,8 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     internal KernelLease? Lease { get; }
 
     /// <summary>
-    /// Only another host's probe ends the long lease of a lone node, and routed addresses get no probes.
+    /// Only an address that is announced by ARP gets the long lease of a lone node. Only another host's probe ends that
+    /// lease, and routed addresses get no probes.
     /// </summary>
     bool ILeaseOwner.IsAlone => _options.Kind == AnnounceKind.Arp && _options.Node.ServesAlone(_options.Resource);
 
@@ -211,7 +212,8 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         CloseSockets();
         _idle.AwaitAll();
 
-        // The kernel answers ARP for every address that has a local route, and only the rules keep it muted.
+        // Remove the local route before the nftables rules. The kernel answers ARP for every address that has a local
+        // route, and only the rules keep the address muted.
         _options.Stack.EndLocal(Address);
         _ = _forwarding?.Prepare(null);
         _forwarding?.Apply(null);
@@ -284,8 +286,8 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
             return false;
         }
 
-        // A kernel thread adds an IPv6 address's local route a moment later. Until then a neighbour's advertisement is
-        // dropped, and the packets that wait for it are a second late.
+        // Wait for an IPv6 address's local route, which a kernel thread adds a moment later. Until then a neighbour's
+        // advertisement is dropped, and the packets that wait for that advertisement are a second late.
         long limit = EventLoop.Now + LocalRouteMs;
         while (!Info.IsIPv4 && _options.Stack.RouteTo(Address)?.Kind != LocalRoute && EventLoop.Now < limit)
         {

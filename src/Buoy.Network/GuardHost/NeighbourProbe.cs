@@ -131,7 +131,10 @@ public sealed class NeighbourProbe(
 
     private bool IsFloating(IPAddress address) => stack.Floating.Contains(address);
 
-    /// <summary>Some routers ignore requests from 0.0.0.0, and one that boots can take them for a conflict.</summary>
+    /// <summary>
+    /// Returns the sender address for an ARP request. A gateway is asked from the node's own address, because some
+    /// routers ignore requests from 0.0.0.0, and one that boots can take them for a conflict.
+    /// </summary>
     private IPAddress SenderFor(IPAddress target) => (Gateways.Contains(target) ? _own : [])
         .Find(a => new IPNetwork(a.Address, a.PrefixLength).Contains(target) && !IsFloating(a.Address))?.Address
         ?? IPAddress.Any;
@@ -196,7 +199,8 @@ public sealed class NeighbourProbe(
 
     private void Receive(PacketSocket socket, ushort protocol)
     {
-        // A response can cause the next request, so a busy daemon would never get back to its loop.
+        // Read only a limited number of packets. A response can cause the next request, so a busy daemon would never
+        // get back to its event loop.
         const int atOnce = 32;
         int n;
         for (int i = 0; i < atOnce && socket.Fd >= 0 && (n = socket.Receive(_buffer, out ulong from)) >= 0; i++)

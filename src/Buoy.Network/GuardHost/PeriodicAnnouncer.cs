@@ -9,7 +9,7 @@ namespace Buoy.Network.GuardHost;
 /// send to the previous node until its entry expires, which can take hours. The class does no I/O.
 /// </summary>
 /// <param name="may">Returns whether this node still answers ARP for the address.</param>
-/// <param name="since">When the first announcement was sent.</param>
+/// <param name="since">The time at which the first announcement was sent.</param>
 internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> may, long since)
 {
     private const int EveryMs = 60_000, FirstRequests = 3, RequestMs = 2000;
@@ -17,7 +17,10 @@ internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> 
     /// <summary>Routers limit ARP, so many floating IPs share ten requests a second.</summary>
     private const int RequestMsPerAddress = 100;
 
-    /// <summary>A node that was cut off has learned by then whether another one has taken over.</summary>
+    /// <summary>
+    /// The delay before announcements start again. A node that was cut off has learned by then whether another one has
+    /// taken over.
+    /// </summary>
     private const int SettleMs = 400;
 
     /// <summary>The pauses between the first broadcasts, which are sent after 2, 5 and 10 s.</summary>

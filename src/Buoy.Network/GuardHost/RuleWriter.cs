@@ -29,7 +29,10 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
     /// <summary>Up to 0.3.0 each resource had the tables buoy-ID, buoy-ID/tunnel and buoy-ID-from-N.</summary>
     public const string OldPrefix = "buoy-", OldDrain = "-from-";
 
-    /// <summary>This many elements fit into the socket's buffer in a user namespace.</summary>
+    /// <summary>
+    /// The number of connections in one transaction. This many nftables set elements fit into the socket's buffer in a
+    /// user namespace.
+    /// </summary>
     private const int FlowsAtOnce = 2000;
 
     private readonly HashSet<TableName> _written = [];
@@ -91,8 +94,8 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
     }
 
     /// <summary>
-    /// Returns whether a table for which the job has no rules can be removed. The floating IP of a drain keeper or of a
-    /// killed daemon stays guarded, although this daemon may not know it.
+    /// Returns whether a table for which the job has no rules can be removed. A table stays while it mutes the floating
+    /// IP of a drain keeper or of a killed daemon, although this daemon may not know that address.
     /// </summary>
     private bool IsUnneeded(TableName table, RuleJob job)
     {

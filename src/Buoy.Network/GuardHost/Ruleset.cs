@@ -11,8 +11,8 @@ namespace Buoy.Network.GuardHost;
 
 /// <summary>
 /// The nf_tables rules of all floating IPs. The event loop decides what they should be, and a thread writes them. Other
-/// programs' changes are noticed by the ruleset's generation. A subscription would make the kernel keep a notification
-/// for each element of anybody's transaction, and a long block list would use up the memory.
+/// programs' changes are noticed by polling the ruleset's generation number. A subscription would make the kernel keep
+/// a notification for each set element in any program's transaction, and a long block list would use up the memory.
 /// </summary>
 public sealed class Ruleset : IDisposable
 {
@@ -59,7 +59,8 @@ public sealed class Ruleset : IDisposable
         AcceptLocal = new(_stack, _old);
         if (_stack.Link(LocalRules.LoopbackIndex) is { } lo && (!lo.IsUp || lo.Flags.HasFlag(LinkFlags.NoArp)))
         {
-            // Either would drop the lease's commands. Nothing else sends ARP on lo.
+            // Bring lo up and clear its NOARP flag, because lo would otherwise drop the lease's command packets.
+            // Nothing else sends ARP on lo.
             _stack.SetUp(LocalRules.LoopbackIndex, cleared: LinkFlags.NoArp);
         }
 
@@ -144,7 +145,9 @@ public sealed class Ruleset : IDisposable
         }
     }
 
-    /// <summary>Writes the last changes. The rules of floating IPs that are still guarded stay.</summary>
+    /// <summary>
+    /// Writes the last changes. The rules of floating IPs whose lease is still open stay in the kernel.
+    /// </summary>
     public void Dispose()
     {
         if (_pollTimer is not null)

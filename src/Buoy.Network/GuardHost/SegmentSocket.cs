@@ -37,7 +37,10 @@ internal sealed class SegmentSocket(EventLoop loop, int link, ushort protocol)
     /// <summary>Sends a packet. Returns 0, or an errno(3).</summary>
     public int Send(byte[] packet, byte[] to) => _socket!.Send(packet, to);
 
-    /// <summary>Probes for this node's own address, to find a <see cref="Proxy"/>.</summary>
+    /// <summary>
+    /// Sends a probe for this node's own address, as a control test. A host that answers it does proxy ARP, and is
+    /// recorded in <see cref="Proxy"/>.
+    /// </summary>
     public void SendControl(GuardWire own)
     {
         if (_control.AskedAt != EventLoop.Now)

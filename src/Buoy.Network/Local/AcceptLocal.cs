@@ -4,8 +4,9 @@ using Buoy.Network.Rules;
 namespace Buoy.Network.Local;
 
 /// <summary>
-/// IPv4's accept_local. Without it a node on which a floating IP is local drops what another node sends from that
-/// address. An empty table for each interface tells the next daemon that it may turn it off.
+/// Manages IPv4's sysctl accept_local. Without that setting, a node on which a floating IP is local drops what another
+/// node sends from that address. An empty nftables table for each interface tells the next daemon that it may turn the
+/// setting off.
 /// </summary>
 /// <param name="tables">The names of the tables that a previous daemon has left.</param>
 internal sealed class AcceptLocal(NetworkStack stack, HashSet<string> tables)
@@ -17,8 +18,8 @@ internal sealed class AcceptLocal(NetworkStack stack, HashSet<string> tables)
         .Where(l => tables.Contains(TablePrefix + l.Index) && !IsOff(l.Name)).Select(static l => l.Index)];
 
     /// <summary>
-    /// The interfaces on which Buoy may turn it on. Their tables are made in advance, because a takeover makes no
-    /// nf_tables transaction.
+    /// The interfaces on which Buoy may turn accept_local on. Their marker tables are made in advance, because a
+    /// takeover makes no nf_tables transaction.
     /// </summary>
     private readonly HashSet<int> _free = [];
 

@@ -3,8 +3,9 @@ using System.Net;
 namespace Buoy.Network.Local;
 
 /// <summary>
-/// An interface's first IPv4 address is the source of what the node sends, and kubelet reports it as the node's. A
-/// floating IP becomes that when a network manager takes the node's own address away for a moment.
+/// Keeps the node's own IPv4 address first on its interface. The first address is the source of what the node sends,
+/// and kubelet reports it as the node's. A floating IP becomes the first when a network manager removes the node's own
+/// address for a moment.
 /// </summary>
 public static class AddressOrder
 {
@@ -27,8 +28,8 @@ public static class AddressOrder
             moved = subnet;
         }
 
-        // Move those in the own address's subnet first. Until it is that subnet's primary, it stays behind all other
-        // subnets.
+        // Move the floating IPs in the subnet of the node's own address first. The own address stays behind all other
+        // subnets until it is the primary address of its subnet.
         foreach (var address in moved.OrderBy(a => !subnet.Contains(a)))
         {
             // The route keeps the connections while the address is away.

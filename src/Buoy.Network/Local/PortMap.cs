@@ -52,7 +52,8 @@ public sealed record PortMap(ushort Port, ushort ListenerPort)
 
         if (features.HasFlag(RuleFeatures.Tproxy | RuleFeatures.Rewrites | RuleFeatures.PacketCopies))
         {
-            // br_netfilter runs that rule too early, and the kernel forgets the listener. So the SYN comes again by lo.
+            // Send a bridged SYN again through lo, because br_netfilter runs the TPROXY rule too early, and the kernel
+            // forgets the listener.
             LocalRules.DiscardSyn(Rule("bridged").Is(NftField.InKind, "bridge").IsSyn()
                 .Set(NftField.Priority, LocalRules.Stays).Duplicate(t.To));
         }

@@ -116,8 +116,8 @@ internal sealed class NftRule(string chain)
     public void Goto(string other) => Verdict(w => w.U32(1, -4).Text(2, other));
 
     /// <summary>
-    /// nft prints an interface's index as its name, and refuses a saved ruleset at a boot before that interface exists.
-    /// So the rule computes the index from numbers that no interface has.
+    /// Loads an interface's index, computed from numbers that no interface has. nft would print a plain index as the
+    /// interface's name, and refuse the saved ruleset at a boot before that interface exists.
     /// </summary>
     private NftRule PutLink(int link)
     {

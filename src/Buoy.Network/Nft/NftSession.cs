@@ -50,7 +50,7 @@ internal sealed class NftSession : IDisposable
         Get(NftMessage.GetElement, Dump, table, w => w.Text(2, set)).TrueForAll(static b => Field(b, 3).IsEmpty);
 
     /// <summary>
-    /// Returns the time in ms until an element expires, 0 if it never does, or null if it is not in the set.
+    /// Returns the time in ms until a set element expires, 0 if it never does, or null if it is not in the set.
     /// </summary>
     public long? Find(TableName table, string set, byte[] key)
     {

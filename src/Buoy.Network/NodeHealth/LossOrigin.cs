@@ -9,7 +9,10 @@ namespace Buoy.Network.NodeHealth;
 /// </summary>
 internal sealed class LossOrigin
 {
-    /// <summary>A node needs about half of this to see that its loss has ended.</summary>
+    /// <summary>
+    /// How long another node is given to report that its packet loss has ended. A node needs about half of this to see
+    /// that.
+    /// </summary>
     private const int RecoveryMs = 60_000;
 
     private bool _hadAddress;

@@ -387,8 +387,9 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         !_loaded.TryGetValue(there.Resource, out string? own) || (own == there.Item && own.Length > 0));
 
     /// <summary>
-    /// A move to a node with other files would put those into effect: last week's rules, or an edit that nobody has
-    /// applied. So such a node counts only if clients get its files already, and this one serves nobody.
+    /// Returns whether another node's checks may be compared with this node's. A move to a node with other
+    /// configuration files would put those into effect: last week's rules, or an edit that nobody has applied. So such
+    /// a node counts only if it already serves clients with its files, and this node serves nobody.
     /// </summary>
     private bool IsComparable(HealthRequirement requirement, uint node) =>
         requirement.Kind != HealthRequirement.Servers || HasSameFiles(node)

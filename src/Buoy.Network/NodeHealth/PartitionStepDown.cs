@@ -22,8 +22,8 @@ public sealed class PartitionStepDown(AddressNode node)
     private Func<bool> _isCalledFor = static () => false;
 
     /// <summary>
-    /// Whether this node has lost quorum and still serves, so that the node that probes may have a majority, and with
-    /// it etcd. That node gets only one chance, because two minorities must not take turns.
+    /// Whether this node has lost quorum and still serves, so that the probing node may have a majority, and with it
+    /// etcd. The probing node gets only one chance, because two minorities must not keep yielding to each other.
     /// </summary>
     public bool MayBeOutvoted { get; set; }
 

@@ -63,7 +63,10 @@ public sealed class SegmentWatch : IDisposable
         _timer = loop.Schedule(0, Poll);
     }
 
-    /// <summary>The other nodes must know of a lost carrier before their agents act on their own.</summary>
+    /// <summary>
+    /// Checks the link soon if it has lost its carrier, because the other nodes must know of that before their agents
+    /// act on their own.
+    /// </summary>
     public void OnLinkChanged(LinkInfo link)
     {
         if (!link.HasCarrier)
@@ -170,8 +173,8 @@ public sealed class SegmentWatch : IDisposable
         {
             kernel.HasOwnAddress = _probe.HasAddress;
 
-            // This check only informs the other nodes' agents, so it needs no proof. A switch port with a carrier may
-            // still block.
+            // This check only informs the other nodes' agents, so it needs no proof. A port of an Ethernet switch may
+            // still block although it has a carrier.
             if (link.HasCarrier)
             {
                 _node.Health.Pass(new(host.Resource, HealthRequirement.Carrier));

@@ -18,7 +18,8 @@ internal static class DatagramRules
     private const long QuicMs = 25 * 3_600_000L;
 
     /// <summary>
-    /// Adds the rules. Call it at the place in the input chain that only packets for guarded addresses reach.
+    /// Adds the rules. Call it at the place in the input chain that only packets for addresses in the set
+    /// <see cref="LeaseRules.Guarded"/> reach.
     /// </summary>
     public static void Add(NftTable t, uint node)
     {

@@ -42,8 +42,8 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
     public static string Gate(bool v4) => v4 ? "floating4" : "floating6";
 
     /// <summary>
-    /// nft refuses a saved ruleset that names a table with an owner. It reads the name back without the space, and so
-    /// makes another table, which the daemon removes.
+    /// Returns the name of a drain table, which ends in a space, because nft refuses a saved ruleset that names a table
+    /// with an owner. nft reads the name back without the space, and so makes another table, which the daemon removes.
     /// </summary>
     public static TableName NameOf(int number) => new(NftFamily.Netdev, $"{Prefix}{number} ");
 
@@ -78,7 +78,7 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
 
         foreach (var family in all.GroupBy(static d => d.Forward.IsV4, static d => d.Address))
         {
-            // A switch that floods delivers other nodes' frames too.
+            // Match only frames for this host, because an Ethernet switch that floods delivers other nodes' frames too.
             string gate = t.SetOf(family, Gate(family.Key));
             links.ForEach(l => t.Rule(In(l)).IsIp(family.Key).In(gate, Destination(family.Key))
                 .Is(PacketType, 0).Goto(Learn));
@@ -113,8 +113,8 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
         $"{link.Index}-{Convert.ToHexStringLower(Encoding.UTF8.GetBytes(link.Name))}";
 
     /// <summary>
-    /// A draining node would answer ARP after a firewall has removed the lease's tables. This table stays then, so it
-    /// follows the same commands.
+    /// Adds rules that drop a draining address's ARP packets, and that follow the lease's command packets. This table
+    /// stays when a firewall removes the lease's tables, after which a draining node would otherwise answer ARP.
     /// </summary>
     private static void Mute(NftTable t, LinkInfo link)
     {

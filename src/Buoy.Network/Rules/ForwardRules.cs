@@ -142,8 +142,8 @@ internal sealed record ForwardRules(bool IsV4, string? Here, ForwardPlan Plan, M
 
         if (copies)
         {
-            // With a TTL of 2 it has reached the last node. The kernel has decided already that the frame is for this
-            // host, so its header may change.
+            // A packet with a TTL of 2 has reached the last node. The frame's header may change, because the kernel has
+            // already decided that the frame is for this host.
             rule().Is(Protocol, icmp).Set(Priority, ForAll);
             rule().Is(Priority, ForAll).Is(Ttl, 2).Accept();
             ToNext(() => rule().Is(Priority, ForAll), 3).ForEach(r => r.Duplicate(Exit).Accept());

@@ -59,7 +59,7 @@ internal static class LeaseRules
         AddCommands(t, t.Rule(Early).Is(Protocol, CommandProtocol), Sets, expires);
         if (!t.IsV4)
         {
-            // Where IPv6 is off on lo, no frame comes in there.
+            // Accept command packets at the output hook too, because none comes in on lo if IPv6 is disabled there.
             t.Rule(Out).Is(Protocol, CommandProtocol).Bits(Mark, 0xFFFF0000, CommandMark).Goto(Command);
             NftField type = Transport(0, 1), target = Transport(8, 16);
             t.Rule(In).Is(Protocol, IcmpV6).Is(type, solicitation).Is(t.From, 0).Delete(Alone, target);
@@ -129,7 +129,8 @@ internal static class LeaseRules
         On(LeaseCommand.NeedsLease).NotIn(Lease, t.To).Drop();
         On(LeaseCommand.Alone).Update(Alone, AddressTimes.AloneMs, t.To);
 
-        // An element keeps its first time-out. A saved one that expires later than that would not load.
+        // Add each set element with the longest timeout before setting the real one. An element keeps its first
+        // timeout, and a saved ruleset would not load if the element expired later than that.
         foreach (var (step, ms) in StepsMs.Index().Reverse())
         {
             t.Rule(Command).Bits(Mark, 0xFF, step).Update(Lease, StepsMs[^1], t.To).Update(Lease, ms, t.To).Drop();
@@ -137,7 +138,8 @@ internal static class LeaseRules
 
         if (expires)
         {
-            // Nothing cleans up after a killed pod. So the first packet after its address has expired ends the guard.
+            // Nothing cleans up after a killed pod. So once the floating IP's lifetime has expired, the first packet
+            // that names it removes it from @guarded, and these rules stop dropping its packets.
             t.DynamicSet(Expiring, 0, key);
             t.DynamicSet(Present, LongLifetimeMs + ExpiryMs, key);
             If(LeaseState.Expires, false).Delete(Expiring, t.To);
@@ -169,7 +171,9 @@ internal static class LeaseRules
 [Flags]
 internal enum LeaseCommand
 {
-    /// <summary>Adds the key without any condition, so it is used only for tickets.</summary>
+    /// <summary>
+    /// Adds the key without any condition, so it is used only for tickets (see <see cref="LeaseRules"/>).
+    /// </summary>
     Place = 0,
     NeedsTicket = 0x100,
     NeedsLease = 0x200,
@@ -200,7 +204,9 @@ internal enum LeaseState
     /// <summary>Another node has connections with this address too.</summary>
     Forwards = 8,
 
-    /// <summary>The address has a lifetime, and the guard expires after it.</summary>
+    /// <summary>
+    /// The address has a lifetime, after which it is removed from the set <see cref="LeaseRules.Guarded"/>.
+    /// </summary>
     Expires = 16,
     KeepsLease = 32,
     KeepsAlone = 64,

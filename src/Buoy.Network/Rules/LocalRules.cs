@@ -40,7 +40,10 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
     /// </summary>
     public IPAddress? MutedRouter { get; init; }
 
-    /// <summary>Buoy sets accept_local, so these rules must drop what the kernel no longer does.</summary>
+    /// <summary>
+    /// Whether these rules drop packets with a forged local source. The kernel no longer does, because Buoy sets
+    /// accept_local.
+    /// </summary>
     public bool DropsSpoofed { get; init; }
 
     /// <summary>
@@ -96,7 +99,8 @@ internal sealed record LocalRules(IPAddress Own, int Exit, string Name, int Mtu)
 
     private void SendOwnPackets(NftTable t, string set, NftTable loopback, string atLoopback, RuleFeatures features)
     {
-        // The connection may continue through another node, and lo's segments do not fit on the wire.
+        // Lower the MSS, because the connection may continue through another node, and lo's segments do not fit on the
+        // wire.
         if (features.HasFlag(RuleFeatures.Rewrites))
         {
             foreach (var end in (NftField[])[t.To, t.From])

@@ -36,8 +36,8 @@ internal sealed record TunnelRules(int Mtu, HashSet<IPAddress>? Senders = null)
     }
 
     /// <summary>
-    /// Linux does not fragment VXLAN over IPv6, and some networks drop IPv4 fragments. So peers are told to send
-    /// segments that fit, before any connection begins. IPv4 makes do with fragments where the kernel refuses that.
+    /// Lowers the MSS, so that peers send segments that fit into the tunnel. Linux does not fragment VXLAN over IPv6,
+    /// and some networks drop IPv4 fragments. If the kernel refuses the MSS rule, IPv4 relies on fragments.
     /// </summary>
     public void LimitSegments(NftTable ip, IEnumerable<IPAddress> addresses, RuleFeatures features)
     {

@@ -4,7 +4,10 @@ using static Buoy.Scheduler.ActionStates;
 
 namespace Buoy.Scheduler;
 
-/// <summary>Applies all relations until no flag changes (scheduler.md, "Applying relations").</summary>
+/// <summary>
+/// Applies each ordering between two actions (a relation) again and again, until no action's flags change
+/// (scheduler.md, "Applying relations").
+/// </summary>
 internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
 {
     /// <summary>

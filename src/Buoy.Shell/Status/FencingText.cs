@@ -38,7 +38,8 @@ public static class FencingText
     }
 
     /// <summary>
-    /// Returns the fencing history of a running cluster, newest first. It is empty if the CIB is a file.
+    /// Asks the daemon for the fencing history, newest first. The list is empty if the CIB is a file, or if the daemon
+    /// is too old to know the command.
     /// </summary>
     public static IReadOnlyList<FencingReport> Of(ICibSource source, ControlConnection connection)
     {

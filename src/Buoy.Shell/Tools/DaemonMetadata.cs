@@ -44,6 +44,9 @@ internal static class DaemonMetadata
         new XElement("version", "1.1"), Text("longdesc", about), Text("shortdesc", title),
         new XElement("parameters", options.Select(Parameter)));
 
+    /// <summary>
+    /// Returns the options that a daemon's metadata lists. controld also lists no-quorum-policy and shutdown-lock.
+    /// </summary>
     private static IEnumerable<ClusterOption> Options(string source) => ClusterOptions.All.Where(o =>
         o.Source == source || (source == "controld" && o.Name is "no-quorum-policy" or "shutdown-lock"));
 

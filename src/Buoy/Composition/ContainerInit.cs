@@ -20,7 +20,7 @@ internal static class ContainerInit
 
     public static bool IsThisProcess => Environment.ProcessId == 1;
 
-    /// <summary>Returns when the draining connections are closed, and their routes and rules are removed.</summary>
+    /// <summary>Waits until the draining connections are closed, and their routes and rules are removed.</summary>
     public static void AwaitDrains(Action<string> log)
     {
         if (!IsThisProcess)

@@ -185,8 +185,8 @@ internal sealed class DailyTask : IDisposable
     });
 
     /// <summary>
-    /// Waits until the floating IP is handed over. The cluster is already idle once the successor has started, but that
-    /// may still be waiting for its ports.
+    /// Waits until the floating IP is handed over. An idle cluster does not show that, because a started successor
+    /// takes the address only once its service's ports are open.
     /// </summary>
     public void AwaitHandover(FloatingIpSummary ip) => Await(() =>
         ReadOverview().Handover(ip.Resource) is { } successor ? $"{successor} to take {ip.Address} over" : null);

@@ -9,8 +9,9 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Install;
 
 /// <summary>
-/// Implements the commands of <see cref="BalancerUnit"/>. If the cluster runs the balancer, the unit starts no second
-/// one and only reloads the cluster's.
+/// Implements the commands of the systemd unit <see cref="BalancerUnit"/>. If the cluster runs the balancer, the unit
+/// is only a handle: a placeholder process that sleeps, so that systemctl start and reload can reload the cluster's
+/// balancer.
 /// </summary>
 internal static class BalancerHandle
 {
@@ -26,7 +27,10 @@ internal static class BalancerHandle
     private const string StoredCib = "/var/lib/buoy/cib/cib.xml";
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whether this is the unit's main process, and would start a second balancer.</summary>
+    /// <summary>
+    /// Returns whether the placeholder must run in place of a balancer: this is the unit's main process, and the
+    /// cluster already runs the balancer. A start with -sf is exempt, because it takes over from a running process.
+    /// </summary>
     public static bool Replaces(string[] args)
     {
         if (Environment.GetEnvironmentVariable(Variable) != "1" || !args.Contains("-Ws") || args.Contains("-c"))
@@ -69,8 +73,8 @@ internal static class BalancerHandle
         ["activate"] => Activate(),
         ["reload", _] when BalancerUnit.IsHandle() => ReloadIfClusterRunsBalancer(),
         ["reload", var text] when int.TryParse(text, out int pid) => Signal(pid),
-        // The HAProxy that this start replaces drains in the unit's control group. systemd would kill it there as soon
-        // as the unit's balancer makes way for the cluster's.
+        // If this start takes over from a running HAProxy, move that HAProxy out of the unit's control group. systemd
+        // would otherwise kill it in mid-drain when the unit's own balancer exits in favour of the cluster's balancer.
         ["prepare"] => File.Exists(ServiceUnits.TakeoverFile) ? DrainScope.MoveOthers() : 0,
         _ => Fail($"found '{string.Join(' ', args)}', expected activate, prepare or reload PID"),
     };

@@ -33,7 +33,7 @@ internal static class PodMetrics
         throw ControlPlane.Wrong("--metrics", text, $"{Off}, or an address and an unused port, as in {Default}");
     }
 
-    /// <summary>Returns when the child has exited.</summary>
+    /// <summary>Waits until the child has exited.</summary>
     public static void RunChild(IPEndPoint at)
     {
         using var child = SpawnedProcess.Start(CurrentProgram.Path, ["kubernetes", "metrics", $"{at}"],

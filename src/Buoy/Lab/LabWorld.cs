@@ -264,7 +264,7 @@ internal sealed class LabWorld : IDisposable
         [.. Nodes.Where(n => IsUp(n) && LabProcess.Run([.. InitPrefix(), "ip", "-n", n, "-o", "addr", "show"]).Output
             .Contains($" {_net.Vip}/", StringComparison.Ordinal))];
 
-    /// <summary>Starts API server 1, 2 or 3; returns when it listens.</summary>
+    /// <summary>Starts API server 1, 2 or 3, and waits until it listens.</summary>
     public Process StartServer(int number)
     {
         var p = StartInHost(

@@ -17,6 +17,7 @@ internal sealed class CrmText
         bool startsValidly = stem is [var first, ..] && (char.IsAsciiLetter(first) || first == '_');
         if (!startsValidly)
         {
+            // An id must begin with a letter or an underscore, so add a prefix.
             stem = $"vrrp-{stem}";
         }
 
@@ -30,6 +31,9 @@ internal sealed class CrmText
 
     public override string ToString() => string.Concat(_lines.Select(static line => $"{line}\n"));
 
+    /// <summary>
+    /// Replaces each character other than ASCII letters, digits, - and _ by a hyphen, and trims hyphens from both ends.
+    /// </summary>
     public static string Plain(string name) =>
         string.Concat(name.Select(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' ? c : '-')).Trim('-');
 

@@ -22,9 +22,10 @@ internal static class BootUnits
     public static bool HasLink(string unit) => !IsMasked(unit) && HasLinkIn(Links, unit);
 
     /// <summary>
-    /// Returns true if the unit will not start at boot. A unit that is not enabled itself may still be started by a
-    /// socket or another unit. A generator's link also shows as enabled-runtime, but each boot creates it again, as for
-    /// Debian's postgresql@.service.
+    /// Returns true if the systemd unit will not start at boot. A unit that is not enabled itself may still be started
+    /// by a socket or another unit. The state enabled-runtime counts as disabled only with a link in
+    /// <see cref="RuntimeLinks"/>, because a generator's link has that state too, and each boot creates it again (as
+    /// for Debian's postgresql@.service).
     /// </summary>
     public static bool IsDisabled(string unit)
     {

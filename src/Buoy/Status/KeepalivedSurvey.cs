@@ -4,7 +4,10 @@ using Buoy.Migrate;
 
 namespace Buoy.Status;
 
-/// <summary>Finds the addresses of a keepalived on this node. Old automation starts it again after a switch.</summary>
+/// <summary>
+/// Finds the virtual addresses of a keepalived that runs on this node or is enabled at boot. After a migration to Buoy,
+/// a site's old automation may start keepalived again.
+/// </summary>
 internal static class KeepalivedSurvey
 {
     private const string DefaultFile = "/etc/keepalived/keepalived.conf";
@@ -44,6 +47,7 @@ internal static class KeepalivedSurvey
         }
 
         string[] words = [.. arguments.SelectMany(static a => a.Split('=', 2))];
+        // The file follows --use-file, -f, or a bundle of short options that ends in f.
         return words.SkipWhile(static w => w is not ("--use-file" or ['-', 'f'] or ['-', not '-', .., 'f']))
             .Skip(1).FirstOrDefault(DefaultFile);
     }

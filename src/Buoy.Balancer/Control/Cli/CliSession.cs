@@ -29,7 +29,9 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     internal const string TooBig =
         "The command line is too big: a line or a payload may have 4 MiB. It was not run, nor was what follows.\n";
 
-    /// <summary>Bytes read in one turn. The rest waits in the socket, so health checks run in between.</summary>
+    /// <summary>
+    /// Bytes read in one event loop iteration. The rest waits in the socket, so health checks run in between.
+    /// </summary>
     internal const int ReadSize = 16384;
 
     /// <summary>
@@ -235,8 +237,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         _inputEnded = Stream.HasEnded;
         Touch();
 
-        // Wait for a turn of the shards, so that the counters which the next command reads include all traffic that
-        // clients have already seen.
+        // Wait for one iteration of each shard's event loop, so that the counters which the next command reads include
+        // all traffic that clients have already seen.
         loop.Remove(fd);
         plane.AfterTurn(() =>
         {

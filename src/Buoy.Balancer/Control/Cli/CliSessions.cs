@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Control.Cli;
 internal static class CliSessions
 {
     /// <summary>
-    /// How long the control thread waits for the shards, ms: they answer within a turn of their loop.
+    /// How long the control thread waits for the shards, ms: they answer within an iteration of their loop.
     /// </summary>
     private const int TimeoutMs = 1000;
 

@@ -167,7 +167,7 @@ internal abstract class ServerPicker
     {
     }
 
-    /// <summary>Moves the backend's turn from the previous picker's order into this one's.</summary>
+    /// <summary>Moves the backend's round-robin position from the previous picker's order into this one's.</summary>
     public virtual void ContinueTurn(ServerPicker previous, ref uint turn)
     {
     }

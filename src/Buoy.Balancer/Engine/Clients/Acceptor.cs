@@ -16,7 +16,7 @@ internal unsafe struct Listener
     public Link Link;
     public ListenerContext Entrance;
 
-    /// <summary>How many connections it accepts in one turn. 0 counts as one.</summary>
+    /// <summary>How many connections it accepts in one event loop iteration. 0 counts as one.</summary>
     public int Batch;
 
     /// <summary>
@@ -47,7 +47,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     : IDisposable
     where TPoller : struct, IPoller
 {
-    /// <summary>Most connections that a listener takes in one turn.</summary>
+    /// <summary>Most connections that a listener takes in one event loop iteration.</summary>
     private const int AcceptBatch = Admissions.MaxClaim;
 
     /// <summary>
@@ -83,8 +83,8 @@ internal sealed unsafe class Acceptor<TPoller>(
     private readonly List<nint> _made = [];
 
     /// <summary>
-    /// For the listener being accepted from: how many clients it has accepted in this turn. The next two fields hold
-    /// how many it may accept, and how many connection slots it has claimed.
+    /// For the listener being accepted from: how many clients it has accepted in this event loop iteration. The next
+    /// two fields hold how many it may accept, and how many connection slots it has claimed.
     /// </summary>
     private int _taken;
     private int _batchLimit;
@@ -181,8 +181,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     public void Release() => _admissions.Release(_id, _shard.Now);
 
     /// <summary>
-    /// Queues the listener's clients for their turn. Returns the number of connection slots that they have been
-    /// granted.
+    /// Queues the listener's clients for admission. Returns the number of connection slots that they have been granted.
     /// </summary>
     private int Wait(Listener* l)
     {
@@ -235,7 +234,9 @@ internal sealed unsafe class Acceptor<TPoller>(
         }
     }
 
-    /// <summary>Accepts the listener's next client. Returns null if there are no more for this turn.</summary>
+    /// <summary>
+    /// Accepts the listener's next client. Returns null if there are no more for this event loop iteration.
+    /// </summary>
     public Stream* Next(Listener* l)
     {
         for (; _taken < _places; _taken++)

@@ -45,7 +45,7 @@ internal sealed class Admissions(Plane plane)
     /// <summary>Binds that <see cref="Grant"/> has found full.</summary>
     private readonly HashSet<int> _full = [];
 
-    /// <summary>By frontend: what <see cref="_turns"/> was at its last turn.</summary>
+    /// <summary>By frontend: the value of <see cref="_turns"/> when the frontend was last granted a slot.</summary>
     private readonly long[] _lastTurns = new long[plane.State.Config.Proxies.Count];
     private long _turns;
     private long _arrivals;
@@ -100,7 +100,7 @@ internal sealed class Admissions(Plane plane)
         return places;
     }
 
-    /// <summary>Called when the shard has finished accepting for this turn.</summary>
+    /// <summary>Called when the shard has finished accepting for this event loop iteration.</summary>
     public void Release(int shard, long now)
     {
         Keep(shard, 0, 0);
@@ -251,9 +251,9 @@ internal sealed class Admissions(Plane plane)
     }
 
     /// <summary>
-    /// A frontend's urgency grows with each turn of another frontend, so none starves. It grows faster for a frontend
-    /// with few clients. The inner frontend of a chain must catch up, since the outer one's clients hold their slots
-    /// until it serves them.
+    /// A frontend's urgency grows each time that another frontend is granted a slot, so none starves. It grows faster
+    /// for a frontend with few clients. The inner frontend of a chain must catch up, since the outer one's clients hold
+    /// their slots until it serves them.
     /// </summary>
     private double Urgency(int frontend) =>
         (_turns - _lastTurns[frontend] + 1.0) / (plane.Clients.OfFrontend(frontend) + 1);

@@ -11,8 +11,8 @@ internal sealed class PerSecondCounter
     /// </summary>
     public int Remaining(long now, int perSecond)
     {
-        // A shard's clock does not advance during its turn. A shard that is behind must not reset the counter to an
-        // earlier second.
+        // A shard's clock does not advance during an iteration of its event loop. A shard that is behind must not reset
+        // the counter to an earlier second.
         long second = now / 1000, seen;
         while ((seen = Volatile.Read(ref _state)) >> 32 < second)
         {

@@ -10,10 +10,10 @@ internal abstract unsafe class SideLink(ShardServices shard)
 {
     public ShardServices Shard => shard;
 
-    /// <summary>The received bytes. Reading pauses at <see cref="InputLimit"/>, until the next turn.</summary>
+    /// <summary>The received bytes. Reading pauses at <see cref="InputLimit"/>, until the link is next run.</summary>
     public ByteQueue Input { get; } = new(shard.Spare);
 
-    /// <summary>The bytes to send in the link's next turn, once it is connected.</summary>
+    /// <summary>The bytes to send when the link is next run, once it is connected.</summary>
     public ByteQueue Output { get; } = new(shard.Spare);
 
     public int InputLimit { get; init; } = 65536;

@@ -80,7 +80,7 @@ internal sealed unsafe class SideLinks<TPoller>(
         owner.Due = long.MaxValue;
     }
 
-    /// <summary>Handles an event, a timer or a run-queue turn of a side link.</summary>
+    /// <summary>Runs a side link for an event, a timer or its entry in the run queue.</summary>
     /// <param name="failed">Whether output that was queued in the outbox could not be sent.</param>
     public void Serve(Link* link, bool failed)
     {

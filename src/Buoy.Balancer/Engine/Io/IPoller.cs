@@ -64,7 +64,7 @@ internal unsafe interface IPoller
     /// </param>
     nint Send(int fd, byte* buffer, nint length, bool more = false);
 
-    /// <summary>Whether the sends of a turn can be submitted together with the next wait.</summary>
+    /// <summary>Whether the sends of an event loop iteration can be submitted together with the next wait.</summary>
     static abstract bool SendsTogether { get; }
 
     /// <summary>Sends with the next <see cref="Wait"/>. The bytes must stay valid until that returns.</summary>

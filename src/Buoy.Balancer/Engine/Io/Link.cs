@@ -265,8 +265,8 @@ internal unsafe struct Link
     }
 
     /// <summary>
-    /// The position of the link's message in this turn's outbox, counted from 1, or 0 for none. While it has one,
-    /// <see cref="Out"/> is empty.
+    /// The position of the link's message in this event loop iteration's outbox, counted from 1, or 0 for none. While
+    /// it has one, <see cref="Out"/> is empty.
     /// </summary>
     public int Parcel
     {

@@ -37,7 +37,7 @@ internal sealed unsafe class Mailbox : IMailbox, IDisposable
         Wake();
     }
 
-    /// <summary>Makes the shard read its mailbox in its next turn.</summary>
+    /// <summary>Makes the shard read its mailbox in its next event loop iteration.</summary>
     public void Wake()
     {
         if (Interlocked.Exchange(ref _wakePending, 1) != 0)

@@ -1,6 +1,6 @@
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Connections that used up their share of a turn and have more to do, in order.</summary>
+/// <summary>Connections that used up their share of an event loop iteration and have more to do, in order.</summary>
 internal sealed unsafe class RunQueue
 {
     private List<nint> _waiting = [];
@@ -8,7 +8,9 @@ internal sealed unsafe class RunQueue
 
     public bool IsEmpty => _waiting.Count == 0;
 
-    /// <summary>Puts a connection behind the others that still have work this turn or the next.</summary>
+    /// <summary>
+    /// Puts a connection behind the others that still have work in this event loop iteration or the next.
+    /// </summary>
     public void Add(Link* c)
     {
         if (c->Has(LinkFlags.InRunQueue))
@@ -21,7 +23,7 @@ internal sealed unsafe class RunQueue
     }
 
     /// <summary>
-    /// Takes all waiting connections. One that is added again while they run waits for the next turn.
+    /// Takes all waiting connections. One that is added again while they run waits for the next event loop iteration.
     /// </summary>
     public List<nint> TakeAll()
     {

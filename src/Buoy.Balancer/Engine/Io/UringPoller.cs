@@ -8,21 +8,17 @@ namespace Buoy.Balancer.Engine;
 /// <summary>
 /// Presents io_uring through the same readiness events that shards know from epoll. The kernel receives bytes into
 /// provided buffers in advance (one multishot receive per connection), and <see cref="Receive"/> hands them out, so a
-/// message costs no system call of its own. Registering, closing and the sends of a turn cost none either, because they
-/// are submitted with the next wait. Sends that cannot wait for that, and splicing, are plain system calls.
-///
-/// These rules keep the behaviour that the shard expects:
-/// (1) While the shard waits, every connection has a receive armed or is polled, edge-triggered as with epoll. A
-/// connection that has lost its receive, for whatever reason, is called loose, and <see cref="WatchLoose"/> polls it
-/// before the next wait. A polled connection stays polled until it closes.
-/// (2) A connection whose data is not taken (back-pressure) loses its receive once it holds <see cref="HeldLimit"/>
-/// buffers.
-/// (3) If all buffers are in use, the kernel reports that, and the connection is read directly.
-/// (4) A connection that is spliced from is polled, since its bytes must stay in the socket.
-///
-/// Listeners are watched by a separate epoll, which the ring polls. A socket that a ring polls directly stays open
-/// until the kernel has torn the ring down, up to 20 ms after the process was killed. A listener would still accept
-/// connections in that time, and lose them.
+/// message costs no system call of its own. Registering, closing and the sends of an event loop iteration cost none
+/// either, because they are submitted with the next wait. Sends that cannot wait for that, and splicing, are plain
+/// system calls.  These rules keep the behaviour that the shard expects: (1) While the shard waits, every connection
+/// has a receive armed or is polled, edge-triggered as with epoll. A connection that has lost its receive, for whatever
+/// reason, is called loose, and <see cref="WatchLoose"/> polls it before the next wait. A polled connection stays
+/// polled until it closes. (2) A connection whose data is not taken (back-pressure) loses its receive once it holds
+/// <see cref="HeldLimit"/> buffers. (3) If all buffers are in use, the kernel reports that, and the connection is read
+/// directly. (4) A connection that is spliced from is polled, since its bytes must stay in the socket.  Listeners are
+/// watched by a separate epoll, which the ring polls. A socket that a ring polls directly stays open until the kernel
+/// has torn the ring down, up to 20 ms after the process was killed. A listener would still accept connections in that
+/// time, and lose them.
 /// </summary>
 internal unsafe struct UringPoller : IPoller
 {
@@ -45,7 +41,7 @@ internal unsafe struct UringPoller : IPoller
     /// </summary>
     private const int Burst = 16;
 
-    /// <summary>The most listeners that are reported in one turn.</summary>
+    /// <summary>The most listeners that are reported in one event loop iteration.</summary>
     private const int MaxListeners = 32;
 
     /// <summary>The key of the listeners' epoll. All other keys are addresses of connections.</summary>
@@ -407,8 +403,8 @@ internal unsafe struct UringPoller : IPoller
     }
 
     /// <summary>
-    /// Called when the kernel had no memory for all requests of a turn. A send's bytes are valid only until the wait
-    /// returns, so the unsubmitted sends are removed from the queue and count as not sent.
+    /// Called when the kernel had no memory for all requests of an event loop iteration. A send's bytes are valid only
+    /// until the wait returns, so the unsubmitted sends are removed from the queue and count as not sent.
     /// </summary>
     private void TakeBackSends()
     {

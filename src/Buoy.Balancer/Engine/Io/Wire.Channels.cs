@@ -19,7 +19,7 @@ internal enum SocketRead : byte
 /// </content>
 internal sealed unsafe partial class Wire<TPoller>
 {
-    /// <summary>The most handshake steps in one turn.</summary>
+    /// <summary>The most handshake steps in one event loop iteration.</summary>
     private const int MaxOpened = 8;
     private readonly ChannelTable _channels = shard.Channels;
     private int _opened;
@@ -96,8 +96,8 @@ internal sealed unsafe partial class Wire<TPoller>
 
     /// <summary>
     /// Calls <see cref="IChannel.Open"/>. A handshake takes a good part of a millisecond, so a client that comes late
-    /// in a turn waits for the next turn. A server does not, or a rush of new clients would use up its <c>timeout
-    /// connect</c>.
+    /// in an event loop iteration waits for the next iteration. A server does not, or a rush of new clients would use
+    /// up its <c>timeout connect</c>.
     /// </summary>
     public nint Open(Link* link)
     {
@@ -163,7 +163,8 @@ internal sealed unsafe partial class Wire<TPoller>
             _lastRead = SocketRead.MayHaveMore;
             nint read = _channels[c].Receive(into, want);
 
-            // A close that was reported together with a partial record gets no second event.
+            // Read again if the peer has hung up and a short read gave only part of a TLS record, because the poller
+            // does not report the hang-up a second time.
             if (read != -EAGAIN || _lastRead != SocketRead.Short || !c->Has(LinkFlags.ReadHangUp))
             {
                 return read;

@@ -4,9 +4,9 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <content>
-/// Small messages are not sent at once, but back to back at the end of the turn. The receiving process is then woken
-/// once for all of them, and waking it costs more than the send itself. A message queued in the outbox (a parcel)
-/// counts as sent. Whatever follows it on the same connection (a splice, a shutdown, a close) must first call
+/// Small messages are not sent at once, but back to back at the end of the event loop iteration. The receiving process
+/// is then woken once for all of them, and waking it costs more than the send itself. A message queued in the outbox (a
+/// parcel) counts as sent. Whatever follows it on the same connection (a splice, a shutdown, a close) must first call
 /// <see cref="Deliver"/>.
 /// </content>
 internal sealed unsafe partial class Wire<TPoller>
@@ -44,7 +44,9 @@ internal sealed unsafe partial class Wire<TPoller>
     /// </summary>
     private int _delivered;
 
-    /// <summary>Queues a message for the end of the turn. Returns false if it must be sent at once.</summary>
+    /// <summary>
+    /// Queues a message for the end of the event loop iteration. Returns false if it must be sent at once.
+    /// </summary>
     private bool Post(Link* to, byte* data, int length)
     {
         if (length > PostLimit || length > OutboxSize - _outboxUsed)
@@ -144,8 +146,9 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     /// <summary>
-    /// Sends the outbox at the end of the turn. Returns the next connection that turns out to have failed, and must be
-    /// called until it returns null. Error responses queued because of such failures are sent as well.
+    /// Sends the outbox at the end of the event loop iteration. Returns the next connection that turns out to have
+    /// failed, and must be called until it returns null. Error responses queued because of such failures are sent as
+    /// well.
     /// </summary>
     public Link* DeliverAll()
     {
@@ -169,8 +172,8 @@ internal sealed unsafe partial class Wire<TPoller>
     }
 
     /// <summary>
-    /// Leaves the remaining messages to be sent with the next wait. Call it once per turn, after all other sends and
-    /// closes.
+    /// Leaves the remaining messages to be sent with the next wait. Call it once per event loop iteration, after all
+    /// other sends and closes.
     /// </summary>
     public void HandOver()
     {

@@ -16,15 +16,17 @@ internal enum SendResult : byte
 }
 
 /// <summary>
-/// The I/O of a shard's connections. It reads, sends at once or at the end of the turn, buffers what does not fit, and
-/// closes. Only this class talks to the poller. It knows nothing of streams: it reports the result of a send to the
-/// caller, and never ends a stream itself.
+/// The I/O of a shard's connections. It reads, sends at once or at the end of the event loop iteration, buffers what
+/// does not fit, and closes. Only this class talks to the poller. It knows nothing of streams: it reports the result of
+/// a send to the caller, and never ends a stream itself.
 /// </summary>
 internal sealed unsafe partial class Wire<TPoller>(
     ShardContext shard, Workspace work, TimerWheel wheel, RunQueue runQueue) : IDisposable
     where TPoller : struct, IPoller
 {
-    /// <summary>The most reads per connection and turn. A connection with more data waits in the run queue.</summary>
+    /// <summary>
+    /// The most reads per connection in one event loop iteration. A connection with more data waits in the run queue.
+    /// </summary>
     public const int FairReads = 16;
 
     private readonly ShardContext _shard = shard;
@@ -214,8 +216,8 @@ internal sealed unsafe partial class Wire<TPoller>(
     // Sending.
 
     /// <summary>
-    /// Sends what it can, at once or at the end of the turn, and buffers the rest. Returns false if the connection
-    /// failed.
+    /// Sends what it can, at once or at the end of the event loop iteration, and buffers the rest. Returns false if the
+    /// connection failed.
     /// </summary>
     public bool Send(Link* dst, byte* data, int length)
     {
@@ -229,7 +231,7 @@ internal sealed unsafe partial class Wire<TPoller>(
         if (dst->OutLength == 0)
         {
             // A multiplexed stream needs no outbox, because its connection already collects output until the end of the
-            // turn.
+            // event loop iteration.
             if (!dst->Has(LinkFlags.Stream) && Post(dst, data, length))
             {
                 return true;
@@ -456,7 +458,9 @@ internal sealed unsafe partial class Wire<TPoller>(
 
     // Closing.
 
-    /// <summary>Closes the socket and frees what it holds; the struct lives to the end of the turn.</summary>
+    /// <summary>
+    /// Closes the socket and frees what it holds; the struct lives to the end of the event loop iteration.
+    /// </summary>
     public void Close(Link* c)
     {
         if (c->Has(LinkFlags.Dead))
@@ -486,8 +490,8 @@ internal sealed unsafe partial class Wire<TPoller>(
     }
 
     /// <summary>
-    /// Marks a link as dead, to be freed at the end of the turn. Its descriptor is already closed, or belongs to
-    /// another shard.
+    /// Marks a link as dead, to be freed at the end of the event loop iteration. Its descriptor is already closed, or
+    /// belongs to another shard.
     /// </summary>
     public void Bury(Link* c)
     {
@@ -512,7 +516,8 @@ internal sealed unsafe partial class Wire<TPoller>(
     }
 
     /// <summary>
-    /// Frees the dead links at the end of the turn, when no event of the batch can refer to them any more.
+    /// Frees the dead links at the end of the event loop iteration, when no event of the batch can refer to them any
+    /// more.
     /// </summary>
     public void FreeDead()
     {

@@ -420,9 +420,10 @@ internal sealed unsafe class Http1<TPoller>(
     }
 
     /// <summary>
-    /// Whether an HTTP/2 client would wrongly take this response for a successful upgrade. Such a client takes any 2xx
-    /// for the upgrade that it asked for (RFC 8441, 5), while in HTTP/1.1 a 2xx is an ordinary response. It also cannot
-    /// check the response to a WebSocket key that was generated here (RFC 6455, 4.1).
+    /// Returns whether an HTTP/2 client would wrongly take this response for a successful upgrade. One case is a 2xx:
+    /// the client takes it for the upgrade (RFC 8441, 5), but in HTTP/1.1 it is an ordinary response. The other is a
+    /// 101 with a wrong Sec-WebSocket-Accept (RFC 6455, 4.1), which the client cannot check because the balancer
+    /// generated the key.
     /// </summary>
     private bool IsFalseUpgrade(Stream* c)
     {

@@ -151,7 +151,7 @@ internal sealed unsafe class Replies<TPoller>(
         return SendWithRules(c, st, (char)c->EndCause, (char)c->EndPhase);
     }
 
-    /// <summary>A page with samples can fail in its turn. The client then gets the built-in one.</summary>
+    /// <summary>A page with samples can itself fail. The client then gets the built-in one.</summary>
     private void WriteError(Stream* c, RuleRun run, int status)
     {
         if (!_stage.ErrorPage(c, status).Write(run))

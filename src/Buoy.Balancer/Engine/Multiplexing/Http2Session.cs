@@ -13,9 +13,9 @@ namespace Buoy.Balancer.Engine;
 internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connection, IHttp2Streams streams)
 {
     /// <summary>
-    /// The most bytes that may be buffered for a peer. More than one turn can send would only take up memory. A frame
-    /// is written whole, so the limit may be exceeded by one frame. With the headers of frames and TLS records, it
-    /// still fits one system call and one GSO packet.
+    /// The most bytes that may be buffered for a peer. More than one event loop iteration can send would only take up
+    /// memory. A frame is written whole, so the limit may be exceeded by one frame. With the headers of frames and TLS
+    /// records, it still fits one system call and one GSO packet.
     /// </summary>
     private const int SendBuffer = 63 << 10;
 
@@ -82,7 +82,7 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>For a server connection: the index of the client connection that it was last reserved for.</summary>
     public int Client { get; set; }
 
-    /// <summary>There is something to send at the end of the turn.</summary>
+    /// <summary>There is something to send at the end of the event loop iteration.</summary>
     public bool IsTouched { get; set; }
 
     /// <summary>False if no stream waits to send, so that the streams need not be scanned.</summary>
@@ -116,7 +116,7 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>Returns a counter that rotates which waiting stream may send first.</summary>
     public int NextTurn() => _turn = (_turn + 1) & int.MaxValue;
 
-    /// <summary>Marks the session as having output to send at the end of the turn.</summary>
+    /// <summary>Marks the session as having output to send at the end of the event loop iteration.</summary>
     public void Touch()
     {
         if (!IsTouched)

@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Engine;
 /// <summary>
 /// Serves a shard's HTTP/2 connections, both from clients and to servers. Such a connection is to its streams what the
 /// poller is to other links: it signals when they may read and write. The streams run from the run queue like all
-/// others, and their output is sent together at the end of the turn.
+/// others, and their output is sent together at the end of the event loop iteration.
 /// </summary>
 internal sealed unsafe class Http2Streams<TPoller>(
     ShardContext shard, Workspace work, MultiplexedStreams carried, Deadlines deadlines,
@@ -532,8 +532,8 @@ internal sealed unsafe class Http2Streams<TPoller>(
     public bool HasMore => _touched.Count > 0;
 
     /// <summary>
-    /// Sends the connections' output at the end of the turn. Returns the next connection that turns out to have failed,
-    /// and must be called until it returns null.
+    /// Sends the connections' output at the end of the event loop iteration. Returns the next connection that turns out
+    /// to have failed, and must be called until it returns null.
     /// </summary>
     public Link* SendAll()
     {

@@ -15,7 +15,8 @@ internal unsafe interface IMultiplexedConnections
     void Read(Link* c);
 
     /// <summary>
-    /// Sends all output at the end of the turn. Returns the next connection that has failed, until it returns null.
+    /// Sends all output at the end of the event loop iteration. Returns the next connection that has failed, until it
+    /// returns null.
     /// </summary>
     Link* SendAll();
 

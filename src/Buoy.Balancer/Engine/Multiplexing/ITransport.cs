@@ -17,7 +17,7 @@ internal interface ITransport : IExtension, IDisposable
     /// </summary>
     List<(BindConfig Bind, string Error)> Bind(Plane plane, InheritedListeners? inherited);
 
-    /// <summary>Called on each shard's thread, before its first turn.</summary>
+    /// <summary>Called on each shard's thread, before its first event loop iteration.</summary>
     IShardTransport Start(TransportHost host);
 }
 
@@ -53,8 +53,8 @@ internal abstract unsafe class TransportHost(ShardContext shard, MultiplexedStre
 
     /// <summary>
     /// Begins a connection's session, by counting it and running its rules. Then it becomes multiplexed
-    /// (<see cref="IMultiplexedConnections.Begin"/>) or its channel is closed, at once or in a later turn. Returns
-    /// false, without doing anything, if a limit is reached.
+    /// (<see cref="IMultiplexedConnections.Begin"/>) or its channel is closed, at once or in a later event loop
+    /// iteration. Returns false, without doing anything, if a limit is reached.
     /// </summary>
     public abstract bool Admit(BindConfig bind, in Linux.DatagramPath path, IChannel channel, long handshakeMs);
 }

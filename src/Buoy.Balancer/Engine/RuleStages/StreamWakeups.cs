@@ -2,7 +2,7 @@ using Buoy.Balancer.Rules;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>Gives a stream whose rules wait another turn.</summary>
+/// <summary>Resumes streams that wait in the middle of a rule.</summary>
 internal sealed unsafe class StreamWakeups(ShardContext shard, RuleStreams streams, RunQueue runQueue) : IStreamWakeups
 {
     public StreamWaker Current => new(this, streams.Described->Client.Index, streams.Described->Client.Generation);

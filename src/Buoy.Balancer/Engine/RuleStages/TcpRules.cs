@@ -69,7 +69,8 @@ internal sealed unsafe class TcpRules<TPoller>(
             return Run(c, ended: false);
         }
 
-        // Rules that do not wait, such as set-var, must see what has arrived. The poller delivers it next turn.
+        // Rules that do not wait, such as set-var, must see what has arrived. The poller delivers it in the next event
+        // loop iteration.
         st.WaitUntil = _shard.Now + DeliveryMs;
         Hold(c, st);
         return Next.Wait;

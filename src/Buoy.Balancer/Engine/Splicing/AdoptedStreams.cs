@@ -20,7 +20,8 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
     private readonly Dictionary<ulong, ServerConfig> _servers = [];
 
     /// <summary>
-    /// How long (ms) a balancer that starts serving gets to correct the server states that it determined on standby.
+    /// The time in ms for health checks to correct the server states after a standby balancer starts serving. Those
+    /// states date from its time on standby.
     /// </summary>
     private const int SettleMs = 1000;
     private int _listed = -1;

@@ -6,8 +6,9 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Hands streams that only forward bytes to the kernel (<see cref="SpliceDaemonClient"/>). The shard keeps counting and
-/// limiting them, and logs them when the node's daemon reports that they have closed.
+/// Offloads a stream to the kernel if the stream does nothing but forward bytes (<see cref="SpliceDaemonClient"/>). The
+/// shard (the worker thread) keeps counting and limiting such streams, and logs each when the node's daemon reports
+/// that it has closed.
 /// </summary>
 internal sealed unsafe class SplicedStreams<TPoller>(
     ShardContext shard, RuleStreams streams, Deadlines deadlines, Wire<TPoller> wire, SessionAccounting accounts,

@@ -81,8 +81,8 @@ internal sealed unsafe class Deadlines
     }
 
     /// <summary>
-    /// Returns when the timer must fire next. Traffic changes which side is waited for without updating the timer
-    /// wheel, so the timer fires after the shorter of the two timeouts.
+    /// Returns the time at which the timer must fire next. Traffic changes which side is waited for without updating
+    /// the timer wheel, so the timer fires after the shorter of the two timeouts.
     /// </summary>
     private long NextCheck(Stream* c, long due)
     {
@@ -234,7 +234,7 @@ internal sealed unsafe class Deadlines
             new((uint)(open ?? 0), (uint)(halfClosed ?? 0));
     }
 
-    /// <summary>Returns when the stream times out, and whether that is the server's timeout.</summary>
+    /// <summary>Returns the time at which the stream times out, and whether that is the server's timeout.</summary>
     public long Of(Stream* c, out bool server)
     {
         server = false;

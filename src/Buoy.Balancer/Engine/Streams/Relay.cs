@@ -35,7 +35,7 @@ internal sealed unsafe class Relay<TPoller>(
 {
     /// <summary>
     /// The number of full reads after which a direction uses splice(2). They need not be consecutive, as long as every
-    /// turn of the event loop has one: a sender whose window is a buffer and a half never fills three in a row.
+    /// iteration of the event loop has one: a sender whose window is a buffer and a half never fills three in a row.
     /// </summary>
     public const int SpliceAfter = 3;
 
@@ -68,7 +68,7 @@ internal sealed unsafe class Relay<TPoller>(
             p => shard.Plane.State.Latency is not null && HedgedConnects<TPoller>.IsFree(p))];
 
     /// <summary>Returns the new count towards <see cref="SpliceAfter"/> after a read.</summary>
-    /// <param name="first">True for the first read in this turn of the event loop.</param>
+    /// <param name="first">True for the first read in this iteration of the event loop.</param>
     public static int FullReadsAfter(int count, bool full, bool first)
     {
         if (full)

@@ -303,7 +303,7 @@ internal sealed unsafe class SessionAccounting
         && (c->Has(StreamFlags.Http) ? c->EndCause is 0 or (byte)'C' or (byte)'c' : !FailedUnread(c));
 
     /// <summary>
-    /// Whether a failed stream has unread bytes. It may fail in the same event loop turn as its accept, before the
+    /// Whether a failed stream has unread bytes. It may fail in the same event loop iteration as its accept, before the
     /// poller has reported them.
     /// </summary>
     private static bool FailedUnread(Stream* c)

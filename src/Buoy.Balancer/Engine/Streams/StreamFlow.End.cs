@@ -287,8 +287,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     }
 
     /// <summary>
-    /// Closes the client, but first waits for a response posted in this event loop turn, which may not fit into the
-    /// socket.
+    /// Closes the client, but first waits for a response posted in this event loop iteration, which may not fit into
+    /// the socket.
     /// </summary>
     private void CloseAfterPosted(Stream* c)
     {

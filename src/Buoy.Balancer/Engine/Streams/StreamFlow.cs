@@ -294,7 +294,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             return false;
         }
 
-        // Send the frames written in this event loop turn, which the peer must get before the close.
+        // Send the frames written in this event loop iteration, which the peer must get before the close.
         Link* gone;
         while ((gone = _multiplexer.SendAll()) != null)
         {

@@ -37,7 +37,7 @@ internal sealed unsafe class LuaCall
     public bool IsStartup { get; init; }
 
     /// <summary>
-    /// Schedules the call to resume in a later turn of its shard's event loop. It is null if the call cannot wait.
+    /// Schedules the call to resume in a later iteration of its shard's event loop. It is null if the call cannot wait.
     /// </summary>
     public Action? Wake { get; set; }
 
@@ -52,7 +52,7 @@ internal sealed unsafe class LuaCall
     public LuaApplet? Applet { get; set; }
 
     /// <summary>
-    /// After a yield, the longest time to wait. With 0, the call continues in the next turn of the event loop.
+    /// After a yield, the longest time to wait. With 0, the call continues in the next iteration of the event loop.
     /// </summary>
     public long WaitMs { get; set; }
 

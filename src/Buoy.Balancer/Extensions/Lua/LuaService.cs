@@ -15,8 +15,8 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
     public IGatewayChannel Open(GatewayLink link, ServerConfig server) => new Channel(link, function, isHttp);
 
     /// <summary>
-    /// The channel to a running service. The script runs in its own turns of the event loop, never inside the engine's
-    /// reads and sends.
+    /// The channel to a running service. The script runs in its own iterations of the event loop, never inside the
+    /// engine's reads and sends.
     /// </summary>
     private sealed unsafe class Channel(GatewayLink link, LuaFunction function, bool isHttp)
         : LuaApplet(link.Shard, function, function.StateOf(link.Shard.Context.Id)), IGatewayChannel

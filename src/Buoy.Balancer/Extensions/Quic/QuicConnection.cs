@@ -280,7 +280,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
         ngtcp2_conn_set_keep_alive_timeout(Native, on ? every : -1);
     }
 
-    /// <summary>Adds bytes to a stream. They are sent at the end of the event loop's turn.</summary>
+    /// <summary>Adds bytes to a stream. They are sent at the end of the event loop's iteration.</summary>
     public void Append(QuicStream stream, ReadOnlySpan<byte> bytes)
     {
         stream.Output.Append(bytes, shard.Blocks);

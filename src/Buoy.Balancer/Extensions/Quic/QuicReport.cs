@@ -10,7 +10,9 @@ namespace Buoy.Balancer.Extensions.Quic;
 /// </summary>
 internal static unsafe class QuicReport
 {
-    /// <summary>How long to wait for the shards, which normally respond within one turn of their event loop.</summary>
+    /// <summary>
+    /// How long to wait for the shards, which normally respond within one iteration of their event loop.
+    /// </summary>
     private const int TimeoutMs = 1000;
 
     private const string Usage = """

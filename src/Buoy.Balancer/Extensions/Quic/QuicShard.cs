@@ -14,7 +14,7 @@ namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
 /// One shard's QUIC connections. It routes datagrams by their connection ID, runs the timers, and lets each connection
-/// write once, at the end of the turn.
+/// write once, at the end of the event loop iteration.
 /// </summary>
 internal sealed unsafe class QuicShard : IShardTransport
 {
@@ -52,8 +52,8 @@ internal sealed unsafe class QuicShard : IShardTransport
     }
 
     /// <summary>
-    /// The monotonic time in nanoseconds. The time that the event loop caches for a turn would distort the measured
-    /// round trips.
+    /// The monotonic time in nanoseconds. The time that the event loop caches for an iteration would distort the
+    /// measured round trips.
     /// </summary>
     public static long Now => Stopwatch.GetTimestamp();
 
@@ -208,7 +208,7 @@ internal sealed unsafe class QuicShard : IShardTransport
         }
     }
 
-    /// <summary>Schedules the connection to write its packets at the end of this turn of the event loop.</summary>
+    /// <summary>Schedules the connection to write its packets at the end of this iteration of the event loop.</summary>
     public void Touch(QuicConnection connection)
     {
         if (!connection.IsTouched)

@@ -6,8 +6,8 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Extensions.Spoe;
 
 /// <summary>
-/// A connection to an SPOE agent, with the requests in progress on it. All frames from one turn of the event loop are
-/// sent in one system call.
+/// A connection to an SPOE agent, with the requests in progress on it. All frames from one iteration of the event loop
+/// are sent in one system call.
 /// </summary>
 internal sealed class AgentConnection : SideLink
 {

@@ -5,7 +5,10 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Actions;
 
-/// <summary>do-resolve (manual 4.2): the stream waits while the control thread resolves a name.</summary>
+/// <summary>
+/// do-resolve (manual 4.2): the stream waits while the balancer's control thread, which serves no clients, resolves a
+/// name.
+/// </summary>
 internal sealed class ResolveAction(VariableName variable, string resolvers, bool ipv4, SampleExpression expression)
     : RuleAction
 {

@@ -11,8 +11,8 @@ internal sealed class ResultRecorder(
     private readonly Dictionary<string, long> _released = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Returns when the only node that ran the resource reported its stop. Null if there was no such stop, or the
-    /// resource has been started since.
+    /// Returns the time at which the only node that ran the resource reported its stop. Null if there was no such stop,
+    /// or the resource has been started since.
     /// </summary>
     public long? ReleasedAt(string resource) => _released.TryGetValue(resource, out long at) ? at : null;
 

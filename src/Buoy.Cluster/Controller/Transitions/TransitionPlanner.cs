@@ -5,7 +5,7 @@ using Buoy.Scheduler;
 namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>
-/// On the DC: runs the scheduler when something has changed and nothing is in flight, once per turn of the loop at
+/// On the DC: runs the scheduler when something has changed and nothing is in flight, once per iteration of the loop at
 /// most. It hands the transition to the dispatcher, or reports that the cluster is idle.
 /// </summary>
 internal sealed class TransitionPlanner(
