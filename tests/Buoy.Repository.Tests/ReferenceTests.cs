@@ -85,7 +85,7 @@ public sealed class ReferenceTests
 
     internal static IEnumerable<Metric> AllMetrics()
     {
-        var balancer = (Array)Type.GetType("Buoy.Balancer.Metrics.OwnMetrics, Buoy.Balancer")!
+        var balancer = (Array)Type.GetType("Buoy.Balancer.Metrics.BuoyMetrics, Buoy.Balancer")!
             .GetField("All", Hidden)!.GetValue(null)!;
         return typeof(Shell.Metrics.ClusterMetrics).GetFields(Hidden).Select(f => f.GetValue(null))
             .Concat(balancer.Cast<System.Runtime.CompilerServices.ITuple>().Select(t => t[0]))
