@@ -38,6 +38,12 @@ public sealed class BalancerContext
 
     public Balancer.Installations Installations { get; } = new();
 
+    /// <summary>Null in a daemon that has no state directory for them.</summary>
+    public Balancer.StoredCopies? StoredCopies { get; set; }
+
+    /// <summary>Called when a new process of a resource listens, and has left its list of loaded files.</summary>
+    public Action<string> Loaded { get; set; } = static _ => { };
+
     public IQuicConnections? Quic { get; set; }
 
     /// <summary>
@@ -127,6 +133,11 @@ public sealed record BalancerSetup(
     string Resource, IReadOnlyList<string> Command, IReadOnlyList<string> Arguments, string LoadedList)
 {
     public string Name => BalancerContext.NameOf(Resource);
+
+    /// <summary>Where its <see cref="Balancer.StoredCopies"/> lie while it has any.</summary>
+    public string? StoredCopies { get; init; }
+
+    public bool HasStoredCopies => Directory.Exists(StoredCopies);
 
     /// <summary>The environment that each balancer starts with, as NAME=VALUE.</summary>
     public static IReadOnlyList<string> Variables => AgentEnvironment.Lines(AgentEnvironment.ForBalancer());

@@ -210,6 +210,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         string socket = PathOf(resource, ".sock");
         environment["BUOY_BALANCER_SOCKET"] = socket;
         environment[ReferencedFiles.ListVariable] = PathOf(resource, LoadingSuffix);
+        options.Balancers?.StoredCopies?.Use(resource, environment);
         environment["BUOY_STANDBY"] = settings.IsStandby ? "1" : "0";
         environment["BUOY_FLOATING_IPS"] = string.Join(',',
             options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
@@ -251,5 +252,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             // The new process could not write a list, and the previous process's list no longer applies.
             WriteList(resource, PathOf(resource, LoadedSuffix), []);
         }
+
+        loop.Post(() => options.Balancers?.Loaded(resource));
     }
 }

@@ -124,7 +124,10 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             {
                 setup = new BalancerSetup(
                     request.ResourceId, _options.BalancerCommand, p.FileArguments(),
-                    _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedSuffix));
+                    _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedSuffix))
+                {
+                    StoredCopies = _options.Balancers.StoredCopies?.TreeOf(request.ResourceId),
+                };
             }
 
             balancers.SetSetup(request.ResourceId, setup);
@@ -289,6 +292,13 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end) =>
         Checked(request, p, quiet: true, end, output =>
         {
+            // An operator's reload loads the files on the disk, and those have just passed the check.
+            if (request.RefusesDamagedPem && _options.Balancers?.StoredCopies?.Drop(request.ResourceId) is { } problem)
+            {
+                end(new Outcome(Ocf.Error, problem));
+                return null;
+            }
+
             string[] lines = output.Split('\n');
             string warnings = string.Join('\n', ReloadWarnings.OfCheck(lines)
                 .Concat(_options.Balancers?.ReloadLosses(request.ResourceId, lines) ?? []));
@@ -370,6 +380,11 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         environment["BUOY_CHECK_START"] = "1";
         environment[DamagedPemSetting.Variable] = request.RefusesDamagedPem
             ? DamagedPemSetting.Refuse : DamagedPemSetting.Accept;
+        if (!request.RefusesDamagedPem)
+        {
+            _options.Balancers?.StoredCopies?.Use(request.ResourceId, environment);
+        }
+
         static Outcome Judge(ProcessResult r)
         {
             if (r is { End: { Code: 0, Signalled: false }, TimedOut: false })

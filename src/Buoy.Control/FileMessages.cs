@@ -28,6 +28,12 @@ public static class FileCommand
     /// <summary>Each node installs the version, and loads nothing.</summary>
     public const string Copy = "files-copy";
 
+    /// <summary>
+    /// The daemon carries a whole apply through. Body: <see cref="ApplyRequest"/>. Output: <see cref="ApplyProgress"/>.
+    /// A command of 0.8.0 or earlier calls the steps above by itself.
+    /// </summary>
+    public const string Apply = "files-apply";
+
     /// <summary>The prefix of the error from a node on which the resource has not been probed yet.</summary>
     public const string NoBalancer = "it has no built-in balancer";
 }
@@ -62,6 +68,17 @@ public sealed record FileRequest(string? Resource = null, string? Version = null
 
     /// <summary>Whether no commit will follow. Staging then touches none of the balancer's directories.</summary>
     public bool IsDryRun { get; init; }
+
+    /// <summary>A pack names the version of this revision, and reads no file.</summary>
+    public int? Revision { get; init; }
+
+    /// <summary>
+    /// The version has served before, so stored copies may stand in for files that may not be written.
+    /// </summary>
+    public bool Restores { get; init; }
+
+    /// <summary>The request has waited for an apply that went back. What that one has written is not newer.</summary>
+    public bool FollowsRollback { get; init; }
 }
 
 /// <summary>Whether the files on a node's disk have served clients.</summary>
@@ -124,9 +141,7 @@ public sealed record FileResponse(string Node, string? Error = null)
     /// </summary>
     public FileUse? Use { get; init; }
 
-    /// <summary>
-    /// After staging: a version of the files that the node serves with. It is kept only while probes are configured.
-    /// </summary>
+    /// <summary>After a stage: a version of what the node serves. Release 0.8.0 keeps it only with probes.</summary>
     public string? Snapshot { get; init; }
 
     /// <summary>After staging: the time on the node's clock.</summary>
@@ -145,6 +160,24 @@ public sealed record FileResponse(string Node, string? Error = null)
     public string? StandbyError { get; init; }
 
     public IReadOnlyList<string>? Warnings { get; init; }
+
+    /// <summary>The <see cref="Revision.Content"/> of what was packed.</summary>
+    public string? Content { get; init; }
+
+    /// <summary>After a stage. Release 0.8.0 never says so.</summary>
+    public bool KeepsRevisions { get; init; }
+
+    /// <summary>After a stage on an active node: the certificates in use that the version renews.</summary>
+    public IReadOnlyList<CertificateRenewal>? Renewals { get; init; }
+
+    /// <summary>The error is that the node does not know the resource.</summary>
+    public bool LacksResource { get; init; }
+
+    /// <summary>The error is that the node lacks the address of a bind line.</summary>
+    public bool LacksAddress { get; init; }
+
+    /// <summary>The error is that this file is newer on the node.</summary>
+    public string? NewerFile { get; init; }
 }
 
 /// <summary>Whether the balancers of all nodes would serve the same configuration and files.</summary>
@@ -158,6 +191,9 @@ public sealed record SharingReport(
     /// The states of the servers that <c>buoy server</c> keeps out of service. Null from a daemon up to release 0.7.0.
     /// </summary>
     public IReadOnlyDictionary<string, string>? HeldServers { get; init; }
+
+    /// <summary>One for each resource. Null from a daemon up to 0.8.0.</summary>
+    public IReadOnlyList<RevisionReport>? Revisions { get; init; }
 }
 
 /// <summary>A file that is not the same on all nodes.</summary>
@@ -178,5 +214,7 @@ public sealed record SharingProblem(string Resource, string Node, string Kind, s
 /// <summary>Source-generated JSON of <see cref="FileCommand"/>.</summary>
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(FileRequest))]
+[JsonSerializable(typeof(ApplyRequest))]
+[JsonSerializable(typeof(ApplyProgress))]
 [JsonSerializable(typeof(List<FileResponse>))]
 public sealed partial class FileJson : JsonSerializerContext;

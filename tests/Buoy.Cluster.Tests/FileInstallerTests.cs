@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Buoy.Cluster.Apply;
 using Buoy.Cluster.Sharing;
 using Buoy.Linux;
 

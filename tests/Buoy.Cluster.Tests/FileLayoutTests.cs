@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Buoy.Cluster.Apply;
 using Buoy.Cluster.Sharing;
 
 namespace Buoy.Cluster.Tests;

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Buoy.Cluster.Apply;
 using Buoy.Cluster.Sharing;
 using Buoy.Control;
 using Buoy.Linux;

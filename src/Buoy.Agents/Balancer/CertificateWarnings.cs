@@ -31,6 +31,33 @@ public static class CertificateWarnings
             "more warnings about certificates");
     }
 
+    /// <summary>
+    /// Returns each running certificate's file for which the apply has a later one, and when that ends.
+    /// </summary>
+    public static IEnumerable<(string File, long NotAfter)> Renewals(
+        Inventory? running, IEnumerable<string> output, long now)
+    {
+        if (running is not { Offers.Length: > 0 } || TlsOffer.ListedIn(output) is not { Length: > 0 } listed)
+        {
+            return [];
+        }
+
+        var before = CertificatesOf(TlsOffer.Read(running.Offers)).DistinctBy(static c => c.File).ToList();
+        var next = CertificatesOf(TlsOffer.Read(listed));
+        var replaced = before.ExceptBy(next.Select(static c => (c.File, c.NotAfter)), static c => (c.File, c.NotAfter));
+        var added = next.ExceptBy(before.Select(static c => (c.File, c.NotAfter)), static c => (c.File, c.NotAfter))
+            .Where(c => c.NotBefore <= now && !c.IsManaged)
+            .SelectMany(static c => c.Names, static (c, name) => (c, name))
+            .ToLookup(static p => p.name, static p => p.c);
+        return from old in replaced
+               let renewed = old.Names.SelectMany(name => added[name]).FirstOrDefault(c => Renews(c, old))
+               where renewed is not null
+               select (old.File, renewed.NotAfter);
+    }
+
+    private static bool Renews(OfferedCertificate next, OfferedCertificate old) =>
+        next.NotAfter > old.NotAfter && (next.Chain != ChainKind.SelfSigned || old.Chain == ChainKind.SelfSigned);
+
     private static List<OfferedCertificate> CertificatesOf(IEnumerable<TlsOffer> listeners) =>
         [.. listeners.SelectMany(static l => l.Certificates)];
 

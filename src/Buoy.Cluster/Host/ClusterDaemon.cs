@@ -151,12 +151,12 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             NodeAddresses = new NodeAddresses(engine, () => _guard?.NodeAddresses ?? []).All,
         };
         _probes.TargetsChanged += () => options.Balancers?.ShareProbes();
-        _probes.TargetsChanged += () => _sharing?.OnProbes(_probes.Targets.Count > 0);
         _traffic = options is not { Addresses: { } node, Balancers: { } balancers } ? null
             : new TrafficHost(loop, node, balancers, _controller, SendOptional, text => Log.Guard(_log, text))
             {
                 Probed = () => _probes.Targets, ProbeSources = () => _probes.Sources,
             };
+        _sharing?.ClientEvidence = () => (_probes.Reports, _traffic?.Reports ?? []);
         _evidence = new EvidenceHost(loop, engine, _controller, options, SendOptional);
         _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
         _relay = new ProbeRelay(loop, engine.LocalNodeId, ServeRelayed, SendOptional,

@@ -74,6 +74,9 @@ public sealed record ClusterDaemonOptions
     /// </summary>
     public IReadOnlyList<string> Writable { get; init; } = [];
 
+    /// <summary>Runs the probes before and after an apply. Without it an apply is not checked.</summary>
+    public Control.IApplyTrial? Trials { get; init; }
+
     /// <summary>The watchdog that resets the machine if this daemon hangs, or null if there is none.</summary>
     public Watchdog? Watchdog { get; init; }
 

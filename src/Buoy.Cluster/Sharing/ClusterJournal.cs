@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using Buoy.Linux;
 using Buoy.Replication;
 
@@ -11,9 +12,13 @@ internal sealed class ClusterJournal
 {
     /// <summary>The kinds of entries. The kind is the first part of an entry's key.</summary>
     public const string Applied = "applied", Result = "result", History = "history", Digests = "digests";
+    public const string Verdict = "verdict", Revisions = "revisions", Renewals = "renewals";
 
     private readonly ReplicaHub _hub;
     private readonly Journal _journal;
+
+    /// <summary>Entries are read several times a second, and rarely change.</summary>
+    private readonly Dictionary<string, (long Stamp, object? Value)> _parsed = [];
 
     public ClusterJournal(ReplicaHub hub, FileWorker worker, string path, Action<string> warn)
     {
@@ -46,7 +51,15 @@ internal sealed class ClusterJournal
 
     public Frame? Find(params ReadOnlySpan<string> key) => _journal[Journal.KeyOf(key)];
 
-    public IEnumerable<Frame> All(string kind) => _journal.Below(Journal.KeyOf(kind));
+    public IEnumerable<Frame> All(params ReadOnlySpan<string> key) => _journal.Below(Journal.KeyOf(key));
+
+    /// <inheritdoc cref="SharingJson.Read"/>
+    public T? Read<T>(JsonTypeInfo<T> type, params ReadOnlySpan<string> key)
+        where T : class => Find(key) is { } entry ? Parse(entry, type) : null;
+
+    /// <summary>Reads the entries below a key. Those of a later release are left out.</summary>
+    public List<T> ReadAll<T>(JsonTypeInfo<T> type, params ReadOnlySpan<string> key)
+        where T : class => [.. All(key).Select(entry => Parse(entry, type)).OfType<T>()];
 
     public long NextStamp() => _journal.NextStamp(DateTimeOffset.UtcNow);
 
@@ -56,6 +69,18 @@ internal sealed class ClusterJournal
         var entry = new Frame(FrameKind.Entry, Journal.KeyOf(key), NextStamp(), body);
         _hub.Publish(entry);
         return entry.Stamp;
+    }
+
+    private T? Parse<T>(Frame entry, JsonTypeInfo<T> type)
+        where T : class
+    {
+        if (!_parsed.TryGetValue(entry.Key, out var known) || known.Stamp != entry.Stamp)
+        {
+            known = (entry.Stamp, SharingJson.Read(entry, type));
+            _parsed[entry.Key] = known;
+        }
+
+        return (T?)known.Value;
     }
 
     private static bool IsStored(Frame entry) =>

@@ -14,7 +14,7 @@ internal sealed class FileComparison
     private const int MaxServed = 32;
 
     /// <summary>In the place of a node's id in a key of digests, so older releases skip the entry.</summary>
-    private const string UnloadedKey = "unloaded", VariablesKey = "variables";
+    private const string UnloadedKey = "unloaded", VariablesKey = "variables", StoredKey = "stored";
 
     private readonly BalancerContext _context;
     private readonly ClusterJournal _journal;
@@ -49,6 +49,11 @@ internal sealed class FileComparison
 
     /// <summary>Null: the node's balancer runs the files on the node's disk, or there is none.</summary>
     public string? UnloadedOn(string name, uint node) => Published(name, UnloadedKey, node);
+
+    /// <summary>
+    /// Names the files in whose place the node's balancer loads stored copies. Null if there are none.
+    /// </summary>
+    public string? StoredCopiesOn(string name, uint node) => Published(name, StoredKey, node);
 
     /// <summary>The variables that both nodes' balancers have used, with different values.</summary>
     public IEnumerable<string> DifferingVariables(string name, uint node, uint other)
@@ -98,7 +103,9 @@ internal sealed class FileComparison
             }
 
             bool runs = _context.RoleOf(setup.Resource) != BalancerRole.None;
-            Publish(setup.Name, UnloadedKey, runs ? FileSurvey.Describe(survey.Unloaded) ?? "" : "");
+            bool isUnloaded = runs && !survey.HasStoredCopies;
+            Publish(setup.Name, UnloadedKey, isUnloaded ? FileSurvey.Describe(survey.Unloaded) ?? "" : "");
+            Publish(setup.Name, StoredKey, survey.HasStoredCopies ? FileSurvey.Name(survey.Unloaded) ?? "" : "");
             Publish(setup.Name, VariablesKey, runs ? survey.LoadedVariables : "");
 
             if (seen.IsOutdated)

@@ -133,10 +133,9 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
         List<FileItem> items = [];
         while (r.BaseStream.Position < bytes.Length)
         {
-            var item = new FileItem(r.ReadString(), (FileKind)r.ReadByte(), r.ReadString(),
-                (UnixFileMode)r.ReadInt32() & FilePermissions.AllBits, r.ReadBoolean(),
-                r.ReadInt32() is >= 0 and <= MaxBytes and var length ? r.ReadBytes(length) : null);
-            items.Add(Checked(item));
+            var item = ReadItem(r);
+            int length = r.ReadInt32();
+            items.Add(Checked(item with { Content = length is >= 0 and <= MaxBytes ? r.ReadBytes(length) : null }));
         }
 
         if (items is not [.., { Path: Format2, Content: { } json }])
@@ -166,6 +165,48 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
 
         static IEnumerable<(string, string, UnixFileMode)> Files(FileSet set) =>
             set.Items.Where(static i => i.Kind == FileKind.File).Select(static i => (i.Path, i.Digest, i.Mode));
+    }
+
+    /// <summary>The same for the same paths and contents, on any node.</summary>
+    public string ContentDigest() => DigestOf(static item => item.Digest);
+
+    public string PermissionsDigest() => DigestOf(item => $"{Layout?.GetValueOrDefault(item.Path)?.Permissions}");
+
+    /// <summary>The paths of the files that are new, gone or different, in order.</summary>
+    public List<string> ChangedSince(FileSet earlier)
+    {
+        var differing = Files.Select(static item => (item.Path, item.Digest)).ToHashSet();
+        differing.SymmetricExceptWith(earlier.Files.Select(static item => (item.Path, item.Digest)));
+        return [.. differing.Select(static item => item.Path).Distinct().Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>Finds each file's content in the bytes of a version.</summary>
+    public static IEnumerable<(int Start, int Length)> ContentRanges(byte[] bytes)
+    {
+        using var r = new BinaryReader(new MemoryStream(bytes));
+        r.ReadInt32();
+        while (r.BaseStream.Position < bytes.Length)
+        {
+            ReadItem(r);
+            int length = r.ReadInt32();
+            if (length > 0)
+            {
+                yield return ((int)r.BaseStream.Position, length);
+                r.BaseStream.Position += length;
+            }
+        }
+    }
+
+    /// <summary>Reads an item up to the length of its content.</summary>
+    private static FileItem ReadItem(BinaryReader r) => new(r.ReadString(), (FileKind)r.ReadByte(), r.ReadString(),
+        (UnixFileMode)r.ReadInt32() & FilePermissions.AllBits, r.ReadBoolean());
+
+    private IEnumerable<FileItem> Files => Items.Where(static item => item.Kind == FileKind.File);
+
+    private string DigestOf(Func<FileItem, string> detail)
+    {
+        var lines = Files.Select(item => $"{item.Path}\0{detail(item)}\0").Order(StringComparer.Ordinal);
+        return Convert.ToHexStringLower(SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(string.Concat(lines))));
     }
 
     public byte[] ToBytes()

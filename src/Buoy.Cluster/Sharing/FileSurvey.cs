@@ -1,4 +1,5 @@
 using Buoy.Agents;
+using Buoy.Cluster.Apply;
 using Buoy.Linux;
 
 namespace Buoy.Cluster.Sharing;
@@ -36,9 +37,19 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
     public bool IsContentLoaded => _unloaded.Count == 0;
 
     /// <summary>What follows a node's name in a report of those; null: there are none.</summary>
-    public static string? Describe(IReadOnlyList<string> unloaded) => unloaded.Count == 0 ? null
-        : $"has not loaded the changes of {unloaded[0]}"
-            + (unloaded.Count > 1 ? $" and {unloaded.Count - 1} more" : "");
+    public static string? Describe(IReadOnlyList<string> unloaded) =>
+        Name(unloaded) is { } files ? $"has not loaded the changes of {files}" : null;
+
+    /// <summary>Names the first of some files, and counts the others. Returns null if there are none.</summary>
+    public static string? Name(IReadOnlyList<string> files) => files switch
+    {
+        [] => null,
+        [var only] => only,
+        _ => $"{files[0]} and {files.Count - 1} more",
+    };
+
+    /// <summary>The balancer loads stored copies, so its list does not describe the disk. After a look.</summary>
+    public bool HasStoredCopies { get; private set; }
 
     /// <summary>Of the shared files that the newest balancer has loaded. Empty: unknown. After a look.</summary>
     public string LoadedDigest(LocalFiles local) => (_digest = (_digest.Of, _digest.Without) == (_loaded, local)
@@ -60,9 +71,14 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
 
         FileSet? changed = null;
         bool hasNewProcess = _reported.Loaded != _loaded;
+        if (hasNewProcess || HasStoredCopies)
+        {
+            HasStoredCopies = setup.HasStoredCopies;
+        }
+
         if (_present is null || _poll!.HasChanged(readsAll: hasNewProcess))
         {
-            if (hasNewProcess && _loaded?.IsCurrent == true
+            if (hasNewProcess && !HasStoredCopies && _loaded?.IsCurrent == true
                 && _loaded.Paths.Contains(Path.TrimEndingDirectorySeparator(setup.Arguments[1])))
             {
                 // The first list may be that of a process with other arguments or variables.
@@ -96,6 +112,9 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
         }
 
         _reported = (_present, _loaded);
-        return (changed?.ToBytes(), isNews && _isValid && _loaded is not null && !_present.IsSame(_loaded));
+
+        // A process with stored copies never matches the disk, so only a new edit is a reason to start another.
+        bool mayBeOutdated = HasStoredCopies ? changed is not null : isNews;
+        return (changed?.ToBytes(), mayBeOutdated && _isValid && _loaded is not null && !_present.IsSame(_loaded));
     }
 }

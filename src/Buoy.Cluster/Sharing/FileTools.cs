@@ -1,4 +1,5 @@
 using Buoy.Agents;
+using Buoy.Cluster.Apply;
 using Buoy.Linux;
 using Buoy.Replication;
 
@@ -79,8 +80,16 @@ internal sealed class FileTools(string runDirectory)
     /// users can change too, so it counts only for as long as one step of an apply may take.
     /// </summary>
     public bool HasPassedStart(BalancerSetup setup, string changes) => _lastStart is { } last
-        && EventLoop.Now - last.At < FileExchange.PatienceMs
+        && EventLoop.Now - last.At < FileExchange.TimeoutMs
         && (last.Terms, last.Changes) == (TermsOf(setup), changes) && last.Files.IsCurrent;
+
+    /// <summary>Whether the installed files fail only because a bind line has an address besides these.</summary>
+    public bool LacksAddress(BalancerSetup setup, string floatingIps)
+    {
+        string[] start = ["BUOY_CHECK_START=1", $"{DamagedPemSetting.Variable}={DamagedPemSetting.Accept}"];
+        return RunCheck(setup, [.. start, $"BUOY_FLOATING_IPS={floatingIps}"]).Code != 0
+            && RunCheck(setup, start).Code == 0;
+    }
 
     /// <summary>A unified diff; null: this machine has no diff(1).</summary>
     public string? Diff(string file, string label, string other, string otherLabel) => !File.Exists(DiffProgram) ? null

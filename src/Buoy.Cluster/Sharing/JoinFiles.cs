@@ -1,3 +1,5 @@
+using Buoy.Cluster.Apply;
+
 namespace Buoy.Cluster.Sharing;
 
 /// <summary>Copies a version of the balancer's files to a machine that is not a member yet.</summary>

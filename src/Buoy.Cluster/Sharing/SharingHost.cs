@@ -2,6 +2,7 @@ using System.Text.Json;
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
 using Buoy.Cib;
+using Buoy.Cluster.Apply;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
 using Buoy.Control;
@@ -12,12 +13,12 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Sharing;
 
 /// <summary>
-/// The daemon's part in making the nodes one load balancer (design/pair.md): it compares their files, serves the
-/// steps of <c>buoy apply</c>, and keeps the history of failovers.
+/// The daemon's part in making the nodes one load balancer (design/pair.md): it compares their files, routes the
+/// requests of <c>buoy apply</c>, and keeps the history of failovers.
 /// </summary>
 internal sealed class SharingHost : IDisposable
 {
-    private const int PollMs = 1000, PruneMs = 60_000, ResultPollMs = 20, NextStepMs = 1000;
+    private const int PollMs = 1000, PruneMs = 60_000;
 
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
@@ -27,74 +28,95 @@ internal sealed class SharingHost : IDisposable
     private readonly ReplicaHub _hub;
     private readonly Func<uint, string> _nameOf;
     private readonly FileWorker _worker;
-    private readonly FileStore _store;
-    private readonly FileTools _tools;
     private readonly ClusterJournal _journal;
-    private readonly FileExchange _exchange;
     private readonly FileComparison _comparison;
+    private readonly ApplyServices _services;
+    private readonly FileSteps _steps;
     private readonly FileRollout _rollout;
-    private readonly Dictionary<string, ServedSnapshot> _snapshots = [];
+    private readonly FailureOnsets _failures = new();
+    private readonly Dictionary<string, ApplyHost> _applies = [];
     private IReadOnlyList<ViewMember> _members = [];
     private HashSet<string?> _named = [];
-    private bool _hasProbes;
+    private List<string> _present = [];
 
     public SharingHost(
         EventLoop loop, IClusterEngine engine, IAgentExecutor executor, ClusterController controller,
         ClusterDaemonOptions options, Func<uint, string> nameOf)
     {
-        (_loop, _engine, _controller, _options, _nameOf) = (loop, engine, controller, options, nameOf);
-        (_context, _hub) = (options.Balancers!, options.Balancers!.Hub);
+        _loop = loop;
+        _engine = engine;
+        _controller = controller;
+        _options = options;
+        _nameOf = nameOf;
+        _context = options.Balancers!;
+        _hub = _context.Hub;
         string directory = Path.GetFullPath(Path.Combine(options.StateDirectory, ".."));
-        void Warn(string text) => Log.Sharing(options.Logger, text);
+        _context.StoredCopies = new StoredCopies(Path.Combine(directory, "files", "stored"));
         _worker = new FileWorker(loop);
-        _store = new FileStore(Path.Combine(directory, "files"));
-        _tools = new FileTools(options.RunDirectory);
+        var store = new FileStore(Path.Combine(directory, "files"));
+        var tools = new FileTools(options.RunDirectory);
         _journal = new ClusterJournal(_hub, _worker, Path.Combine(directory, "journal"), text =>
         {
             Warn(text);
             loop.Faults?.Note(FaultReport.StoredFile, text);
         });
-        _exchange = new FileExchange(loop, _hub, _worker, _store, nameOf) { Serve = Serve };
-        _comparison = new FileComparison(_context, _journal, _worker, _tools, Warn);
-        _rollout = new FileRollout(
-            _hub, _journal, _exchange, _worker, executor, _context.Installations, Open, nameOf, Warn);
+        var exchange = new FileExchange(loop, _hub, _worker, store, nameOf)
+        {
+            Serve = (command, request, respond) => _steps!.Serve(command, request, respond),
+        };
+        _comparison = new FileComparison(_context, _journal, _worker, tools, Warn);
+        _services = new ApplyServices(loop, _context, _journal, _worker, store, exchange)
+        {
+            NameOf = nameOf,
+            LocalFilesOf = LocalFilesOf,
+            Warn = Warn,
+            Prune = Prune,
+        };
+        _rollout = new FileRollout(_services, executor)
+        {
+            Open = (request, setup) => _steps!.Open(request, setup),
+            HostOf = HostOf,
+            LacksAddress = setup => _steps!.AddressCheck(setup),
+        };
+        _steps = new FileSteps(_services, _rollout, tools, _comparison, options)
+        {
+            Setups = () => Setups,
+            HostOf = HostOf,
+            Cluster = Cluster,
+        };
         History = new SharedHistory(_journal, engine.LocalNodeId);
-        _journal.Changed += kind =>
-            _worker.Contain(() => (kind == ClusterJournal.Applied ? Setups : []).ForEach(_rollout.Follow));
-
-        // The status at the end of an apply must not show the files from before it.
-        _journal.Changed += kind => _worker.Contain(() =>
-            (kind == ClusterJournal.Result ? Setups : []).ForEach(s => _comparison.Look(s, LocalFilesOf(s))));
+        _journal.Changed += kind => _worker.Contain(() => OnJournalChanged(kind));
+        _hub.Changed += PostTicks;
+        _context.Loaded = _ => _worker.Contain(() => Setups.ForEach(s => HostOf(s.Name).Revisions.Observe(s)));
         Poll();
-        Prune();
+        PruneRegularly();
     }
 
     public SharedHistory History { get; }
+
+    /// <summary>What the probes and the real clients of all nodes get.</summary>
+    public Func<(IEnumerable<NodeProbes> Probes, IEnumerable<TrafficReport> Traffic)> ClientEvidence { get; set; } =
+        static () => ([], []);
 
     /// <summary>The agent remembers a resource that has been deleted.</summary>
     private List<BalancerSetup> Setups => [.. _context.Setups.DistinctBy(static s => s.Name).Where(s =>
         _controller.Cib.Element("configuration")?.Element("resources")?.Descendants("primitive")
             .Any(p => (string?)p.Attribute("id") == s.Name) == true)];
 
-    private IEnumerable<uint> Nodes => _hub.Peers.Append(_hub.Self).Order();
+    private IEnumerable<uint> Nodes => _services.Online;
 
     private string Self => _engine.LocalNodeName;
+
+    private bool IsOff => _loop.Faults?.IsOff(FaultReport.Files) == true;
 
     public void OnView(ClusterView view)
     {
         _members = view.Members;
-        _exchange.OnView();
+        _services.Exchange.OnView();
     }
 
-    /// <summary>With probes, an apply may have to go back by itself.</summary>
-    public void OnProbes(bool hasProbes) => _worker.Contain(() =>
-    {
-        _hasProbes = hasProbes;
-        Setups.ForEach(KeepServedFiles);
-    });
-
     /// <summary>The last apply was meant for this node too, and has no result here yet.</summary>
-    public bool IsApplyPending(string balancer) => _loop.Faults?.IsOff(FaultReport.Files) != true
+    public bool IsApplyPending(string balancer) => !IsOff
         && _rollout.HasMissed(balancer, _hub.Self) && _rollout.ResultOf(balancer, _hub.Self) is null;
 
     /// <summary>After each turn of the controller.</summary>
@@ -104,8 +126,15 @@ internal sealed class SharingHost : IDisposable
     public SharingReport? Report()
     {
         var compared = Setups.Select(s => (s.Name, Files: _comparison.Results.GetValueOrDefault(s.Name))).ToList();
-        List<string> writable = compared.Exists(static c => c.Files?.Differences.Count > 0) ? Writable(Setups) : [];
-        return compared.Count == 0 ? null : new SharingReport(
+        if (compared.Count == 0)
+        {
+            return null;
+        }
+
+        // The report that first shows a failure must also name its revision.
+        NoteFailures();
+        List<string> writable = compared.Exists(static c => c.Files?.Differences.Count > 0) ? _steps.Writable() : [];
+        return new SharingReport(
             [.. Nodes.Where(n => compared.All(c => c.Files?.Nodes.Contains(n) == true)).Select(_nameOf)],
             compared.Sum(static c => c.Files?.Files ?? 0),
             [.. compared.SelectMany(c => c.Files?.Report(c.Name, _nameOf) ?? []).Select(d => d with
@@ -116,6 +145,7 @@ internal sealed class SharingHost : IDisposable
             [.. compared.SelectMany(c => Problems(c.Name, c.Files?.Differences.Count > 0))])
         {
             HeldServers = ServerStateOverride.OutIn(_hub).ToDictionary(static s => s.Name, static s => s.State),
+            Revisions = compared.ConvertAll(c => RevisionsOf(c.Name)),
         };
     }
 
@@ -139,60 +169,181 @@ internal sealed class SharingHost : IDisposable
         }
 
         if (r.Command is not (FileCommand.Pack or FileCommand.Previous or FileCommand.Compare or FileCommand.Stage
-            or FileCommand.Commit or FileCommand.Copy))
+            or FileCommand.Commit or FileCommand.Copy or FileCommand.Apply))
         {
             return false;
         }
 
         EndOverruledHolds();
-        var request = SharingJson.Read(
-            new Frame(FrameKind.Event, Body: System.Text.Encoding.UTF8.GetBytes(r.Body ?? "")),
-            FileJson.Default.FileRequest);
-        var setups = Setups.FindAll(s => s.Name == (request?.Resource ?? s.Name));
-        string? refusal = request is null ? "the request has no body"
-            : _loop.Faults?.IsOff(FaultReport.Files) == true ? "sharing is off after a fault: see buoy status"
-            : request.File is null && setups.Count != 1 ? Unknown(request.Resource)
-            : request.Nodes?.Except(Nodes.Select(_nameOf)).FirstOrDefault() is { } absent ? $"{absent} is not online"
-            : _members.FirstOrDefault(m => !Nodes.Contains(m.NodeId)) is { } old
-                ? $"{_nameOf(old.NodeId)} runs an older release, or has only just joined"
-            : null;
+        var body = new Frame(FrameKind.Event, Body: System.Text.Encoding.UTF8.GetBytes(r.Body ?? ""));
+        string? refusal = r.Command == FileCommand.Apply
+            ? Apply(SharingJson.Read(body, FileJson.Default.ApplyRequest), Reply)
+            : RunStep(r.Command, SharingJson.Read(body, FileJson.Default.FileRequest),
+                responses => Reply(JsonSerializer.Serialize(responses, FileJson.Default.ListFileResponse)));
         if (refusal is not null)
         {
             reply(new ControlResponse(ControlStatus.Error, "", refusal));
-            return true;
         }
 
-        var setup = request!.File is null ? setups[0] : null;
-        bool preparesApply = r.Command is FileCommand.Pack or FileCommand.Stage && request.WithKeys;
-        ExpectInstallation(FileExchange.PatienceMs);
-        Run(r.Command, request, setup, responses =>
-        {
-            bool goesOn = !request.IsDryRun && responses.TrueForAll(static response => response.Error is null);
-            ExpectInstallation(goesOn ? NextStepMs : 0);
-            reply(new ControlResponse(
-                ControlStatus.Ok, JsonSerializer.Serialize(responses, FileJson.Default.ListFileResponse)));
-        });
         return true;
 
-        // The edit before an apply would set off the agent's own check of the same files.
-        void ExpectInstallation(int withinMs)
-        {
-            if (preparesApply && setup is not null)
-            {
-                _context.Installations.Expect(setup.Resource, withinMs);
-            }
-        }
+        void Reply(string json) => reply(new ControlResponse(ControlStatus.Ok, json));
     }
 
     /// <inheritdoc/>
     public void Dispose() => _worker.Dispose();
 
+    /// <summary>Returns why the request is refused, or null.</summary>
+    private string? Apply(ApplyRequest? request, Action<string> reply)
+    {
+        if (request is null)
+        {
+            return "the request has no body";
+        }
+
+        void Respond(ApplyProgress progress) =>
+            reply(JsonSerializer.Serialize(progress, FileJson.Default.ApplyProgress));
+        if (request.Id is not null)
+        {
+            bool isKnown = !IsOff && _applies.Values.Any(host => host.Request(request, Respond));
+            return isKnown ? null : "the daemon no longer carries this apply";
+        }
+
+        if (Refusal(new FileRequest(request.Resource)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        HostOf(request.Resource ?? Setups[0].Name).Request(request, Respond);
+        return null;
+    }
+
+    /// <summary>Returns why the step is refused, or null.</summary>
+    private string? RunStep(string command, FileRequest? request, Action<List<FileResponse>> done)
+    {
+        if (request is null)
+        {
+            return "the request has no body";
+        }
+
+        if (Refusal(request) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var setup = request.File is null ? Setups.Find(s => s.Name == (request.Resource ?? s.Name)) : null;
+        _steps.Run(command, request, setup, done);
+        return null;
+    }
+
+    private string? Refusal(FileRequest request)
+    {
+        if (IsOff)
+        {
+            return "sharing is off after a fault: see buoy status";
+        }
+
+        if (request.File is null && Setups.Count(s => s.Name == (request.Resource ?? s.Name)) != 1)
+        {
+            return Unknown(request.Resource);
+        }
+
+        if (request.Nodes?.Except(Nodes.Select(_nameOf)).FirstOrDefault() is { } absent)
+        {
+            return $"{absent} is not online";
+        }
+
+        var old = _members.FirstOrDefault(m => !Nodes.Contains(m.NodeId));
+        return old is null ? null : $"{_nameOf(old.NodeId)} runs an older release, or has only just joined";
+    }
+
+    private ApplyHost HostOf(string name)
+    {
+        if (_applies.TryGetValue(name, out var known))
+        {
+            return known;
+        }
+
+        _applies[name] = new ApplyHost(_services, _rollout, name)
+        {
+            Cluster = Cluster,
+            IsOtherOpen = () => Setups.Exists(other => other.Name != name && HostOf(other.Name).IsOpen),
+            Failures = _failures,
+            Trial = _options.Trials,
+            RunStep = (command, request, done) =>
+            {
+                if (RunStep(command, request, done) is { } refusal)
+                {
+                    done([new FileResponse(Self, refusal)]);
+                }
+            },
+        };
+        return _applies[name];
+    }
+
+    private ClusterState Cluster() => new([.. _engine.ConfiguredNodes.Select(static n => n.NodeId).Union(Nodes)],
+        CibBoolean.IsTrue((string?)_controller.Cib.Attribute("have-quorum")));
+
+    private RevisionReport RevisionsOf(string name) => new(name, HostOf(name).Revisions.List.All)
+    {
+        Suspicion = HostOf(name).Suspicion,
+        LostRenewals = HostOf(name).LostRenewals,
+        StoredCopies =
+        [
+            .. from node in Nodes
+               let files = _comparison.StoredCopiesOn(name, node)
+               where files is not null
+               select new StoredCopyReport(_nameOf(node), files),
+        ],
+    };
+
+    private void OnJournalChanged(string kind)
+    {
+        if (kind == ClusterJournal.Applied)
+        {
+            Setups.ForEach(_rollout.Follow);
+        }
+        else if (kind == ClusterJournal.Result)
+        {
+            // The status at the end of an apply must not show the files from before it.
+            Setups.ForEach(s => _comparison.Look(s, LocalFilesOf(s)));
+        }
+
+        if (kind is ClusterJournal.Applied or ClusterJournal.Result or ClusterJournal.Verdict)
+        {
+            PostTicks();
+        }
+    }
+
+    private void NoteFailures()
+    {
+        var (probes, traffic) = ClientEvidence();
+        _failures.Update(probes, traffic, DateTimeOffset.UtcNow);
+    }
+
+    private void PostTicks()
+    {
+        foreach (var host in _applies.Values)
+        {
+            host.PostTick();
+        }
+    }
+
+    private void Warn(string text) => Log.Sharing(_options.Logger, text);
+
     private bool IsOldest() => _members.Where(m => Nodes.Contains(m.NodeId))
         .OrderBy(static m => (m.Joined, m.NodeId)).FirstOrDefault()?.NodeId == _hub.Self;
 
-    private string Unknown(string? resource) => Setups.Count == 0 ? "the cluster runs no built-in balancer"
-        : $"the resource is {(resource is null ? "not named" : $"'{resource}'")}, expected one of: "
-            + string.Join(", ", Setups.Select(static s => s.Name));
+    private string Unknown(string? resource)
+    {
+        if (Setups.Count == 0)
+        {
+            return "the cluster runs no built-in balancer";
+        }
+
+        string found = resource is null ? "not named" : $"'{resource}'";
+        return $"the resource is {found}, expected one of: {string.Join(", ", Setups.Select(static s => s.Name))}";
+    }
 
     private IEnumerable<SharingProblem> Problems(string name, bool filesDiffer)
     {
@@ -236,159 +387,6 @@ internal sealed class SharingHost : IDisposable
         }
     }
 
-    private void Run(string command, FileRequest request, BalancerSetup? setup, Action<List<FileResponse>> done)
-    {
-        var own = new FileResponse(Self) { Resource = setup?.Name };
-        switch (command)
-        {
-            case FileCommand.Pack:
-                _worker.Run(Packing(request, setup, own),
-                    packed => done([packed]), error => done([own with { Error = error }]));
-                break;
-            case FileCommand.Previous:
-                own = own with { InEffect = setup is null ? null : _rollout.InEffect(setup.Name) };
-                done([setup is not null && _rollout.Applied(setup.Name)?.Previous is { } previous
-                    ? own with { Version = previous } : own with { Error = "no earlier version is known" }]);
-                break;
-            case FileCommand.Commit when setup is not null:
-                Commit(setup.Name, request, done);
-                break;
-            default:
-                _exchange.Ask(command, request with { Resource = setup?.Name }, done);
-                break;
-        }
-    }
-
-    /// <summary>Prepares the worker's job.</summary>
-    private Func<FileResponse> Packing(FileRequest request, BalancerSetup? setup, FileResponse response)
-    {
-        var (local, stamp) = (LocalFilesOf(setup), _journal.NextStamp());
-        bool withKeys = request.WithKeys && _engine.IsEncrypted;
-        string? applied = setup is null ? null : _rollout.Applied(setup.Name)?.Version;
-        return () =>
-        {
-            bool isApply = request.WithKeys;
-            if (isApply && setup is not null)
-            {
-                _tools.CheckAhead(setup, FileInstaller.StageVariables(request));
-            }
-
-            var set = local.PackShared(Named(setup, request), withKeys);
-            return response with
-            {
-                Version = _store.Save(set.ToBytes()),
-                Times = new FileTimes(_hub.Self, stamp, set.ChangeTimes()),
-                IsApplied = applied is not null && _store.Has(applied)
-                    && set.HasSameFiles(FileSet.Read(_store.Load(applied))),
-            };
-        };
-    }
-
-    /// <summary>The worker's. A configuration with errors names only some of its files.</summary>
-    private IReadOnlyCollection<string> Named(BalancerSetup? setup, FileRequest request) => setup is null
-        ? File.Exists(request.File) ? [request.File] : throw new IOException($"{request.File}: no such file")
-        : _tools.Check(setup) is var (files, problem) && (problem is null || !request.WithKeys) ? files.Paths
-        : throw new IOException(problem);
-
-    private void Commit(string name, FileRequest request, Action<List<FileResponse>> done)
-    {
-        var before = _rollout.Applied(name);
-        bool skipsLast = before?.Version == request.Version || _rollout.HasFailed(name);
-        string? previous = request.Previous ?? (skipsLast ? before?.Previous : before?.Version);
-        var applied = new AppliedFiles(request.Version ?? "", previous == "" ? null : previous,
-            [.. _engine.ConfiguredNodes.Select(static n => n.NodeId).Union(Nodes)], request.Times?.Packed);
-        long stamp = _journal.Put(JsonSerializer.SerializeToUtf8Bytes(applied, SharingJson.Default.AppliedFiles),
-            ClusterJournal.Applied, name);
-        long limit = EventLoop.Now + FileExchange.PatienceMs;
-        Await();
-
-        void Await()
-        {
-            bool isReplaced = _journal.Find(ClusterJournal.Applied, name)?.Stamp != stamp;
-            if (!isReplaced && EventLoop.Now < limit && Nodes.Any(n => _rollout.ResultOf(name, n) is null))
-            {
-                _loop.Schedule(ResultPollMs, () => _worker.Contain(Await));
-                return;
-            }
-
-            done(isReplaced ? [] : [.. Nodes.Select(n => Describe(_nameOf(n), _rollout.ResultOf(name, n)))]);
-        }
-
-        static FileResponse Describe(string node, InstallResult? result) => result is null
-            ? new(node, "it does not respond")
-            : new(node, result.Error)
-            {
-                StandbyError = result.StandbyError, Warnings = result.Kept is null ? null : [$"{node} {result.Kept}"],
-            };
-    }
-
-    private void Serve(string command, FileRequest request, Action<FileResponse> respond)
-    {
-        var setup = Setups.Find(s => s.Name == request.Resource);
-        var response = new FileResponse(Self);
-        if (request.Resource is not null && setup is null)
-        {
-            respond(response with { Error = $"{FileCommand.NoBalancer} '{request.Resource}'" });
-            return;
-        }
-
-        _exchange.Need(request.Version ?? "", impairment =>
-        {
-            var open = Open(request.Version ?? "", setup);
-            var role = setup is null ? BalancerRole.None : _context.RoleOf(setup.Resource);
-            var stage = command == FileCommand.Stage && setup is not null ? Stage(request, setup) : null;
-            _worker.Run(() =>
-            {
-                var installer = impairment is null ? open() : throw new IOException(impairment);
-                response = response with
-                {
-                    Difference = installer.Difference(response.Node),
-                    Unloaded = role == BalancerRole.None ? null : FileSurvey.Describe(installer.Unloaded),
-                };
-                if (command == FileCommand.Copy)
-                {
-                    installer.Install();
-                }
-
-                return stage?.Run(installer, response) ?? response;
-            }, done => respond(stage?.CheckBeforeReload is not { } output ? done : done with
-            {
-                Warnings = [.. done.Warnings!, .. _context.ReloadLosses(setup!.Resource, output)],
-                StandbyError = _context.StateOf(setup.Resource).StandbyError,
-            }), error => respond(response with { Error = error }));
-        });
-    }
-
-    private FileStage Stage(FileRequest request, BalancerSetup setup) =>
-        new(request, setup, LocalFilesOf(setup), _store)
-        {
-            IsStarted = _context.RoleOf(setup.Resource) == BalancerRole.Started,
-            IsSettled = _rollout.ProblemOf(setup.Name, _hub.Self, filesDiffer: true) is null,
-            IsAhead = request.Times is { Node: var source }
-                && _rollout.HasMissed(setup.Name, source) && !_rollout.HasMissed(setup.Name, _hub.Self),
-            LastInstalledAt = _rollout.LastInstalledAt(setup.Name),
-            StandbyFailsSince = _context.StateOf(setup.Resource) is { StandbyError: not null } state
-                ? Journal.StampOf(state.FailsSince) : null,
-            Served = _comparison.Served,
-            Snapshot = _snapshots.GetValueOrDefault(setup.Name),
-            WithKeys = _engine.IsEncrypted,
-        };
-
-    private List<string> Writable(List<BalancerSetup> setups) =>
-        [.. setups.SelectMany(FileInstaller.DirectoriesOf).Union(_options.Writable)];
-
-    private Func<FileInstaller> Open(string version, BalancerSetup? setup)
-    {
-        var (setups, local) = (Setups, LocalFilesOf(setup));
-        bool countsRewrites = setup is not null && _hub[setup.Name].HasEditedObject;
-        return () => new FileInstaller(FileSet.Read(_store.Load(version)), setup,
-            Writable(setups), local, _store, _tools)
-        {
-            CountsRewrites = countsRewrites,
-            Log = text => _worker.Post(() => Log.Installed(_options.Logger, text)),
-        };
-    }
-
     private LocalFiles LocalFilesOf(BalancerSetup? setup) =>
         setup is not null && new CibResources(_controller.Cib).Find(setup.Name)?.Meta(LocalFiles.Attribute) is { } names
             ? new LocalFiles(names, FilePaths.Parent(setup.Arguments[1])) : LocalFiles.None;
@@ -397,12 +395,20 @@ internal sealed class SharingHost : IDisposable
     {
         _loop.ScheduleAligned(PollMs, () => _worker.Contain(Poll));
         EndOverruledHolds();
-        foreach (var setup in Setups)
+        NoteFailures();
+        var setups = Setups;
+        DropCopiesOfDeleted(setups.ConvertAll(static s => s.Name));
+        foreach (var setup in setups)
         {
             _comparison.Look(setup, LocalFilesOf(setup));
             _rollout.Follow(setup);
             Tune(setup);
-            KeepServedFiles(setup);
+            HostOf(setup.Name).Observe(setup);
+        }
+
+        foreach (var host in _applies.Values.ToList())
+        {
+            host.Poll();
         }
     }
 
@@ -418,19 +424,6 @@ internal sealed class SharingHost : IDisposable
         }
     }
 
-    private void KeepServedFiles(BalancerSetup setup)
-    {
-        if (!_hasProbes || _context.RoleOf(setup.Resource) != BalancerRole.Started)
-        {
-            return;
-        }
-
-        _snapshots.TryAdd(setup.Name, new ServedSnapshot(_store));
-        var (snapshot, local, withKeys) = (_snapshots[setup.Name], LocalFilesOf(setup), _engine.IsEncrypted);
-        _worker.Run(() => snapshot.Follow(setup, local, withKeys), static _ => { },
-            error => Log.Sharing(_options.Logger, $"cannot keep the files that {setup.Name} serves: {error}"));
-    }
-
     /// <summary>Only the scheduler evaluates rules, so a value with one waits for the node's next operation.</summary>
     private void Tune(BalancerSetup setup)
     {
@@ -441,17 +434,49 @@ internal sealed class SharingHost : IDisposable
         }
     }
 
+    private void PruneRegularly()
+    {
+        _loop.ScheduleAligned(PruneMs, () => _worker.Contain(PruneRegularly));
+        Prune();
+
+        // An apply of 0.8.0 that fails names the versions from before it again, so those stay for one more round.
+        _named = AppliedVersions();
+    }
+
+    /// <summary>A new resource of the same name must load its own files.</summary>
+    private void DropCopiesOfDeleted(List<string> present)
+    {
+        var deleted = _present.Except(present).Where(name => new CibResources(_controller.Cib).Find(name) is null);
+        foreach (string name in deleted)
+        {
+            _worker.Run(() => _context.StoredCopies!.Drop(name), problem =>
+            {
+                if (problem is not null)
+                {
+                    Warn(problem);
+                }
+            }, Warn);
+        }
+
+        _present = present;
+    }
+
+    private HashSet<string?> AppliedVersions() =>
+    [
+        .. _journal.ReadAll(SharingJson.Default.AppliedFiles, ClusterJournal.Applied)
+            .SelectMany(static a => (string?[])[a.Version, a.Previous, a.Run?.WayBack]),
+    ];
+
     private void Prune()
     {
-        _loop.ScheduleAligned(PruneMs, () => _worker.Contain(Prune));
-        var named = _journal.All(ClusterJournal.Applied)
-            .Select(static e => SharingJson.Read(e, SharingJson.Default.AppliedFiles))
-            .SelectMany(static a => (string?[])[a?.Version, a?.Previous])
-            .Concat(_snapshots.Values.Select(static snapshot => snapshot.Version)).ToHashSet();
-
-        // An apply that fails names the versions from before it again.
-        HashSet<string?> kept = [.. named, .. _named];
-        _named = named;
-        _worker.Run(() => _store.Prune(kept), static _ => { }, error => Log.Sharing(_options.Logger, error));
+        HashSet<string?> applied = [.. AppliedVersions(), .. _named];
+        var names = _journal.All(ClusterJournal.Revisions).Select(static e => e.Key.Split(Journal.Separator)[1]);
+        var revisions = names.Distinct().ToList().SelectMany(name => HostOf(name).Revisions.List.All);
+        var versions = revisions.Select(static revision => revision.Version).ToHashSet();
+        _worker.Run(() =>
+        {
+            _services.Store.Prune(applied, versions);
+            return true;
+        }, static _ => { }, Warn);
     }
 }

@@ -75,16 +75,21 @@ public sealed class FileList
     }
 
     /// <summary>Adds a path. Call it before reading the file, so that a change during the read is noticed.</summary>
-    public void Add(string path)
+    /// <param name="source">The file whose content is read in its place, if there is one.</param>
+    public void Add(string path, string? source = null)
     {
         if (!_versions.ContainsKey(path))
         {
             ulong version = FileIdentity.VersionOf(path);
-            ulong checksum = Checksum(path);
+            ulong checksum = Checksum(source ?? path);
             _versions[path] = version;
             _checksums[path] = checksum;
         }
     }
+
+    /// <summary>Reads those files that were touched, and returns whether each still has its content.</summary>
+    public bool HasSameContent() => Paths.All(path => IsCurrentAt(path)
+        || (_checksums.TryGetValue(path, out ulong checksum) && checksum == Checksum(path)));
 
     public ulong ChecksumOf(string path) => _checksums.GetValueOrDefault(path);
 

@@ -86,20 +86,21 @@ public static class ReferencedFiles
 
     private static string Noted(string path)
     {
-        Note(path);
         if (Staged(path) is { } staged && (File.Exists(staged) || File.Exists(staged + Absent)))
         {
+            Note(path, staged);
             return staged;
         }
 
+        Note(path);
         return path;
     }
 
-    private static void Note(string path)
+    private static void Note(string path, string? source = null)
     {
         if (_list is not null && IsPath(path))
         {
-            _list.Add(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)));
+            _list.Add(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), source);
         }
     }
 

@@ -111,8 +111,8 @@ public sealed class ProbeFindings(ClusterOverview o)
         }
 
         return Outage(Reason.ProbeFails, $"{name} fails on {nodes}", text,
-            "Look at what changed at that time, on the nodes and on the servers. If the new response is intended, "
-                + "add the probe again.");
+            "Look at what changed at that time on the servers; buoy revisions has the balancer's changes. If the new "
+                + "response is intended, add the probe again.");
     }
 
     private string Describe(Probe probe, List<(string Node, ProbeReport Report)> failed)

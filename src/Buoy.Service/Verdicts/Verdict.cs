@@ -25,6 +25,7 @@ public sealed class Verdict
         _o = overview;
         bool needsRows = !_o.Clients.AreCounted && _o.ActiveNames.Contains(_o.Facts.Membership.NodeName);
         var found = new ServerFindings(_o, rows).Complete(Collect(needsRows ? rows : []));
+        found = new RevisionFindings(_o).WithWayBack(found);
         Served = AreClientsServed(found);
         FailoverReady = Readiness(found);
         State = StateOf(found);
@@ -130,6 +131,7 @@ public sealed class Verdict
             .. CheckFindings.Of(_o),
             .. CertificateFindings.Of(_o),
             .. _o.Probes.Problems,
+            .. new RevisionFindings(_o).Problems,
         ];
         if (!HasAddresses)
         {

@@ -101,7 +101,7 @@ internal sealed class BackupSurvey
     private static List<string> Unloaded(FileList loaded)
     {
         var present = new FileList();
-        loaded.Paths.ToList().ForEach(present.Add);
+        loaded.Paths.ToList().ForEach(path => present.Add(path));
         return present.ChangedSince(loaded);
     }
 

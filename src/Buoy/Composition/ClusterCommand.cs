@@ -137,6 +137,7 @@ internal static class ClusterCommand
                     Addresses = addresses,
                     Splice = splice,
                     Balancers = balancers,
+                    Trials = new Apply.DaemonTrials(),
                     Writable = [Path.GetFullPath(path), .. ApplyDirectories.Split(':').Where(Path.IsPathRooted)],
                     RunDirectoryMade = () =>
                     {

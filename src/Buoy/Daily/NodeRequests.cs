@@ -52,7 +52,7 @@ internal static class NodeRequests
         [Describe] => Done + Backups.NodeDescription.OfThisNode(NodeFiles.Corosync),
         [Disable] => Done + DisableHere(),
         [Leave] => StopHere(),
-        [Probes.BackendCounts.Request, var resource] => Done + Probes.BackendCounts.Serve(resource),
+        [Apply.BackendSurvey.Request, var resource] => Done + Apply.BackendSurvey.Serve(resource),
         _ => Drill.RemoteFrontendCheck.Serve(request),
     };
 

@@ -255,7 +255,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
             File.WriteAllText(NodeFiles.Balancer, balancerFile);
             try
             {
-                new FileApply(task.Daemon, TextWriter.Null, TextWriter.Null) { IsDryRun = true }.Run(null);
+                new Apply.ApplyClient(task.Daemon, TextWriter.Null, TextWriter.Null).Run(new() { IsDryRun = true });
             }
             catch (CibException)
             {
@@ -264,8 +264,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
                 throw;
             }
 
-            using var trial = new Probes.ApplyTrial(task.Daemon);
-            new FileApply(task.Daemon, TextWriter.Null, Console.Error) { Validator = trial }.Run(null);
+            new Apply.ApplyClient(task.Daemon, TextWriter.Null, Console.Error).Run(new());
             File.WriteAllText(CfgPath, plan.HaproxyCfg);
         }
     }

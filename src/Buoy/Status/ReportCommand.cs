@@ -59,7 +59,7 @@ internal static class ReportCommand
 
     private static IEnumerable<(string, string)> Outputs(DateTimeOffset from) =>
     [
-        .. ((string[])["status", "check", "history", "metrics", "drain"])
+        .. ((string[])["status", "check", "history", "revisions", "metrics", "drain"])
             .Select(static word => ($"{word}.txt", Output([CurrentProgram.Path, word]))),
         ("journal.txt", Output(
             ["journalctl", "-u", "buoy*", "-o", "short-iso-precise", "-n50000", $"-S@{from.ToUnixTimeSeconds()}"])),

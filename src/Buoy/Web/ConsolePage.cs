@@ -40,7 +40,7 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
             <section id="nodes"><h2>Nodes</h2>{Table(overview.View.Nodes.Select(Node))}
             <p class="note">Votes: {ring.TotalVotes} of {ring.ExpectedVotes}; quorum needs {ring.Quorum}.
             {witness}</p></section>
-            {CertificateSection.Of(overview, site.Names)}
+            {CertificateSection.Of(overview, site.Names)}{RevisionSection.Of(overview)}
             <section id="resources"><h2>Resources</h2>{Fold(resources, ShownResources, "resources", Table)}
             {Note("No resource is configured: crm configure adds them.", overview.Resources.Count == 0)}</section>
             {Protection(ring)}<section id="timeline"><h2>Failovers and moves</h2>

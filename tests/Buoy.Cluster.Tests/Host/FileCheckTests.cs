@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Agents;
+using Buoy.Cluster.Apply;
 using Buoy.Cluster.Sharing;
 using Buoy.Control;
 using Buoy.Linux;
@@ -109,7 +110,7 @@ public sealed class FileCheckTests : IDisposable
         var list = new FileList();
         string[] paths = [.. Enumerable.Range(0, count).Select(i => In($"etc/{i:0000}"))];
         Array.ForEach(paths, path => File.WriteAllText(path, ""));
-        Array.ForEach(paths, list.Add);
+        Array.ForEach(paths, path => list.Add(path));
         var poll = new FilePoll(list, change == "configuration" ? [paths[^1]] : []);
         Assert.False(poll.HasChanged());
 

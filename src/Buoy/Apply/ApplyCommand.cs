@@ -2,12 +2,11 @@ using System.CommandLine;
 using System.Diagnostics;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Probes;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Status;
 
-namespace Buoy.Composition;
+namespace Buoy.Apply;
 
 /// <summary><c>buoy apply</c> and <c>buoy diff</c>: haproxy.cfg and the files that it names, on all nodes.</summary>
 internal static class ApplyCommand
@@ -18,7 +17,8 @@ internal static class ApplyCommand
     public static Command Apply()
     {
         var resource = Resource();
-        var undo = new Option<bool>("--undo") { Description = "return to the files before the last apply" };
+        var undo = new Option<bool>("--undo") { Description = "return to the revision that served before this one" };
+        var revision = Revision("return to this revision; buoy revisions lists them");
         var force = new Option<bool>("--force")
         {
             Description = "keep a change that fails a probe, replace newer files and edits, and accept files that "
@@ -29,19 +29,28 @@ internal static class ApplyCommand
             + "nodes. It shows the difference, validates on every node, and loads everywhere or nowhere. No "
             + "request fails. If the change makes a probe fail, all nodes go back.")
         {
-            resource, undo, force, dryRun,
+            resource, undo, revision, force, dryRun,
         };
+        root.Validators.Add(result =>
+        {
+            if (result.GetResult(undo) is { Implicit: false } && result.GetResult(revision) is not null)
+            {
+                result.AddError("--undo and --revision exclude each other");
+            }
+        });
         root.SetAction(p => Run("apply", ControlStatus.Error, daemon =>
         {
-            using var trial = new ApplyTrial(daemon);
-            new FileApply(daemon, Console.Out, Console.Error)
+            var client = new ApplyClient(daemon, Console.Out, Console.Error);
+            client.Run(new ApplyRequest(p.GetValue(resource))
             {
-                IsUndo = p.GetValue(undo), IsForced = p.GetValue(force), IsDryRun = p.GetValue(dryRun),
-                Validator = trial,
-            }.Run(p.GetValue(resource));
+                IsUndo = p.GetValue(undo),
+                Revision = p.GetValue(revision),
+                IsForced = p.GetValue(force),
+                IsDryRun = p.GetValue(dryRun),
+            });
             if (!p.GetValue(dryRun))
             {
-                PrintStatus(trial.HasDownBackend);
+                PrintStatus(client.HasDownBackend);
             }
 
             return true;
@@ -52,13 +61,15 @@ internal static class ApplyCommand
     public static Command Diff()
     {
         var resource = Resource();
+        var revision = Revision("show what a return to this revision would change on all nodes");
         var root = new Command("diff", "Shows what buoy apply would change on the other nodes. The exit status is 0 "
             + "if nothing, 1 if the files differ, and 2 if they cannot be compared.")
         {
-            resource,
+            resource, revision,
         };
         root.SetAction(p => Run("diff", DiffFailed,
-            daemon => new SharedFiles(daemon, Console.Out).Diff(new FileRequest(p.GetValue(resource)))));
+            daemon => new SharedFiles(daemon, Console.Out)
+                .Diff(new FileRequest(p.GetValue(resource)) { Revision = p.GetValue(revision) })));
         return root;
     }
 
@@ -86,6 +97,9 @@ internal static class ApplyCommand
 
         Console.WriteLine(StatusCommand.Lines(status).First());
     }
+
+    private static Option<int?> Revision(string description) =>
+        new("--revision") { Description = description, HelpName = "N" };
 
     private static Argument<string?> Resource() => new("resource")
     {

@@ -6,17 +6,19 @@ using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Top;
 
-namespace Buoy.Probes;
+namespace Buoy.Apply;
 
-/// <summary>The numbers of servers in each state, for one backend on an active node.</summary>
-/// <param name="Pending">The servers whose DNS lookup or health check has no result yet.</param>
-/// <param name="Starting">The pending servers that get no clients meanwhile.</param>
-internal sealed record BackendCounts(string Node, string Name, int Up, int Pending, int Down, int Starting)
+/// <summary>Asks the active balancers how many servers of each backend are up.</summary>
+internal static class BackendSurvey
 {
     public const string Request = "backends";
     private const int LimitMs = 2000;
 
-    public bool IsUndecided => Up == 0 && Pending > 0;
+    extension(BackendCounts backend)
+    {
+        /// <summary>No server is known to be up, but a first check may still find one.</summary>
+        public bool IsUndecided => backend is { Up: 0, Pending: > 0 };
+    }
 
     /// <summary>
     /// Returns the balancer's table of counts. Called in the daemon. It also makes the first health checks run sooner.

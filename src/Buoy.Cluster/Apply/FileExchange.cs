@@ -1,15 +1,16 @@
 using System.Text.Json;
+using Buoy.Cluster.Sharing;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Cluster.Apply;
 
 /// <summary>Requests to all nodes, this one included, and the versions of files that they need.</summary>
 internal sealed class FileExchange
 {
     /// <summary>Longer than a node takes: a transfer and two checks.</summary>
-    public const int PatienceMs = 90_000;
+    public const int TimeoutMs = 90_000;
 
     private const string Fetch = "files-fetch", Response = "files-response", Content = "files-content";
 
@@ -35,7 +36,7 @@ internal sealed class FileExchange
     public void Ask(string command, FileRequest request, Action<List<FileResponse>> done)
     {
         long id = _hub[ReplicaHub.ClusterScope].NextStamp(DateTimeOffset.UtcNow);
-        var limit = _loop.Schedule(PatienceMs, () => _worker.Contain(() => End(id, "it does not respond")));
+        var limit = _loop.Schedule(TimeoutMs, () => _worker.Contain(() => End(id, "it does not respond")));
         _open[id] = new Asked([.. _hub.Peers, _hub.Self], [], responses =>
         {
             limit.Cancel();

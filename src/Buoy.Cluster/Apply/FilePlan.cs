@@ -1,7 +1,8 @@
+using Buoy.Cluster.Sharing;
 using Buoy.Linux;
 using static Buoy.Cluster.Sharing.FilePaths;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Cluster.Apply;
 
 /// <summary>What is done for one item of a version.</summary>
 /// <param name="Place">The real path that is written, made or removed; null: only the link is.</param>
@@ -46,15 +47,28 @@ internal sealed class FilePlan(FileSet set, IReadOnlyList<string> writable)
     public bool IsWritable(string path) => IsInside(Real(path)) && IsInside(Entry(path));
 
     /// <summary>Why nothing may be changed at a path; null: it may.</summary>
-    public string? Obstacle(string path) => !IsWritable(path)
-        ? $"is outside {string.Join(", ", writable)}; copy it yourself, or add its directory to BUOY_APPLY_DIRS on "
-            + "this node"
-        : Ancestors(path).Concat(Directory.Exists(path) ? [path] : []).FirstOrDefault(LeadsAstray) is not { } link
-            ? null
-        : $"{link} is a link to {Real(link)} here, " + (set.Layout is null
-            ? "and files that an earlier release packed name no links; apply on an upgraded node"
-            : $"and {(Facts(link) is { Link: not null } f ? $"to {f.Real}" : "no link")} in the applied files; "
-                + "make it the same first");
+    public string? Obstacle(string path)
+    {
+        if (!IsWritable(path))
+        {
+            return $"is outside {string.Join(", ", writable)}; copy it yourself, or add its directory to "
+                + "BUOY_APPLY_DIRS on this node";
+        }
+
+        if (Ancestors(path).Concat(Directory.Exists(path) ? [path] : []).FirstOrDefault(LeadsAstray) is not { } link)
+        {
+            return null;
+        }
+
+        string here = $"{link} is a link to {Real(link)} here";
+        if (set.Layout is null)
+        {
+            return $"{here}, and files that an earlier release packed name no links; apply on an upgraded node";
+        }
+
+        string there = Facts(link) is { Link: not null } facts ? $"to {facts.Real}" : "no link";
+        return $"{here}, and {there} in the applied files; make it the same first";
+    }
 
     private static FileItem WithContent(FileItem item) =>
         item is { Kind: FileKind.File, Content: null } && HasContent(item.Path, item)
@@ -111,8 +125,12 @@ internal sealed class FilePlan(FileSet set, IReadOnlyList<string> writable)
 
         bool isRight = replaced.TryGetValue(target, out var other) ? other.Digest == item.Digest
             : HasContent(target, item) && HasPermissions(target, item);
-        return isRight ? new FileChange(WithContent(item), null, link)
-            : route.Count == 1 && !Path.Exists(target) && replaced.TryAdd(target, item)
-                ? new FileChange(WithContent(item), target, link) : null;
+        if (isRight)
+        {
+            return new FileChange(WithContent(item), null, link);
+        }
+
+        bool canBeMade = route.Count == 1 && !Path.Exists(target) && replaced.TryAdd(target, item);
+        return canBeMade ? new FileChange(WithContent(item), target, link) : null;
     }
 }

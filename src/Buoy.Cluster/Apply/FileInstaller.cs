@@ -1,11 +1,13 @@
 using System.Text;
 using Buoy.Agents;
+using Buoy.Agents.Balancer;
+using Buoy.Cluster.Sharing;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Replication;
 using static Buoy.Cluster.Sharing.FilePaths;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Cluster.Apply;
 
 /// <summary>
 /// Compares this node's files with a version from another node, and installs it. It writes only where this node's own
@@ -39,20 +41,32 @@ internal sealed class FileInstaller(
     public IReadOnlyList<string> Unloaded => field ??=
         setup is null ? [] : Present.ChangedSince(FileList.Read(setup.LoadedList) ?? new FileList(), CountsRewrites);
 
-    public IReadOnlyList<FileChange> Changes => field ??= _plan.Changes(Present.Paths.Where(p => !local.Contains(p)));
+    public FileSet Files => set;
+
+    /// <summary>The version has served before, so stored copies stand in for files that may not be written.</summary>
+    public bool Restores { get; init; }
+
+    /// <summary>What is changed on the disk.</summary>
+    public IReadOnlyList<FileChange> Changes => field ??= [.. Differing.Where(change => !IsCopied(change))];
+
+    /// <summary>What the balancer loads from <see cref="StoredCopies"/>, while the disk stays as it is.</summary>
+    public IReadOnlyList<FileChange> Copied => field ??= [.. Differing.Where(IsCopied)];
+
+    private IReadOnlyList<FileChange> Differing =>
+        field ??= _plan.Changes(Present.Paths.Where(p => !local.Contains(p)));
 
     /// <summary>The paths whose content changes, and not only their mode or owner.</summary>
     public IReadOnlyList<string> Replaced => field ??=
         [.. Changes.Where(static c => !FilePlan.HasContent(c.Item.Path, c.Item)).Select(static c => c.Item.Path)];
 
     /// <summary>Before the installation. A reload costs the runtime state, so none is made without a need.</summary>
-    public bool NeedsReload => Replaced.Count > 0 || Unloaded.Count > 0;
+    public bool NeedsReload => Replaced.Count > 0 || Copied.Count > 0 || Unloaded.Count > 0;
 
     /// <summary>After the installation: the files on the disk have just passed the check of a start.</summary>
     public bool IsChecked { get; private set; }
 
     private string ChangesKey =>
-        string.Concat(Changes.Select(static c => $"{c.Item.Kind} {c.Item.Digest} {c.Item.Path}\0"));
+        string.Concat(Differing.Select(static c => $"{c.Item.Kind} {c.Item.Digest} {c.Item.Path}\0"));
 
     /// <summary>The variables with which the stage of an apply checks a version.</summary>
     public static string[] StageVariables(FileRequest request)
@@ -87,10 +101,8 @@ internal sealed class FileInstaller(
             bool shows = text.Length < MaxDifference && item is { Kind: FileKind.File, IsSecret: false }
                 && _plan.IsWritable(item.Path) && !(isHere && FileItem.HoldsKeys(File.ReadAllBytes(item.Path)));
             string staged = store.Staging + item.Path;
-            text.Append((shows ? tools.Diff(item.Path, $"{node}:{item.Path}", staged, item.Path) : null)
-                ?? (item.Kind == FileKind.Absent ? $"{item.Path} is only on {node}\n"
-                    : isHere ? $"{item.Path} differs on {node}{(item.IsSecret ? " (keys are not shown)" : "")}\n"
-                    : $"{item.Path} is missing on {node}\n"));
+            string? diff = shows ? tools.Diff(item.Path, $"{node}:{item.Path}", staged, item.Path) : null;
+            text.Append(diff ?? Summary(item, isHere, node));
         }
 
         return text.ToString();
@@ -117,6 +129,23 @@ internal sealed class FileInstaller(
         return Check(StageVariables(request));
     }
 
+    /// <summary>After <see cref="Rehearse"/> has failed: whether only an address of a bind line was missing.</summary>
+    public bool LacksAddress(FileRequest request) => request.ExpectedAddresses is not null
+        && !Passes(StageVariables(request)) && Passes(StageVariables(request with { ExpectedAddresses = null }));
+
+    private bool Passes(string[] variables)
+    {
+        try
+        {
+            Check(variables);
+            return true;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Copies the files that will be replaced, unless an undo brings them back.</summary>
     /// <param name="previous">The version that an undo returns to.</param>
     /// <returns>For people; null: there are none.</returns>
@@ -124,7 +153,7 @@ internal sealed class FileInstaller(
     {
         var replaced = Replaced.Select(FileItem.Of).Where(static i => i.Kind == FileKind.File).ToList();
         var safe = replaced.Count > 0 && previous is not null && store.Has(previous)
-            ? FileSet.Read(store.Load(previous)).Items : [];
+            ? store.Outline(previous).Items : [];
         List<string> edits = [.. replaced
             .ExceptBy(safe.Select(static i => (i.Path, i.Digest)), static i => (i.Path, i.Digest))
             .Select(static i => i.Path)];
@@ -144,8 +173,9 @@ internal sealed class FileInstaller(
     public int Install()
     {
         IsChecked = setup is not null && tools.HasPassedStart(setup, ChangesKey);
-        if (Changes.Count == 0)
+        if (Differing.Count == 0)
         {
+            StoreCopies();
             return 0;
         }
 
@@ -158,6 +188,7 @@ internal sealed class FileInstaller(
 
         WriteBeside(written =>
         {
+            StoreCopies();
             var places = Changes.Where(static c => c.Place is not null)
                 .ToLookup(static c => c.Item.Kind, static c => c.Place!);
             foreach (string directory in places[FileKind.Directory].Union(written.Keys.Select(Parent)))
@@ -182,6 +213,62 @@ internal sealed class FileInstaller(
         return Changes.Count;
     }
 
+    private static string Summary(FileItem item, bool isHere, string node)
+    {
+        if (item.Kind == FileKind.Absent)
+        {
+            return $"{item.Path} is only on {node}\n";
+        }
+
+        string hidden = item.IsSecret ? " (keys are not shown)" : "";
+        return isHere ? $"{item.Path} differs on {node}{hidden}\n" : $"{item.Path} is missing on {node}\n";
+    }
+
+    private bool IsCopied(FileChange change) =>
+        Restores && setup?.StoredCopies is not null && _plan.Obstacle(change.Item.Path) is not null;
+
+    /// <summary>Replaces the stored copies of the apply before. Usually there are none, before or after.</summary>
+    private void StoreCopies()
+    {
+        if (setup?.StoredCopies is not { } tree)
+        {
+            return;
+        }
+
+        if (Copied.Count == 0)
+        {
+            StoredCopies.Remove(tree);
+            return;
+        }
+
+        Remove(store.Staging);
+        LayOut(Copied, flush: true);
+        Directory.CreateDirectory(Parent(tree), FilePermissions.UserBits);
+        StoredCopies.Remove(tree);
+        Directory.Move(store.Staging, tree);
+        DirectorySync.Sync(Parent(tree));
+        foreach (var change in Copied)
+        {
+            Log($"loads a stored copy in place of {change.Item.Path}");
+        }
+    }
+
+    /// <summary>Writes files into the staging directory, where they stand in for the real ones.</summary>
+    private void LayOut(IEnumerable<FileChange> changes, bool flush)
+    {
+        foreach (var (item, _, _) in changes)
+        {
+            string staged = store.Staging + item.Path;
+            Directory.CreateDirectory(item.Kind == FileKind.Directory ? staged : Parent(staged));
+            if (item.Kind != FileKind.Directory)
+            {
+                using var file = File.Create(item.Kind == FileKind.File ? staged : staged + ReferencedFiles.Absent);
+                file.Write(item.Content);
+                file.Flush(flush);
+            }
+        }
+    }
+
     /// <summary>What changes besides the content.</summary>
     private string Remarks(FileChange change, string node)
     {
@@ -192,11 +279,21 @@ internal sealed class FileInstaller(
         }
 
         var now = Path.Exists(Real(item.Path)) ? FilePermissions.Of(item.Path) : null;
-        var next = place is null ? now : item.Kind == FileKind.File ? _plan.Permissions.OfFile(item, place)
-            : _plan.Permissions.OfDirectory(place);
-        return (link is not null ? $"{item.Path} on {node} becomes a link to {link}\n"
-                : LinkOf(place!) is { } old ? $"{item.Path} on {node} is a link to {old}, and becomes a file\n" : "")
-            + (now is null || now == next ? "" : $"{item.Path} on {node} has mode {now}, and gets {next}\n");
+        var next = now;
+        if (place is not null)
+        {
+            var rules = _plan.Permissions;
+            next = item.Kind == FileKind.File ? rules.OfFile(item, place) : rules.OfDirectory(place);
+        }
+
+        string mode = now is null || now == next ? "" : $"{item.Path} on {node} has mode {now}, and gets {next}\n";
+        if (link is not null)
+        {
+            return $"{item.Path} on {node} becomes a link to {link}\n{mode}";
+        }
+
+        return LinkOf(place!) is { } old
+            ? $"{item.Path} on {node} is a link to {old}, and becomes a file\n{mode}" : mode;
     }
 
     /// <summary>A directory has its mode before a file is put into it.</summary>
@@ -220,16 +317,35 @@ internal sealed class FileInstaller(
 
     private void RequireWritable()
     {
-        foreach (var (item, _, _) in Changes)
+        foreach (var change in Differing)
         {
-            string? problem = _plan.Obstacle(item.Path) is { } obstacle ? obstacle
-                : Ancestors(Real(item.Path)).FirstOrDefault(File.Exists) is { } file ? $"{file} is no directory here"
-                : item is { Kind: FileKind.File, Content: null }
-                    ? "holds keys, and the ring is not encrypted; copy it yourself, or set crypto_cipher"
-                : Path.Exists(item.Path) && Directory.Exists(item.Path) != (item.Kind == FileKind.Directory)
-                    ? "is a file on one node and a directory on the other" : null;
-            _ = problem is null ? problem : throw new IOException($"{item.Path} differs, but {problem}");
+            if (ProblemOf(change) is { } problem)
+            {
+                throw new IOException($"{change.Item.Path} differs, but {problem}");
+            }
         }
+    }
+
+    private string? ProblemOf(FileChange change)
+    {
+        var item = change.Item;
+        if (!IsCopied(change) && _plan.Obstacle(item.Path) is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        if (Ancestors(Real(item.Path)).FirstOrDefault(File.Exists) is { } file)
+        {
+            return $"{file} is no directory here";
+        }
+
+        if (item is { Kind: FileKind.File, Content: null })
+        {
+            return "holds keys, and the ring is not encrypted; copy it yourself, or set crypto_cipher";
+        }
+
+        bool isOtherKind = Path.Exists(item.Path) && Directory.Exists(item.Path) != (item.Kind == FileKind.Directory);
+        return isOtherKind ? "is a file on one node and a directory on the other" : null;
     }
 
     private string[] Check(string[] variables) =>
@@ -240,17 +356,7 @@ internal sealed class FileInstaller(
         Remove(store.Staging);
         try
         {
-            foreach (var (item, _, _) in Changes)
-            {
-                string staged = store.Staging + item.Path;
-                Directory.CreateDirectory(item.Kind == FileKind.Directory ? staged : Parent(staged));
-                if (item.Kind != FileKind.Directory)
-                {
-                    File.WriteAllBytes(
-                        staged + (item.Kind == FileKind.File ? "" : ReferencedFiles.Absent), item.Content ?? []);
-                }
-            }
-
+            LayOut(Differing, flush: false);
             return look();
         }
         finally

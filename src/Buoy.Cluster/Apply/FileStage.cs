@@ -1,9 +1,10 @@
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
+using Buoy.Cluster.Sharing;
 using Buoy.Control;
 using Buoy.Linux;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Cluster.Apply;
 
 /// <summary>
 /// One node's part of <see cref="FileCommand.Stage"/>. It is made on the loop, and runs on the worker's thread.
@@ -28,18 +29,37 @@ internal sealed class FileStage(FileRequest request, BalancerSetup setup, LocalF
 
     public required bool WithKeys { get; init; }
 
-    public ServedSnapshot? Snapshot { get; init; }
+    /// <inheritdoc cref="FileResponse.Snapshot"/>
+    public string? Snapshot { get; init; }
 
     /// <summary>What the check has written. Null: a commit would not reload the balancer.</summary>
     public string[]? CheckBeforeReload { get; private set; }
 
-    /// <summary>Throws <see cref="IOException"/> if the version is refused.</summary>
     public FileResponse Run(FileInstaller installer, FileResponse compared)
     {
-        string[] output = installer.Rehearse(request);
+        string[] output;
+        try
+        {
+            output = installer.Rehearse(request);
+        }
+        catch (IOException e)
+        {
+            return compared with { Error = e.Message, LacksAddress = installer.LacksAddress(request) };
+        }
+
+        var newer = request.Times is { } times ? NewerFiles(installer, times) : [];
+        if (request.Times is { } packed && NewerInUse(installer, packed, newer) is { } file)
+        {
+            return compared with
+            {
+                Error = $"{file} is newer on this node; run buoy apply there, or replace it with --force",
+                NewerFile = file,
+            };
+        }
+
         CheckBeforeReload = installer.NeedsReload ? output : null;
         var warnings = ReloadWarnings.OfCheck(output);
-        if (request.Times is { } times && ReplaceableNewerFiles(installer, times) is [var first, ..] newer)
+        if (newer is [var first, ..])
         {
             warnings.Add($"the apply replaces a newer {first} on {compared.Node}"
                 + (newer.Count > 1 ? $", and {newer.Count - 1} more" : ""));
@@ -47,16 +67,18 @@ internal sealed class FileStage(FileRequest request, BalancerSetup setup, LocalF
 
         var present = installer.Changes.Count == 0 || request.IsDryRun ? null : Pack(installer, compared, warnings);
         var loaded = IsStarted ? FileList.Read(setup.LoadedList) : null;
+        bool changesFiles = installer.Changes.Count + installer.Copied.Count > 0 || setup.HasStoredCopies;
         return compared with
         {
-            IsCurrent = IsSettled && installer.Changes.Count == 0 && compared.Unloaded is null,
+            IsCurrent = IsSettled && !changesFiles && compared.Unloaded is null,
             Version = present is null ? null : store.Save(present.ToBytes()),
             Use = new(Digest(installer.Present), loaded is null ? null : Digest(loaded), Served,
                 installer.NewerThan(_ => LastInstalledAt).FirstOrDefault()),
             ChangesConfiguration = IsStarted && installer.Replaced.Concat(installer.Unloaded).Any(IsConfiguration),
             HasFailedBeforeEdit = StandbyFailsSince is { } since
                 && installer.Present.Paths.Where(IsConfiguration).Any(path => FilePaths.ChangedAt(path) > since),
-            Snapshot = loaded is null ? null : Snapshot?.VersionOf(Digest(loaded)),
+            Snapshot = Snapshot,
+            KeepsRevisions = true,
             Time = DateTimeOffset.UtcNow,
             Warnings = warnings,
         };
@@ -81,19 +103,32 @@ internal sealed class FileStage(FileRequest request, BalancerSetup setup, LocalF
         }
     }
 
-    /// <summary>Those that only lie on this node's disk: that is how an apply repairs a node. Others are refused.
+    /// <summary>A file that the version lacks was removed, if at all, with the last change of its directory.</summary>
+    private List<string> NewerFiles(FileInstaller installer, FileTimes times) =>
+    [
+        .. installer.NewerThan(path => NotBeforeRollback(times.Changed.GetValueOrDefault(
+            path, times.Changed.GetValueOrDefault(FilePaths.Parent(path), times.Packed)))),
+    ];
+
+    /// <summary>
+    /// Returns a newer file that refuses the apply. One that only lies on this node's disk does not, because that is
+    /// how an apply repairs a node.
     /// </summary>
-    private List<string> ReplaceableNewerFiles(FileInstaller installer, FileTimes times)
+    private string? NewerInUse(FileInstaller installer, FileTimes times, List<string> newer)
     {
-        // A file that the version lacks was removed, if at all, with the last change of its directory.
-        var newer = installer.NewerThan(path => times.Changed.GetValueOrDefault(
-            path, times.Changed.GetValueOrDefault(FilePaths.Parent(path), times.Packed))).ToList();
-        var inUse = IsAhead ? newer : IsStarted ? newer.Except(installer.Unloaded) : [];
-        if (inUse.Concat(installer.NewerThan(_ => times.Packed)).FirstOrDefault() is { } file)
+        IEnumerable<string> inUse = [];
+        if (IsAhead)
         {
-            throw new IOException($"{file} is newer on this node; run buoy apply there, or replace it with --force");
+            inUse = newer;
+        }
+        else if (IsStarted)
+        {
+            inUse = newer.Except(installer.Unloaded);
         }
 
-        return newer;
+        return inUse.Concat(installer.NewerThan(_ => NotBeforeRollback(times.Packed))).FirstOrDefault();
     }
+
+    /// <summary>An apply that went back while this one waited has rewritten files, and changed none.</summary>
+    private long NotBeforeRollback(long time) => request.FollowsRollback ? Math.Max(time, LastInstalledAt) : time;
 }

@@ -1,88 +1,86 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Probes;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Probes;
+namespace Buoy.Apply;
+
+/// <summary>Gives the daemon its trials. They ask the cluster through the control socket, as a command does.</summary>
+internal sealed class DaemonTrials : IApplyTrial
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    public TrialBaseline? Measure(string resource)
+    {
+        using var daemon = new ControlConnection(null, Timeout);
+        return new ApplyTrial(daemon, resource).Measure();
+    }
+
+    public TrialResult Judge(string resource, TrialBaseline baseline)
+    {
+        using var daemon = new ControlConnection(null, Timeout);
+        return new ApplyTrial(daemon, resource).Judge(baseline);
+    }
+}
 
 /// <summary>Judges an apply by the probes and the first health checks; verdict.md, "An apply", has the rules.</summary>
-internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDisposable
+internal sealed class ApplyTrial(ControlConnection daemon, string resource)
 {
     private const int PollMs = 25, FirstWaitMs = 300, CheckWaitMs = 6000, FailoverSeconds = 30;
 
-    private static readonly PosixSignal[] Interruptions = [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP];
-
-    private readonly List<string> _warnings = [];
-    private PosixSignalRegistration[] _handlers = [];
     private ClusterOverview? _cluster;
-    private string _resource = "";
+    private string _placement = "";
     private Dictionary<(string Node, string Name), BackendCounts> _earlier = [];
     private List<BackendCounts> _backends = [];
-    private List<ProbeOutcome> _passed = [], _broken = [];
+    private List<PassedProbe> _passed = [];
 
-    public IReadOnlyList<string> Warnings => _warnings;
-
-    /// <summary>The status will name a backend without a server, once the new balancer has reported it.</summary>
-    public bool HasDownBackend { get; private set; }
-
-    public void Before(string resource)
+    public TrialBaseline? Measure()
     {
-        (_resource, _cluster) = (resource, ReadOverview());
+        _cluster = ReadOverview();
         if (_cluster is null)
         {
-            _warnings.Add("the cluster's state is unknown, so the result of the apply is not checked");
-            return;
+            return null;
         }
 
         AwaitChecks(static backend => backend.IsUndecided, FirstWaitMs);
-        _earlier = _backends.ToDictionary(static b => (b.Node, b.Name));
-        _passed = Passing(_cluster);
-
-        // A lost terminal or a hasty Ctrl-C must not leave a change in effect that nobody has judged.
-        _handlers = _passed.Count == 0 ? [] : Array.ConvertAll(Interruptions,
-            static signal => PosixSignalRegistration.Create(signal, static context => context.Cancel = true));
+        var passed = Passing(_cluster).ConvertAll(static outcome => new PassedProbe(outcome.Node, outcome.Probe));
+        var wereDown = (_cluster.Facts.Membership.Traffic ?? []).SelectMany(static at => at.Down.Keys).Distinct();
+        return new(Placement(_cluster), passed, _backends, [.. wereDown]);
     }
 
-    public string After()
+    public TrialResult Judge(TrialBaseline baseline)
     {
-        if (_cluster is null)
-        {
-            return "";
-        }
+        _placement = baseline.Placement;
+        _earlier = baseline.Backends.ToDictionary(static b => (b.Node, b.Name));
+        _passed = [.. baseline.Passed];
+        _cluster = ReadOverview() ?? throw new CibException(ControlStatus.Error, "the cluster's state is unknown");
 
-        var wereDown = (_cluster.Facts.Membership.Traffic ?? []).SelectMany(static at => at.Down.Keys).ToHashSet();
-        var outcomes = Judge();
-        _broken = outcomes.FindAll(IsBroken);
-        _warnings.AddRange(ProbeRound.Failures(outcomes.Except(_broken)));
-        foreach (var lost in _backends.Where(b => b.Up == 0 && Earlier(b)?.Up > 0).DistinctBy(static b => b.Name))
+        // After a crash of the applying node, no probe says anything until its successor serves.
+        AwaitFailover(_cluster);
+        var outcomes = ProbeNewFiles();
+        var broken = outcomes.FindAll(IsBroken);
+        var lost = _backends.Where(b => b.Up == 0 && Earlier(b)?.Up > 0).DistinctBy(static b => b.Name).ToList();
+        bool staysDown = broken.Count == 0 && StaysDown([.. baseline.WereDown]);
+        return new(ProbeRound.Failures(broken))
         {
-            HasDownBackend |= !lost.IsUndecided;
-            string now = lost.IsUndecided ? "its first checks have not confirmed one yet" : "now it has none";
-            _warnings.Add($"backend {lost.Name} had a server up, and {now}. To go back: buoy apply --undo");
-        }
-
-        HasDownBackend |= _broken.Count == 0 && StaysDown(wereDown);
-        return Lines(ProbeRound.Failures(_broken));
+            FailedUrls = UrlsOf(broken),
+            PassedUrls = UrlsOf(outcomes.Where(static outcome => outcome.Result.Passed)),
+            Warnings = [.. ProbeRound.Failures(outcomes.Except(broken)), .. lost.Select(WarningOf)],
+            HasDownBackend = staysDown || lost.Exists(static backend => !backend.IsUndecided),
+            IsCertificateFault = broken.Exists(static outcome => outcome.Result.IsCertificateFault),
+        };
     }
 
-    public string AfterRevert()
+    private static List<string> UrlsOf(IEnumerable<ProbeOutcome> outcomes) =>
+        [.. outcomes.Select(static outcome => outcome.Probe.Url).Distinct()];
+
+    private static string WarningOf(BackendCounts lost)
     {
-        var outcomes = Judge().FindAll(outcome => HasPassed(outcome.Node, outcome.Probe));
-        if (ProbeRound.Failures(outcomes) is [_, ..] failures)
-        {
-            return Lines([.. failures.Select(static failure => $"even so, {failure}"), "buoy status says what to do"]);
-        }
-
-        return Lines(_broken.Select(static outcome => outcome.Probe.Url)
-            .Intersect(outcomes.Select(static outcome => outcome.Probe.Url))
-            .Select(static url => $"the probe {url} passes again").DefaultIfEmpty("no node runs the probe now"));
+        string now = lost.IsUndecided ? "its first checks have not confirmed one yet" : "now it has none";
+        return $"backend {lost.Name} had a server up, and {now}. To go back: buoy apply --undo";
     }
-
-    public void Dispose() => Array.ForEach(_handlers, static handler => handler.Dispose());
-
-    private static string Lines(IEnumerable<string> lines) => string.Concat(lines.Select(static line => line + "\n"));
 
     private static string Placement(ClusterOverview o) => $"{o.Facts.Membership.RingSeq} "
         + string.Join(' ', o.Owners.SelectMany(static ip => ip, static (ip, node) => $"{ip.Key}={node}"));
@@ -96,7 +94,7 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
         return [.. first.Concat(second).Where(static outcome => outcome.Result.Passed)];
     }
 
-    private List<ProbeOutcome> Judge()
+    private List<ProbeOutcome> ProbeNewFiles()
     {
         AwaitChecks(MayLoseAll, FirstWaitMs);
         var outcomes = RunProbes();
@@ -116,7 +114,9 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
             outcomes = ProbeAsChecksEnd();
         }
 
-        return outcomes.Exists(static outcome => !outcome.Result.Passed) && AwaitFailover() ? RunProbes() : outcomes;
+        // A node that is lost during the probes gives no result, and its successor must be asked.
+        bool hasFailure = outcomes.Exists(static outcome => !outcome.Result.Passed);
+        return hasFailure && AwaitFailover(ReadOverview()) ? RunProbes() : outcomes;
     }
 
     /// <summary>One backend's slow check must not delay the way back after another one has lost its servers.</summary>
@@ -177,18 +177,18 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
     private void AwaitChecks(Predicate<BackendCounts> isAwaited, long limitMs)
     {
         var clock = Stopwatch.StartNew();
-        _backends = BackendCounts.Ask(daemon, _cluster!, _resource);
+        _backends = BackendSurvey.Ask(daemon, _cluster!, resource);
         while (_backends.Exists(isAwaited) && clock.ElapsedMilliseconds < limitMs)
         {
             Thread.Sleep(PollMs);
-            _backends = BackendCounts.Ask(daemon, _cluster!, _resource);
+            _backends = BackendSurvey.Ask(daemon, _cluster!, resource);
         }
     }
 
     /// <summary>True: a node or a floating IP has come or gone meanwhile, which can fail a request too.</summary>
-    private bool AwaitFailover()
+    private bool AwaitFailover(ClusterOverview? present)
     {
-        if (ReadOverview() is not { } present || Placement(present) == Placement(_cluster!))
+        if (present is null || Placement(present) == _placement)
         {
             return false;
         }
@@ -203,6 +203,7 @@ internal sealed class ApplyTrial(ControlConnection daemon) : IApplyTrial, IDispo
         }
 
         _cluster = ReadOverview() ?? present;
+        _placement = Placement(_cluster);
         return true;
     }
 

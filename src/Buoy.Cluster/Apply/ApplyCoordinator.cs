@@ -1,0 +1,32 @@
+namespace Buoy.Cluster.Apply;
+
+/// <summary>
+/// One node's part in the applies of one resource. It is pure: an event, the facts and the time go in, and effects come
+/// out. <see cref="ApplyQueue"/> brings this node's requests to their commit, and <see cref="ApplyJudge"/> brings any
+/// node's commit to its verdict. Only the journal links the two, so a crash or a partition loses nothing but requests
+/// that have changed no file. pair.md, "Files", has the steps.
+/// </summary>
+internal sealed class ApplyCoordinator(uint self)
+{
+    private readonly ApplyQueue _queue = new(self);
+    private readonly ApplyJudge _judge = new(self);
+
+    public bool HasRequests => _queue.Count > 0;
+
+    /// <summary>After effects that change the journal, the host must send an <see cref="ApplyTick"/>.</summary>
+    public List<ApplyEffect> Handle(ApplyEvent e, ApplyFacts facts, long now)
+    {
+        List<ApplyEffect> effects = [];
+        _judge.Handle(e, facts, now, effects);
+
+        // The queue must not act on facts that the judge has just outdated.
+        bool isOutdated = effects.Exists(static effect => effect is CommitFiles or PublishVerdict);
+        _queue.Receive(e, facts, effects);
+        if (!isOutdated && !facts.IsCatchingUp)
+        {
+            _queue.Advance(facts, now, effects);
+        }
+
+        return effects;
+    }
+}

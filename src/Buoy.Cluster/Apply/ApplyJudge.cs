@@ -1,0 +1,234 @@
+using Buoy.Control;
+
+namespace Buoy.Cluster.Apply;
+
+/// <summary>
+/// Brings the last apply to its verdict. It is pure, and keeps nothing that the journal could not give it again.
+/// 1. The applying node judges. While it is offline, or if it takes far too long, every other node does.
+/// 2. It waits for the result of each online node.
+/// 3. If a node could not install or load the files, the apply goes back.
+/// 4. If a probe passed before and fails now, the apply goes back, unless it was forced. Probes count only in a
+///    partition that may serve.
+/// 5. The way back is an apply too. Its verdict says whether it has worked.
+/// 6. An active node that learns of an apply only after its verdict has the probes judge it again, because they have
+///    not seen this node with these files.
+/// 7. If a reload or a start has loaded other files meanwhile, the probes say nothing of the apply, and nothing goes
+/// back.
+/// </summary>
+internal sealed class ApplyJudge(uint self)
+{
+    /// <summary>The applying node may have been downgraded, or have switched its sharing off after a fault.</summary>
+    public const int TakeOverMs = 2 * FileExchange.TimeoutMs;
+
+    private const int MaxTrials = 3, RetryMs = 1000;
+
+    private long _stamp, _since, _retryAt;
+    private int _failedTrials;
+    private bool _isBusy;
+    private TrialResult? _trial;
+
+    /// <summary>The nodes that had the files when the trial began.</summary>
+    private List<uint> _triedOn = [];
+
+    /// <summary>Rule 6. While this holds, the node must not install the files.</summary>
+    public static bool MustMeasureFirst(ApplyFacts facts, uint self)
+    {
+        bool hasStayed = facts is { Applied.Run: { Failure: null, IsForced: false }, Verdict.Error: null };
+        if (!hasStayed || facts.Served is not { Version: not null } served)
+        {
+            return false;
+        }
+
+        bool isPending = facts.Online.Any(node => node.Id == self && node.Result is null);
+        return isPending && served.Content != facts.Applied!.Run!.Content;
+    }
+
+    public void Handle(ApplyEvent e, ApplyFacts facts, long now, List<ApplyEffect> effects)
+    {
+        if (facts.Stamp != _stamp)
+        {
+            _stamp = facts.Stamp;
+            _since = now;
+            _retryAt = now;
+            _failedTrials = 0;
+            _isBusy = false;
+            _trial = null;
+        }
+
+        if (e is FilesJudged judged && judged.Stamp == _stamp)
+        {
+            OnJudged(judged.Result, facts, now);
+        }
+
+        if (e is BaselineMeasured measured && measured.Token == _stamp)
+        {
+            _isBusy = false;
+            if (!facts.IsCatchingUp && MustMeasureFirst(facts, self))
+            {
+                effects.Add(new CommitFiles(Again(facts, measured.Baseline)));
+                return;
+            }
+        }
+
+        if (facts.IsCatchingUp || _isBusy)
+        {
+            return;
+        }
+
+        if (MustMeasureFirst(facts, self))
+        {
+            _isBusy = true;
+            effects.Add(new MeasureBaseline(_stamp));
+        }
+        else if (facts.OpenRun is { } run && IsDue(run, facts, now) && NextStep(run, facts, now) is { } effect)
+        {
+            effects.Add(effect);
+        }
+    }
+
+    private void OnJudged(TrialResult? result, ApplyFacts facts, long now)
+    {
+        _isBusy = false;
+        _retryAt = now + RetryMs;
+        if (result is null)
+        {
+            _failedTrials++;
+        }
+
+        // A partition that has lost its quorum meanwhile fails every probe, whatever the files are.
+        _trial = facts.IsStalled ? null : result;
+    }
+
+    /// <summary>Rules 1 and 2.</summary>
+    private bool IsDue(ApplyRun run, ApplyFacts facts, long now)
+    {
+        bool isAnothers = run.Node != self && facts.Online.Any(node => node.Id == run.Node);
+        if (isAnothers && now - _since < TakeOverMs)
+        {
+            return false;
+        }
+
+        return facts.Online.All(static node => node.Result is not null) || now - _since >= FileExchange.TimeoutMs;
+    }
+
+    private ApplyEffect? NextStep(ApplyRun run, ApplyFacts facts, long now)
+    {
+        // Rule 3.
+        var results = new InstallResults(run, facts.Online);
+        if (results.Errors.Count > 0 && run.Failure is not null)
+        {
+            return Conclude(facts, ApplyTexts.WayBackFailed(run.Failure, results.Errors), results.Warnings);
+        }
+
+        // One late node's trouble does not take from the others what has served there. The status reports it.
+        if (results.Errors.Count > 0 && !run.IsLate)
+        {
+            return GoBack(run, facts, new(results.Errors, [], results.Warnings));
+        }
+
+        // A node that has joined during the trial may have served the probes from its old files.
+        if (facts.Online.Any(node => !_triedOn.Contains(node.Id)))
+        {
+            _trial = null;
+        }
+
+        bool needsTrial = run.Baseline is not null && run.Failure is not { FailedUrls.Count: 0 };
+        if (needsTrial && _trial is null && _failedTrials < MaxTrials)
+        {
+            return BeginTrial(run, facts, now);
+        }
+
+        // Rule 5.
+        if (run.Failure is { } failure)
+        {
+            string error = ApplyTexts.WentBack(run, _trial, results.HasKeptCopy, results.UsesStoredCopies);
+            return Conclude(facts, error, [.. failure.Warnings, .. results.Warnings]);
+        }
+
+        // Rule 7.
+        if (facts.Revisions.HasLoadAfter(_stamp) && facts.Revisions.Current is { } loaded
+            && loaded.Content != run.Content && loaded.Version != facts.Applied!.Version)
+        {
+            _trial = null;
+            return Conclude(facts, ApplyTexts.Overtaken(loaded), results.Warnings);
+        }
+
+        // Rule 4.
+        if (_trial is { Failures.Count: > 0 } && !run.IsForced)
+        {
+            var reasons = new ApplyFailure(_trial.Failures, _trial.FailedUrls, results.Warnings);
+            return GoBack(_trial.IsCertificateFault ? run with { Renewals = null } : run, facts, reasons);
+        }
+
+        string? lateErrors = results.Errors.Count > 0 ? string.Join('\n', results.Errors) : null;
+        return Conclude(facts, lateErrors, [.. results.Warnings, .. TrialWarnings(run), .. results.StandbyWarnings]);
+    }
+
+    private JudgeFiles? BeginTrial(ApplyRun run, ApplyFacts facts, long now)
+    {
+        if (facts.IsStalled || now < _retryAt)
+        {
+            return null;
+        }
+
+        _isBusy = true;
+        _triedOn = [.. facts.Online.Select(static node => node.Id)];
+        return new JudgeFiles(_stamp, run.Baseline!);
+    }
+
+    private IEnumerable<string> TrialWarnings(ApplyRun run)
+    {
+        if (_trial is null)
+        {
+            return run.IsIdle ? [] : [ApplyTexts.NotChecked];
+        }
+
+        return _trial.Failures.Select(static line => $"{line}. To go back: buoy apply --undo").Concat(_trial.Warnings);
+    }
+
+    private ApplyEffect GoBack(ApplyRun run, ApplyFacts facts, ApplyFailure failure)
+    {
+        if (run.WayBack is not { } version)
+        {
+            return Conclude(facts, ApplyTexts.NoWayBack(failure), failure.Warnings);
+        }
+
+        return new CommitFiles(new AppliedFiles(version, run.WayBackPrevious, facts.Applied!.Nodes)
+        {
+            Run = run with { Node = self, Failure = failure },
+        });
+    }
+
+    private PublishVerdict Conclude(ApplyFacts facts, string? error, IReadOnlyList<string> warnings) =>
+        new(new ApplyVerdict(_stamp, error, warnings, [.. facts.Online.Select(static node => node.Name)])
+        {
+            Probes = ProbesOf(_trial),
+            HasDownBackend = _trial?.HasDownBackend == true,
+        });
+
+    private static ProbeVerdict ProbesOf(TrialResult? trial) => trial switch
+    {
+        { Failures.Count: > 0 } => ProbeVerdict.Failed,
+        { PassedUrls.Count: > 0 } => ProbeVerdict.Passed,
+        _ => ProbeVerdict.Untested,
+    };
+
+    private AppliedFiles Again(ApplyFacts facts, TrialBaseline? baseline)
+    {
+        var applied = facts.Applied!;
+        return applied with
+        {
+            // The original time still decides whether a file has changed since the apply.
+            Packed = applied.Packed ?? facts.Stamp,
+            Run = applied.Run! with
+            {
+                Node = self,
+                IsIdle = false,
+                IsRecorded = true,
+                Baseline = baseline,
+                WayBack = facts.Served!.Version,
+                IsLate = true,
+            },
+        };
+    }
+}

@@ -1,0 +1,78 @@
+using Buoy.Control;
+
+namespace Buoy.Cluster.Apply;
+
+/// <summary>What <c>buoy apply</c> prints about its result. Scripts read these texts.</summary>
+internal static class ApplyTexts
+{
+    public const string Unchanged = "nothing was changed";
+    public const string Replaced = "another apply has replaced this one";
+    public const string NotChecked = "the cluster's state is unknown, so the result of the apply is not checked";
+
+    public const string NotJudgedYet = "no node may serve now, so the probes judge these files when one does. If they "
+        + "fail then, all nodes go back";
+
+    public static string Names(IEnumerable<string> nodes) => string.Join(" and ", nodes);
+
+    public static string Loaded(string resource, bool isIdle, IEnumerable<string> nodes, IEnumerable<string> offline)
+    {
+        string idle = isIdle ? "Nothing differs, so nothing was written or reloaded.\n" : "";
+        string connections = isIdle ? ReloadText.NoneEnded : ReloadText.Connections;
+        return $"{idle}{resource} has the files on {Names(nodes)}; {connections}.\n"
+            + string.Concat(offline.Select(static node => $"{node} is offline and gets them when it returns.\n"));
+    }
+
+    public static string Overtaken(Revision loaded) => $"a {loaded.How} on {loaded.Node} has loaded other files before "
+        + "the probes could judge these; buoy status says whether the nodes differ";
+
+    public static string NoWayBack(ApplyFailure failure) => Lines(
+        [.. failure.Reasons,
+            "no node had the previous files any more, so the new ones stay; correct them and apply again"]);
+
+    public static string WayBackFailed(ApplyFailure failure, IEnumerable<string> errors) => Lines(
+    [
+        .. failure.Reasons,
+        .. errors.Select(static error => $"the way back has failed on {error}"),
+        "the nodes run different files; crm status has the details",
+    ]);
+
+    /// <param name="trial">Of the previous files. Null if no probe was the reason, or none could run.</param>
+    public static string WentBack(ApplyRun run, TrialResult? trial, bool hasKeptCopy, bool usesStoredCopies)
+    {
+        var failure = run.Failure!;
+        List<string> lines = [.. failure.Reasons, "all nodes are back on the previous files"];
+        if (failure.FailedUrls.Count > 0)
+        {
+            lines.AddRange(AfterWayBack(failure, trial));
+            lines.Add(HowToInsist(run, hasKeptCopy, usesStoredCopies));
+        }
+
+        return Lines(lines);
+    }
+
+    private static IEnumerable<string> AfterWayBack(ApplyFailure failure, TrialResult? trial)
+    {
+        if (trial is { Failures.Count: > 0 })
+        {
+            return [.. trial.Failures.Select(static line => $"even so, {line}"), "buoy status says what to do"];
+        }
+
+        return failure.FailedUrls.Intersect(trial?.PassedUrls ?? [])
+            .Select(static url => $"the probe {url} passes again").DefaultIfEmpty("no node runs the probe now");
+    }
+
+    private static string HowToInsist(ApplyRun run, bool hasKeptCopy, bool usesStoredCopies)
+    {
+        const string Intended = "if the change is intended, ";
+        return run.How switch
+        {
+            RevisionCause.Undo => Intended + "this brings it back: buoy apply --undo --force",
+            RevisionCause.Return => Intended + "repeat the command with --force",
+            _ when hasKeptCopy => Intended + "copy the kept files back and run: buoy apply --force",
+            _ when usesStoredCopies => Intended + "run: buoy apply --force",
+            _ => Intended + "make it again and run: buoy apply --force",
+        };
+    }
+
+    private static string Lines(IEnumerable<string> lines) => string.Join('\n', lines);
+}

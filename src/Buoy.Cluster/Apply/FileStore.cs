@@ -1,0 +1,149 @@
+using System.Security.Cryptography;
+using Buoy.Cluster.Sharing;
+using Buoy.Linux;
+
+namespace Buoy.Cluster.Apply;
+
+/// <summary>Versions of files on this node's disk, each under its digest. For root only: they may hold keys.</summary>
+internal sealed class FileStore(string directory)
+{
+    /// <summary>A version that nothing names stays so long: an apply may be under way.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromMinutes(5);
+
+    private const int MaxCopies = 20;
+
+    private readonly RevisionStore _revisions = new(Path.Combine(directory, "revisions"));
+    private (string? Version, FileSet? Files) _outline;
+
+    /// <summary>Where a version is laid out for a check.</summary>
+    public string Staging => Path.Combine(directory, "staging");
+
+    public static string VersionOf(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes));
+
+    public bool Has(string version) => File.Exists(PathOf(version)) || _revisions.Has(version);
+
+    /// <summary>Stores the files of a revision, and returns their version.</summary>
+    public string Keep(byte[] bytes)
+    {
+        string version = VersionOf(bytes);
+        Directory.CreateDirectory(directory, FilePermissions.UserBits);
+        _revisions.Add(version, bytes);
+        return version;
+    }
+
+    /// <summary>
+    /// Keeps a version that is here already as a revision. Returns whether this node has all its keys.
+    /// </summary>
+    public bool Keep(string version)
+    {
+        if (!_revisions.Has(version))
+        {
+            Keep(Load(version));
+        }
+
+        return _revisions.CompleteKeys(version);
+    }
+
+    /// <summary>Returns a version's paths and digests. Its contents may be left out.</summary>
+    public FileSet Outline(string version) => _outline.Version == version ? _outline.Files! : Open(version);
+
+    /// <summary>The next revision is compared with this one, which then need not be read again.</summary>
+    public void NoteOutline(string version, FileSet files) =>
+        _outline = (version, new FileSet([.. files.Items.Select(static item => item with { Content = null })]));
+
+    /// <summary>Reads a version for this node's own use, with the keys that only this node has kept.</summary>
+    public FileSet Open(string version)
+    {
+        var set = FileSet.Read(Load(version));
+        return set with { Items = [.. set.Items.Select(WithKey)] };
+
+        FileItem WithKey(FileItem item) =>
+            item is { IsSecret: true, Content: null }
+                ? item with { Content = _revisions.FindContent(item.Digest) } : item;
+    }
+
+    /// <returns>Its version.</returns>
+    public string Save(ReadOnlyMemory<byte> bytes)
+    {
+        string version = VersionOf(bytes.Span);
+        Directory.CreateDirectory(directory, AtomicFile.OwnerOnly | UnixFileMode.UserExecute);
+        if (File.Exists(PathOf(version)))
+        {
+            File.SetLastWriteTimeUtc(PathOf(version), DateTime.UtcNow);
+            return version;
+        }
+
+        try
+        {
+            AtomicFile.Write(PathOf(version), file => file.Write(bytes.Span), AtomicFile.OwnerOnly, flush: true);
+        }
+        finally
+        {
+            // A full disk gets its room back.
+            File.Delete(PathOf(version) + ".new");
+        }
+
+        DirectorySync.Sync(directory);
+        return version;
+    }
+
+    public byte[] Load(string version)
+    {
+        if (!File.Exists(PathOf(version)) && _revisions.Has(version))
+        {
+            return _revisions.Load(version);
+        }
+
+        byte[] bytes = File.ReadAllBytes(PathOf(version));
+        if (VersionOf(bytes) != version)
+        {
+            File.Delete(PathOf(version));
+            throw new IOException($"{PathOf(version)} was damaged and is removed; try again");
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Copies files for the operator, and removes the oldest such copies.</summary>
+    /// <returns>The directory below which they have their full paths.</returns>
+    public string KeepCopies(IEnumerable<string> files)
+    {
+        Directory.CreateDirectory(directory, FilePermissions.UserBits);
+        var all = Directory.CreateDirectory(Path.Combine(directory, "replaced"), FilePermissions.UserBits);
+        foreach (var old in all.GetDirectories().OrderByDescending(static d => d.LastWriteTimeUtc).Skip(MaxCopies - 1))
+        {
+            old.Delete(recursive: true);
+        }
+
+        string root = Path.Combine(all.FullName, $"{DateTime.Now:yyyyMMdd-HHmmss.fff}");
+        foreach (string file in files)
+        {
+            Directory.CreateDirectory(FilePaths.Parent(root + file));
+            using var source = File.OpenRead(file);
+            AtomicFile.Write(root + file, source.CopyTo, AtomicFile.OwnerOnly, flush: true);
+        }
+
+        return root;
+    }
+
+    /// <param name="applied">The versions that the last applies name. They stay in the form that 0.8.0 reads.</param>
+    /// <param name="revisions">The versions of all revisions.</param>
+    public void Prune(IReadOnlySet<string?> applied, IReadOnlySet<string?> revisions)
+    {
+        foreach (string file in Directory.Exists(directory) ? Directory.GetFiles(directory) : [])
+        {
+            string version = Path.GetFileName(file);
+            bool isOld = DateTime.UtcNow - File.GetLastWriteTimeUtc(file) > Grace;
+            bool isNeeded = revisions.Contains(version) ? !_revisions.Has(version) : !isOld;
+            if (!isNeeded && !applied.Contains(version))
+            {
+                File.Delete(file);
+            }
+        }
+
+        _revisions.Prune(applied.Union(revisions).ToHashSet());
+    }
+
+    private string PathOf(string version) => version.Length == 64 && version.All(char.IsAsciiHexDigitLower)
+        ? Path.Combine(directory, version) : throw new IOException($"the version is '{version}', expected a SHA-256");
+}

@@ -1,0 +1,64 @@
+namespace Buoy.Cluster.Apply;
+
+/// <summary>Sorts what the online nodes have made of an apply into errors and warnings. Pure.</summary>
+internal sealed class InstallResults(ApplyRun run, IReadOnlyList<NodeResult> nodes)
+{
+    /// <summary>A line for each node that does not run the files.</summary>
+    public IReadOnlyList<string> Errors { get; } =
+        [.. from node in nodes let error = ErrorOf(run, node) where error is not null select $"{node.Name}: {error}"];
+
+    public IReadOnlyList<string> Warnings { get; } = [.. nodes.SelectMany(WarningsOf)];
+
+    /// <summary>For waiting balancers whose failure is no reason to go back.</summary>
+    public IEnumerable<string> StandbyWarnings =>
+        from node in nodes
+        where node.Result?.StandbyError is not null
+        select $"the waiting balancer on {node.Name} cannot load the files: {node.Result!.StandbyError}";
+
+    public bool HasKeptCopy => nodes.Any(static node => node.Result?.Kept is not null);
+
+    public bool UsesStoredCopies => nodes.Any(static node => node.Result?.StoredCopies is not null);
+
+    private static IEnumerable<string> WarningsOf(NodeResult node)
+    {
+        if (node.Result?.Kept is { } kept)
+        {
+            yield return $"{node.Name} {kept}";
+        }
+
+        if (node.Result?.StoredCopies is { } files)
+        {
+            yield return $"an apply may not write {files} on {node.Name}, so its balancer loads a stored copy until "
+                + "the next apply or reload";
+        }
+    }
+
+    private static string? ErrorOf(ApplyRun run, NodeResult node)
+    {
+        if (node.Result is not { } result)
+        {
+            return "it does not respond";
+        }
+
+        bool isExcused = run.IsForced || run.Failure is not null || run.BrokenStandbys?.Contains(node.Name) == true;
+        if (result.Error is not null || isExcused || LacksExpectedAddress(run, result))
+        {
+            return result.Error;
+        }
+
+        return result.StandbyError;
+    }
+
+    /// <summary>The stage has refused any other missing address. A node with 0.8.0 only says it in words.</summary>
+    private static bool LacksExpectedAddress(ApplyRun run, InstallResult result)
+    {
+        if (result.LacksAddress is { } lacksAddress)
+        {
+            return lacksAddress;
+        }
+
+        string error = result.StandbyError ?? "";
+        return (run.ExpectedAddresses ?? []).Any(address => error.Contains($"requested address) for [{address}:")
+            || error.Contains($"requested address) for [[{address}]"));
+    }
+}

@@ -1,0 +1,82 @@
+namespace Buoy.Control;
+
+/// <summary>Asks the daemon to carry an apply through, or for news of one that it has begun.</summary>
+/// <param name="Resource">A balancer resource, or null for the only one.</param>
+public sealed record ApplyRequest(string? Resource = null)
+{
+    /// <summary>From the last <see cref="ApplyProgress"/>. Null begins a new apply.</summary>
+    public long? Id { get; init; }
+
+    public bool IsUndo { get; init; }
+
+    /// <summary>The number of the revision to return to.</summary>
+    public int? Revision { get; init; }
+
+    /// <summary>Neither newer files, nor a waiting balancer or a probe that fails, stop it.</summary>
+    public bool IsForced { get; init; }
+
+    public bool IsDryRun { get; init; }
+
+    public string? User { get; init; }
+
+    /// <inheritdoc cref="FileRequest.ExpectedAddresses"/>
+    public IReadOnlyList<string>? ExpectedAddresses { get; init; }
+}
+
+/// <param name="Text">Whole lines for the standard output, or one warning without its label and newline.</param>
+public sealed record ApplyOutput(string Text, bool IsWarning = false);
+
+/// <summary>What an apply has printed since the last response.</summary>
+/// <param name="End">Null while the apply goes on.</param>
+public sealed record ApplyProgress(long Id, IReadOnlyList<ApplyOutput> Output, ApplyEnd? End);
+
+/// <param name="Error">Null if the apply has succeeded.</param>
+public sealed record ApplyEnd(string? Error = null)
+{
+    /// <summary>The status will name a backend without a server, once the new balancer has reported it.</summary>
+    public bool HasDownBackend { get; init; }
+
+    /// <summary>A node does not know the resource yet. That ends when the cluster has probed it there.</summary>
+    public bool MayRetry { get; init; }
+}
+
+/// <summary>The servers of one backend on an active node.</summary>
+/// <param name="Pending">DNS or their checks have yet to decide.</param>
+/// <param name="Starting">Those of the pending ones that get no clients meanwhile.</param>
+public sealed record BackendCounts(string Node, string Name, int Up, int Pending, int Down, int Starting);
+
+public sealed record PassedProbe(string Node, Probe Probe);
+
+/// <summary>What clients got just before an apply. With it, any node can judge that apply.</summary>
+/// <param name="Placement">Changes whenever a node or a floating IP comes or goes.</param>
+/// <param name="WereDown">The backends that had no server up.</param>
+public sealed record TrialBaseline(
+    string Placement, IReadOnlyList<PassedProbe> Passed, IReadOnlyList<BackendCounts> Backends,
+    IReadOnlyList<string> WereDown);
+
+/// <summary>What has become of the probes of a <see cref="TrialBaseline"/>.</summary>
+/// <param name="Failures">A sentence for each probe that passed before and fails now.</param>
+public sealed record TrialResult(IReadOnlyList<string> Failures)
+{
+    public IReadOnlyList<string> FailedUrls { get; init; } = [];
+
+    public IReadOnlyList<string> PassedUrls { get; init; } = [];
+
+    /// <summary>What the operator must know if the new files stay.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    /// <inheritdoc cref="ApplyEnd.HasDownBackend"/>
+    public bool HasDownBackend { get; init; }
+
+    /// <summary>A probe has refused the certificate, so the new one was no renewal.</summary>
+    public bool IsCertificateFault { get; init; }
+}
+
+/// <summary>Compares what clients get before and after an apply. Both methods block, and may throw.</summary>
+public interface IApplyTrial
+{
+    /// <summary>Returns null if the cluster's state is unknown.</summary>
+    TrialBaseline? Measure(string resource);
+
+    TrialResult Judge(string resource, TrialBaseline baseline);
+}
