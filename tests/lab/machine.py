@@ -41,6 +41,8 @@ class Machine(Host):
         directory = Path(tempfile.mkdtemp(dir=WORK))
         self.root, self.disk, self.log = directory / "root", directory / "disk", LOGS / f"{name}.log"
         self.units: list[str] = []
+        # By path: the target of a link that `write` leaves in place.
+        self.links: dict[str, str] = {}
         self.power = threading.RLock()
         self.process: subprocess.Popen[str] | None = None
         sh(f"""mkdir {self.root} {self.disk}; mount -t tmpfs -o size={DISK_SIZE} disk {self.disk}; cd {self.disk}
@@ -66,6 +68,7 @@ class Machine(Host):
 
     def write(self, path: str, content: str | bytes, mode: int = 0o644) -> None:
         """Replaces a file in one step."""
+        path = self.links.get(path, path)
         fresh = self.file(path).with_name(f".fresh{threading.get_ident()}")
         fresh.parent.mkdir(parents=True, exist_ok=True)
         fresh.write_bytes(content.encode() if isinstance(content, str) else content)

@@ -274,7 +274,7 @@ def test_load_fails(start):
         assert "all nodes are back on the previous files" in editor.refusal("apply")
         all_serve(pair, 0)
         assert f"k {version}\n" in copies(editor)
-        assert "no earlier version" in editor.refusal("apply", "--undo")
+        assert "went back by itself" in editor.refusal("apply", "--undo")
 
 
 def test_address_of_one_node(start):

@@ -22,8 +22,10 @@ AS_READER = "setpriv --reuid=nobody --regid=nogroup --groups=buoy-read "
 
 
 class Scene(Network):
-    def __init__(self, has_probes: bool = False) -> None:
+    def __init__(self, has_probes: bool = False, layout: str = "") -> None:
         super().__init__()
+        # With "outside" the certificate, and with "linked" haproxy.cfg, lies where no apply may write.
+        self.layout = layout
         # The operator adds a probe for each URL as soon as it is served.
         self.has_probes, self.probed = has_probes, set[str]()
         # An apply that has left the clients of a probed site failing.
@@ -123,7 +125,7 @@ class Scene(Network):
         self.note(self.running()[0].shell(f"buoy probe add {arguments} --address {target.hostname}"))
         self.probed.add(url)
 
-    def write(self, path: str, text: str, mode: int = 0o644) -> None:
+    def write(self, path: str, text: str | bytes, mode: int = 0o644) -> None:
         for node in self.nodes:
             node.write(path, text, mode)
 

@@ -9,6 +9,7 @@ from .scene import NIC, Scene
 
 SECOND, ROUTED, PEM = "192.168.4.25", "10.9.9.9", "/etc/haproxy/site.pem"
 URL, INIT = f"https://{FLOATING}:443", "buoy init --no-invite"
+LINKS = {"outside": (PEM, "/etc/ssl/private/site.pem"), "linked": (HAPROXY_CFG, "/etc/git/haproxy.cfg")}
 KEEPALIVED_CONF, NGINX_CONF = "/etc/keepalived/keepalived.conf", "/etc/nginx/nginx.conf"
 WEB = f"""global
   stats socket {RUNTIME_API} level admin
@@ -52,6 +53,11 @@ def daemons(scene: Scene, conf: str = "") -> Machine:
 def web_files(scene: Scene, cfg: str = WEB, pem: str = "") -> None:
     scene.write(HAPROXY_CFG, cfg)
     scene.write(PEM, pem or authority.issue(), 0o600)
+    if scene.layout:
+        path, target = LINKS[scene.layout]
+        for node in scene.nodes:
+            node.shell(f"mkdir -p $(dirname {target}) && mv {path} {target} && ln -sr {target} {path}")
+            node.links[path] = target
 
 
 def start_web(scene: Scene, cfg: str = WEB, pem: str = "", options: str = "") -> None:

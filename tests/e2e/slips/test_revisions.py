@@ -1,0 +1,327 @@
+"""What has served can be brought back: after any kind of load, wherever the files lie, and whoever dies meanwhile."""
+import contextlib
+import functools
+import json
+import re
+import time
+
+import pytest
+
+from lab.manual.pages import await_status
+from lab.slips import setups
+from lab.slips.authority import DAY, issue
+from lab.slips.scene import Scene
+from lab.slips.setups import PEM, WEB
+from lab.stack import HAPROXY_CFG, release
+from lab.system import LOGS, each, now, require
+
+DENY, WITHOUT_REVISIONS = WEB + "  http-request deny\n", "bc45cb08"
+# The probes of this file take 5 s to fail, so its apply is open for that long.
+TARPIT = WEB + "  http-request tarpit\n  timeout tarpit 20s\n"
+
+
+@pytest.fixture
+def scene():
+    with contextlib.closing(Scene(has_probes=True)) as made:
+        yield made
+
+
+def changed(seconds):
+    return WEB.replace("30s", f"{seconds}s")
+
+
+def revisions(node):
+    return json.loads(node.shell("buoy revisions --json"))
+
+
+def refusal(node, command):
+    code, output = node.attempt(command)
+    assert code == 1, output
+    return output
+
+
+def all_have(scene, path, text):
+    return all(node.file(path).read_text() == text for node in scene.running())
+
+
+def paste_advice(scene, node):
+    """Returns the command that the status advises, after it has run and repaired the site."""
+    def advised():
+        return re.search(r"To do +If the change was not intended: (buoy apply --(undo|revision \d+))\.",
+                         node.attempt("buoy status")[1])
+
+    command = require(40, advised, "the status names the way back", 1)[1]
+    node.shell(command)
+    assert scene.is_served_within(10)
+    return command
+
+
+def test_every_load_is_a_revision(scene):
+    active, passive = setups.web(scene)
+    passive.write(HAPROXY_CFG, changed(31))
+    passive.shell("SUDO_USER=operator buoy apply")
+    scene.write(HAPROXY_CFG, changed(32))
+    active.shell("buoy reload")
+    passive.write(HAPROXY_CFG, changed(33))
+    # A passive node needs a moment for the reload's files, which its own disk has lost.
+    time.sleep(7)
+    active.cut_power()
+    require(20, lambda: len(revisions(passive)) == 4, "the failover is recorded")
+    assert [(r["number"], r["how"], r["node"], r["user"], r["changed"]) for r in revisions(passive)[1:]] == [
+        (2, "apply", active.name, "operator", [HAPROXY_CFG]), (3, "reload", active.name, None, [HAPROXY_CFG]),
+        (4, "failover", passive.name, None, [HAPROXY_CFG])]
+    assert revisions(passive)[1]["probes"] == "passed"
+    assert re.search(rf"^4 \(current\) .* failover .* {HAPROXY_CFG}$", passive.shell("buoy revisions"), re.MULTILINE)
+    assert "-  timeout client 33s" in refusal(passive, "buoy diff --revision 2")
+    assert "expected one of: 1, 2, 3, 4" in refusal(passive, "buoy apply --revision 9")
+    for options, seconds in ("--undo", 32), ("--undo", 33), ("--revision 1", 30):
+        passive.shell(f"buoy apply {options}")
+        assert all_have(scene, HAPROXY_CFG, changed(seconds))
+    scene.power_on(active)
+    scene.await_ok()
+    assert all_have(scene, HAPROXY_CFG, WEB) and revisions(active) == revisions(passive)
+
+
+@pytest.mark.parametrize("layout", ["outside", "linked"])
+def test_way_back_writes_nothing_outside(layout):
+    path, wrong = (PEM, issue(name="other.test")) if layout == "outside" else (HAPROXY_CFG, DENY)
+    with contextlib.closing(Scene(has_probes=True, layout=layout)) as scene:
+        active, passive = setups.web(scene)
+        right = active.file(path).read_text()
+        scene.write(path, wrong, 0o600)
+        output = refusal(active, "buoy apply")
+        assert "passes again" in output and "loads a stored copy" in output, output
+        assert scene.is_served_within(10) and all_have(scene, path, wrong)
+        await_status(passive, rf"\AWARNING: clients are served(?s:.*)stored copy on lb1 and lb2.*{path}")
+        assert active.shell("stat -c %a /var/lib/buoy/files").strip() == "700"
+
+        active.cut_power()
+        assert scene.is_served_within(20)
+        scene.reboot(active, passive)
+        assert scene.is_served_within(30)
+
+        # A reload loads the file itself again.
+        active, passive = scene.await_service()
+        await_status(active, "passes on lb1 and lb2")
+        active.shell("buoy reload")
+        paste_advice(scene, passive)
+        scene.write(path, right, 0o600)
+        passive.shell("buoy apply")
+        scene.await_ok()
+        assert not any(node.shell("ls /var/lib/buoy/files/stored").strip() for node in scene.nodes)
+
+
+@pytest.mark.limit(900)
+@pytest.mark.parametrize("layout", ["", "outside", "linked"], ids=["inside", "outside", "linked"])
+def test_each_harmful_change_is_repaired(layout):
+    """A tool copies it to all nodes. An apply goes back, and after a reload the pasted advice repairs the site."""
+    edits = [(PEM, issue(name="other.test")), (HAPROXY_CFG, DENY), (PEM, issue(90 * DAY, -DAY)),
+             (HAPROXY_CFG, WEB.replace(":443", ":433")), (HAPROXY_CFG, WEB.replace(":8080", ":8008"))]
+    with contextlib.closing(Scene(has_probes=True, layout=layout)) as scene:
+        active, passive = setups.web(scene)
+        for path, wrong in edits:
+            right = active.file(path).read_text()
+            scene.write(path, wrong, 0o600)
+            assert "passes again" in refusal(passive, "buoy apply")
+            assert scene.is_served_within(10)
+            scene.write(path, wrong, 0o600)
+            each(lambda node: node.shell("buoy reload"), scene.nodes)
+            paste_advice(scene, passive)
+            scene.write(path, right, 0o600)
+            active.shell("buoy apply")
+            active, passive = scene.await_ok()
+
+
+def test_applies_on_all_nodes_at_once_give_one_result(scene):
+    nodes = setups.web(scene)
+    for number, lag in enumerate([0, 0, 0.02, 0.05, 0.1, 0.2]):
+        def apply(node, lag=lag):
+            time.sleep(lag * nodes.index(node))
+            return node.attempt("buoy apply")
+
+        good = changed(31 + number)
+        scene.write(HAPROXY_CFG, good)
+        results = each(apply, nodes)
+        assert [code for code, _ in results] == [0, 0], results
+        scene.write(HAPROXY_CFG, DENY)
+        results = each(apply, nodes)
+        # A command that comes after the way back finds the good file on its disk.
+        assert all(("passes again" if code else "Nothing differs") in output for code, output in results), results
+        assert results[0][0] == 1 and all_have(scene, HAPROXY_CFG, good) and scene.is_served_within(10)
+
+
+@pytest.mark.parametrize("victim", ["command", "passive", "active"])
+def test_apply_goes_back_without_its_command_or_node(scene, victim):
+    active, passive = setups.web(scene)
+    node, other = (passive, active) if victim == "passive" else (active, passive)
+    node.write(HAPROXY_CFG, TARPIT)
+    node.shell("buoy apply >/dev/null 2>&1 & echo $! >/run/apply.pid")
+    require(10, lambda: other.file(HAPROXY_CFG).read_text() == TARPIT, "the file arrives", 0.05)
+    if victim == "command":
+        node.shell("kill -STOP $(cat /run/apply.pid)")
+    else:
+        node.cut_power()
+    require(40, lambda: all_have(scene, HAPROXY_CFG, WEB), "the file goes back")
+    assert scene.is_served_within(20)
+    other.write(HAPROXY_CFG, changed(31))
+    other.shell("buoy apply")
+    if victim != "command":
+        scene.power_on(node)
+    scene.await_ok()
+    assert all_have(scene, HAPROXY_CFG, changed(31))
+
+
+def test_undo_takes_only_the_last_load_back(scene):
+    active, passive = setups.web(scene)
+    renewed = issue(80 * DAY, 80 * DAY)
+    active.write(PEM, renewed, 0o600)
+    active.shell("buoy apply")
+    scene.write(HAPROXY_CFG, DENY)
+    each(lambda node: node.shell("buoy reload"), scene.nodes)
+    passive.shell("buoy apply --undo")
+    assert scene.is_served_within(10) and all_have(scene, PEM, renewed)
+
+    active.write(HAPROXY_CFG, DENY)
+    assert "passes again" in refusal(active, "buoy apply")
+    assert "went back by itself" in refusal(passive, "buoy apply --undo")
+    assert all_have(scene, HAPROXY_CFG, WEB) and all_have(scene, PEM, renewed)
+
+
+def test_status_names_the_harmful_revision(scene):
+    active, passive = setups.web(scene)
+    active.write(HAPROXY_CFG, DENY)
+    active.shell("buoy reload")
+    await_status(passive, r"(?s)(?=.*Files differ).*began to fail with revision 2 \(reload on", 40)
+    assert "right files" not in passive.attempt("buoy status")[1]
+    assert "buoy apply --revision 1" in refusal(passive, "buoy apply")
+    assert paste_advice(scene, passive) == "buoy apply --revision 1"
+    scene.await_ok()
+
+    active.write(HAPROXY_CFG, DENY)
+    active.shell("buoy apply --force")
+    paste_advice(scene, active)
+    scene.await_ok()
+
+
+def test_vain_repair_is_no_way_back(scene):
+    scene.has_probes = False
+    active, _ = setups.web(scene)
+    for port in 8008, 8009:
+        active.write(HAPROXY_CFG, WEB.replace(":8080", f":{port}"))
+        active.shell("buoy apply")
+        await_status(active, "began to fail")
+        time.sleep(17)
+    assert paste_advice(scene, active) == "buoy apply --revision 1"
+
+
+def test_reload_on_one_of_all_active_nodes_is_one_revision(scene):
+    setups.web(scene)[0].shell(f"buoy scale out {setups.SECOND}")
+    first, second = scene.await_ok()
+    before = len(revisions(first))
+    first.write(HAPROXY_CFG, DENY)
+    first.shell("buoy reload")
+    require(10, lambda: "another node has reloaded" in (LOGS / f"{second.name}.log").read_text(), "the other follows")
+    time.sleep(2)
+    assert [r["node"] for r in revisions(second)[before:]] == [first.name]
+    second.shell("buoy apply --undo")
+    assert all_have(scene, HAPROXY_CFG, WEB) and scene.is_served_within(10)
+
+
+def test_advice_names_the_balancer_that_changed_last(scene):
+    path = "/etc/second/haproxy.cfg"
+    second = WEB.replace(f"443 ssl crt {PEM}", "81").replace("stats socket", "#")
+    active, _ = setups.web(scene)
+    scene.write(path, second)
+    setups.configure(active, f"primitive second ocf:heartbeat:haproxy params conffile={path} op monitor interval=20s",
+                     "colocation with-second inf: second address")
+    active.shell(f"buoy probe add http://{setups.FLOATING}:81/")
+    active.write(HAPROXY_CFG, changed(31))
+    active.shell("buoy apply haproxy")
+    active.write(path, second + "  http-request deny\n")
+    active.shell("buoy apply second --force")
+    active.shell(await_status(active, r"not intended: (buoy apply --\S+( \d+)? second)\.")[1])
+    assert all_have(scene, path, second) and all_have(scene, HAPROXY_CFG, changed(31))
+
+
+def test_renewal_that_went_back_is_reported(scene):
+    active, passive = setups.web(scene, pem=issue(80 * DAY, 40 * DAY))
+    renewed = issue(80 * DAY, 79 * DAY)
+    active.write(HAPROXY_CFG, DENY)
+    active.write(PEM, renewed, 0o600)
+    assert "passes again" in refusal(active, "buoy apply")
+    active.write(HAPROXY_CFG, changed(31))
+    active.shell("buoy apply")
+    await_status(passive, rf"\AWARNING(?s:.*)The renewal of {PEM} is not in effect")
+    passive.write(PEM, renewed, 0o600)
+    passive.shell("buoy apply")
+    scene.await_ok()
+
+
+@pytest.mark.limit(900)
+def test_reloads_for_ten_minutes_keep_the_store_small(scene, record_property):
+    def sizes():
+        return [(int(node.shell("du -sk /var/lib/buoy/files /var/lib/buoy/journal | awk '{n += $1} END {print n}'")),
+                 int(node.shell("awk '/VmRSS/ {print $2}' /proc/$(pgrep -of 'buoy cluster')/status")))
+                for node in scene.nodes]
+
+    active, _ = setups.web(scene)
+    began, seen = now(), []
+    for second in range(600):
+        scene.write(HAPROXY_CFG, WEB + f"# {second}\n" * 2000)
+        active.shell("buoy reload")
+        time.sleep(max(0, began + second + 1 - now()))
+        if second % 120 == 119:
+            seen.append(sizes())
+    record_property("figures", f"{revisions(active)[-1]['number']} revisions; KiB of disk and memory: {seen}")
+    assert len(revisions(active)) in (20, 21)
+    for (disk, memory), (_, earlier) in zip(seen[-1], seen[0], strict=True):
+        assert disk < 2048 and memory < 1.5 * earlier
+
+
+@pytest.mark.prepare(call=functools.partial(release, WITHOUT_REVISIONS))
+def test_revisions_beside_an_earlier_release(scene):
+    def restart_with(node, program):
+        node.write("/usr/bin/buoy", program, 0o755)
+        node.shell("systemctl restart buoy")
+        return scene.await_ok()
+
+    nodes = scene.add()
+    current, earlier = nodes[0].file("/usr/bin/buoy").read_bytes(), release(WITHOUT_REVISIONS).read_bytes()
+    scene.write("/usr/bin/buoy", earlier, 0o755)
+    setups.web(scene)
+    nodes[0].write(HAPROXY_CFG, changed(31))
+    nodes[0].shell("buoy apply")
+
+    restart_with(nodes[1], current)
+    for active in nodes:
+        active.attempt(f"buoy move {active.name}")
+        assert scene.await_ok()[0] is active
+        for node in nodes:
+            node.write(HAPROXY_CFG, DENY)
+            assert "passes again" in refusal(node, "buoy apply")
+            node.write(HAPROXY_CFG, changed(32))
+            node.shell("buoy apply && buoy apply --undo")
+            assert all_have(scene, HAPROXY_CFG, changed(31))
+
+    nodes[0].write(HAPROXY_CFG, changed(33))
+    nodes[0].shell("buoy apply")
+    restart_with(nodes[0], current)
+    nodes[0].shell("buoy apply --undo")
+    assert all_have(scene, HAPROXY_CFG, changed(31))
+
+
+@pytest.mark.prepare(call=functools.partial(release, WITHOUT_REVISIONS))
+def test_store_of_an_earlier_release_becomes_revisions(scene):
+    nodes = scene.add()
+    current = nodes[0].file("/usr/bin/buoy").read_bytes()
+    scene.write("/usr/bin/buoy", release(WITHOUT_REVISIONS).read_bytes(), 0o755)
+    setups.web(scene)
+    nodes[0].write(HAPROXY_CFG, changed(31))
+    nodes[0].shell("buoy apply")
+    for node in nodes:
+        node.write("/usr/bin/buoy", current, 0o755)
+        node.shell("systemctl restart buoy")
+        scene.await_ok()
+    assert [(r["number"], r["how"], r["kept"]) for r in revisions(nodes[1])] == [(1, "apply", True), (2, "apply", True)]
+    nodes[1].shell("buoy apply --undo")
+    assert all_have(scene, HAPROXY_CFG, WEB)
