@@ -1,4 +1,9 @@
-- name: Reload the balancer
-  ansible.builtin.command: buoy reload
+# One apply loads the file on all nodes, and takes it back if it breaks a probe.
+# A node whose daemon has only just started has loaded the file already, and may not know the resources yet.
+- name: Apply the balancer's files
+  ansible.builtin.shell: |
+    set -e
+    revisions=$(buoy revisions --json)
+    [ "$revisions" = "[]" ] || buoy apply
   changed_when: true
-  throttle: 1
+  run_once: true

@@ -40,7 +40,7 @@
     group: haproxy
     mode: "0640"
     validate: haproxy -c -f %s
-  notify: Reload the balancer
+  notify: Apply the balancer's files
 
 - name: Copy the resources
   ansible.builtin.copy:
