@@ -8,7 +8,8 @@ namespace Buoy.Cluster.Apply;
 
 /// <summary>What the applies need to know of the cluster besides the journal.</summary>
 /// <param name="Nodes">The ids of all configured nodes.</param>
-internal sealed record ClusterState(IReadOnlyList<uint> Nodes, bool HasQuorum);
+/// <param name="Members">The ids of the ring's present members.</param>
+internal sealed record ClusterState(IReadOnlyList<uint> Nodes, IReadOnlyList<uint> Members, bool HasQuorum);
 
 /// <summary>
 /// Runs the <see cref="ApplyCoordinator"/> of one resource: it gathers the facts, and carries the effects out.
@@ -283,6 +284,7 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
         return new(applied, services.AppliedStamp(name), Verdict(), [.. results], Revisions.List)
         {
             Nodes = [.. cluster.Nodes.Union(online)],
+            Members = cluster.Members,
             Offline = [.. cluster.Nodes.Except(online).Select(services.NameOf)],
             IsCatchingUp = services.Hub.IsCatchingUp,
             MayServe = MayServe(cluster),

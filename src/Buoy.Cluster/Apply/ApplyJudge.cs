@@ -27,8 +27,8 @@ internal sealed class ApplyJudge(uint self)
     private bool _isBusy;
     private TrialResult? _trial;
 
-    /// <summary>The nodes that had the files when the trial began.</summary>
-    private List<uint> _triedOn = [];
+    /// <summary>The nodes that had the files when the trial began, and the ring's members at that time.</summary>
+    private IReadOnlyList<uint> _triedOn = [], _triedAmong = [];
 
     /// <summary>Rule 6. While this holds, the node must not install the files.</summary>
     public static bool MustMeasureFirst(ApplyFacts facts, uint self)
@@ -127,7 +127,7 @@ internal sealed class ApplyJudge(uint self)
         }
 
         // A node that has joined during the trial may have served the probes from its old files.
-        if (facts.Online.Any(node => !_triedOn.Contains(node.Id)))
+        if (facts.Online.Any(node => !_triedOn.Contains(node.Id)) || facts.Members.Except(_triedAmong).Any())
         {
             _trial = null;
         }
@@ -173,6 +173,7 @@ internal sealed class ApplyJudge(uint self)
 
         _isBusy = true;
         _triedOn = [.. facts.Online.Select(static node => node.Id)];
+        _triedAmong = facts.Members;
         return new JudgeFiles(_stamp, run.Baseline!);
     }
 

@@ -15,6 +15,9 @@ internal sealed record ApplyFacts(
     /// <summary>The ids of all nodes of the cluster.</summary>
     public IReadOnlyList<uint> Nodes { get; init; } = [];
 
+    /// <summary>The ids of the ring's members. A new one is among them a moment before it counts as online.</summary>
+    public IReadOnlyList<uint> Members { get; init; } = [];
+
     public IReadOnlyList<string> Offline { get; init; } = [];
 
     /// <summary>A node that has just joined may still send later entries.</summary>

@@ -282,6 +282,7 @@ internal sealed class SharingHost : IDisposable
     }
 
     private ClusterState Cluster() => new([.. _engine.ConfiguredNodes.Select(static n => n.NodeId).Union(Nodes)],
+        [.. _members.Select(static m => m.NodeId)],
         CibBoolean.IsTrue((string?)_controller.Cib.Attribute("have-quorum")));
 
     private RevisionReport RevisionsOf(string name) => new(name, HostOf(name).Revisions.List.All)

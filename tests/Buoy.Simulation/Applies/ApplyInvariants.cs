@@ -19,6 +19,9 @@ internal sealed class ApplyInvariants(ApplyWorld world)
     /// <summary>How often each kind of event has happened, to show that the seeds reach it.</summary>
     public Dictionary<string, int> Counts { get; } = [];
 
+    /// <summary>The commands that wait for their result on a daemon that still lives.</summary>
+    public int OpenCommands => _commands.Values.Count(static c => !c.HasEnded && c.Daemon == c.Node.Hub);
+
     public void OnRequest(ApplyNode node, long id, ApplyRequest request) =>
         _commands[id] = new(node, node.Hub, request.IsUndo ? null : node.Disk, request.IsForced);
 
@@ -84,7 +87,7 @@ internal sealed class ApplyInvariants(ApplyWorld world)
             }
         }
 
-        Check(_commands.Values.All(static c => c.HasEnded || c.Daemon != c.Node.Hub), "A3: a command has no result");
+        Check(OpenCommands == 0, "A3: a command has no result");
         var lists =
             world.Nodes.Select(static n => string.Join(' ', n.Facts().Revisions.All.Select(r => (r.Number, r.Id))));
         Check(lists.Distinct().Count() == 1, "A3: the nodes list different revisions");

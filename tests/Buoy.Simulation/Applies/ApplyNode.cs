@@ -103,6 +103,7 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
             online.ConvertAll(node => new NodeResult(node, $"n{node}", ResultOf(node, stamp))), new(revisions))
         {
             Nodes = [.. world.Nodes.Select(static node => node.Id)],
+            Members = world.PartitionOf(this).ConvertAll(static node => node.Id),
             Offline = [.. world.Nodes.Where(node => !online.Contains(node.Id)).Select(static node => node.Name)],
             IsCatchingUp = Hub.IsCatchingUp,
             MayServe = world.MayServe(this),

@@ -10,7 +10,7 @@ internal sealed class ApplyWorld
 {
     public const string First = "good0";
 
-    private const int Steps = 25, FailoverMs = 600, SettleMs = 15_000;
+    private const int Steps = 25, FailoverMs = 600, SettleMs = 15_000, ApplyMs = 3000;
 
     private readonly Random _random;
     private readonly PriorityQueue<Action, (long At, long Order)> _events = new();
@@ -199,7 +199,9 @@ internal sealed class ApplyWorld
         _cutOff.Clear();
         Nodes.FindAll(static node => !node.IsUp).ForEach(static node => node.Start());
         ChangeView();
-        Pass(SettleMs);
+
+        // The applies run one at a time, so a long queue needs longer.
+        Pass(SettleMs + (Judge.OpenCommands * ApplyMs));
         Judge.CheckAtRest();
     }
 
