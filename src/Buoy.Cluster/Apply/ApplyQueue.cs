@@ -119,6 +119,12 @@ internal sealed class ApplyQueue(uint self)
     private void FollowLastApply(PendingApply pending, ApplyFacts facts, long now, List<ApplyEffect> effects)
     {
         pending.SeenOpen = facts.OpenRun?.Id ?? pending.SeenOpen;
+        if (facts.IsOtherOpen)
+        {
+            // The probes may be measuring the other resource's files, so no stage from before its end counts.
+            pending.StagedAfter = null;
+        }
+
         if (pending.Step is ApplyStep.Packing or ApplyStep.Staging or ApplyStep.Measuring)
         {
             return;
@@ -138,7 +144,7 @@ internal sealed class ApplyQueue(uint self)
             return;
         }
 
-        if (pending.Step == ApplyStep.Committed || pending.StagedAfter != facts.Stamp || facts.IsOtherOpen)
+        if (pending.Step == ApplyStep.Committed || pending.StagedAfter != facts.Stamp)
         {
             pending.Step = ApplyStep.Waiting;
         }

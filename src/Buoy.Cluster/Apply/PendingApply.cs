@@ -29,7 +29,7 @@ internal sealed class PendingApply(long id, ApplyRequest request)
     public long? SeenOpen { get; set; }
 
     /// <summary>The stamp of the last apply when the stage began. A later one outdates the stage.</summary>
-    public long StagedAfter { get; set; }
+    public long? StagedAfter { get; set; }
 
     public bool HasWaited { get; set; }
 

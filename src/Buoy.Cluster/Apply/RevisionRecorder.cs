@@ -228,6 +228,8 @@ internal sealed class RevisionRecorder(ApplyServices services, string name)
             Publish(revision);
         }
 
+        // A load may bring a key that this node has lacked so far.
+        _storeAt.Remove(files.Version ?? "");
         Served = files.IsImported ? null : revision;
     }
 

@@ -33,11 +33,11 @@ internal sealed class SharingHost : IDisposable
     private readonly ApplyServices _services;
     private readonly FileSteps _steps;
     private readonly FileRollout _rollout;
+    private readonly HashSet<string> _dropped = [];
     private readonly FailureOnsets _failures = new();
     private readonly Dictionary<string, ApplyHost> _applies = [];
     private IReadOnlyList<ViewMember> _members = [];
     private HashSet<string?> _named = [];
-    private List<string> _present = [];
 
     public SharingHost(
         EventLoop loop, IClusterEngine engine, IAgentExecutor executor, ClusterController controller,
@@ -447,9 +447,19 @@ internal sealed class SharingHost : IDisposable
     /// <summary>A new resource of the same name must load its own files.</summary>
     private void DropCopiesOfDeleted(List<string> present)
     {
-        var deleted = _present.Except(present).Where(name => new CibResources(_controller.Cib).Find(name) is null);
-        foreach (string name in deleted)
+        _dropped.ExceptWith(present);
+        var absent = _applies.Keys.Except(present).Except(_dropped).ToList();
+
+        // Without quorum the deletion may still lose against the other partition's configuration.
+        if (absent.Count == 0 || _members.Count == 0 || !Cluster().HasQuorum)
         {
+            return;
+        }
+
+        var resources = new CibResources(_controller.Cib);
+        foreach (string name in absent.Where(name => resources.Find(name) is null))
+        {
+            _dropped.Add(name);
             _worker.Run(() => _context.StoredCopies!.Drop(name), problem =>
             {
                 if (problem is not null)
@@ -458,8 +468,6 @@ internal sealed class SharingHost : IDisposable
                 }
             }, Warn);
         }
-
-        _present = present;
     }
 
     private HashSet<string?> AppliedVersions() =>

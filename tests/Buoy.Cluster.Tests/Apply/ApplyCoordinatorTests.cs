@@ -49,6 +49,15 @@ public sealed class ApplyCoordinatorTests
     }
 
     [Fact]
+    public void Stage_ThatOutlastsAnotherResourcesApply_IsRepeated()
+    {
+        Begin(Settled, 0);
+        _coordinator.Handle(new ApplyTick(), Settled with { IsOtherOpen = true }, 10);
+        Assert.IsType<StageFiles>(
+            Assert.Single(_coordinator.Handle(new FilesStaged(Request, [new("n1")]), Settled, 20)));
+    }
+
+    [Fact]
     public void Request_BesideANodeThatCannotInstall_WaitsTenSecondsAtMost()
     {
         var late = Settled with { Online = [.. Settled.Online, new(2, "n2", null)] };
