@@ -24,7 +24,11 @@ internal sealed class FileExchange
 
     public FileExchange(EventLoop loop, ReplicaHub hub, FileWorker worker, FileStore store, Func<uint, string> nameOf)
     {
-        (_loop, _hub, _worker, _store, _nameOf) = (loop, hub, worker, store, nameOf);
+        _loop = loop;
+        _hub = hub;
+        _worker = worker;
+        _store = store;
+        _nameOf = nameOf;
         hub.Received += (node, frame) => worker.Contain(() => OnReceived(node, frame));
     }
 

@@ -30,7 +30,11 @@ internal sealed class FileComparison
     public FileComparison(
         BalancerContext context, ClusterJournal journal, FileWorker worker, FileTools tools, Action<string> warn)
     {
-        (_context, _journal, _worker, _tools, _warn) = (context, journal, worker, tools, warn);
+        _context = context;
+        _journal = journal;
+        _worker = worker;
+        _tools = tools;
+        _warn = warn;
         context.Hub.Changed += () => worker.Contain(Compare);
         journal.Changed += kind =>
         {

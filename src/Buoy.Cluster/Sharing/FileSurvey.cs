@@ -52,8 +52,15 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
     public bool HasStoredCopies { get; private set; }
 
     /// <summary>Of the shared files that the newest balancer has loaded. Empty: unknown. After a look.</summary>
-    public string LoadedDigest(LocalFiles local) => (_digest = (_digest.Of, _digest.Without) == (_loaded, local)
-        ? _digest : (_loaded, local, $"{_loaded?.Digest(path => !local.Contains(path)):x}")).Text;
+    public string LoadedDigest(LocalFiles local)
+    {
+        if (_digest.Of != _loaded || _digest.Without != local)
+        {
+            _digest = (_loaded, local, $"{_loaded?.Digest(path => !local.Contains(path)):x}");
+        }
+
+        return _digest.Text;
+    }
 
     /// <summary>Lines NAME=DIGEST of the variables that the newest balancer has used. After a look.</summary>
     public string LoadedVariables =>
@@ -87,13 +94,15 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
                     tools.NoteValid(setup, _loaded);
                 }
 
-                (_present, _isValid) = (_loaded, true);
+                _present = _loaded;
+                _isValid = true;
             }
             else if (EventLoop.Now is var began && began >= _notBefore)
             {
                 _notBefore = began + FirstCheckMs;
                 (_present, string? problem) = tools.Check(setup);
-                (_isValid, _notBefore) = (problem is null, EventLoop.Now + (RestFactor * (EventLoop.Now - began)));
+                _isValid = problem is null;
+                _notBefore = EventLoop.Now + (RestFactor * (EventLoop.Now - began));
             }
             else
             {
@@ -107,7 +116,11 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
         bool isNews = _reported != (_present, _loaded);
         if (isNews)
         {
-            _unloadedSince = _unloaded.Count == 0 || _reported.Loaded != _loaded ? EventLoop.Now : _unloadedSince;
+            if (_unloaded.Count == 0 || _reported.Loaded != _loaded)
+            {
+                _unloadedSince = EventLoop.Now;
+            }
+
             _unloaded = _loaded is null ? [] : _present.ChangedSince(_loaded);
         }
 

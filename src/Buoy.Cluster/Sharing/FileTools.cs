@@ -52,7 +52,8 @@ internal sealed class FileTools(string runDirectory)
         _ahead = null;
         if (KnownValid(setup) is null && RunStartCheck(setup, "", variables).Code == 0 && _lastStart is { } passed)
         {
-            (_lastValid, _ahead) = ((passed.Terms, passed.Files), variables);
+            _lastValid = (passed.Terms, passed.Files);
+            _ahead = variables;
         }
     }
 

@@ -88,7 +88,8 @@ internal static class ApplyCommand
                 problem.Reason is "files_differ" or "not_replicated" or "standby_fails");
         }
 
-        var (clock, status) = (Stopwatch.StartNew(), StatusCommand.Ask());
+        var clock = Stopwatch.StartNew();
+        var status = StatusCommand.Ask();
         while (!IsSettled(status) && clock.Elapsed.TotalSeconds < LagSeconds)
         {
             Thread.Sleep(PollMs);
