@@ -44,6 +44,7 @@ internal static class ApplyTexts
         if (failure.FailedUrls.Count > 0)
         {
             lines.AddRange(AfterWayBack(failure, trial));
+            lines.Add("a forced change leaves the status CRITICAL until the probe is changed too; see buoy probe list");
             lines.Add(HowToInsist(run, hasKeptCopy, usesStoredCopies));
         }
 

@@ -62,7 +62,8 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
         var outcomes = ProbeNewFiles();
         var broken = outcomes.FindAll(IsBroken);
         var lost = _backends.Where(b => b.Up == 0 && Earlier(b)?.Up > 0).DistinctBy(static b => b.Name).ToList();
-        bool staysDown = broken.Count == 0 && StaysDown([.. baseline.WereDown]);
+        var added = _backends.Where(b => Earlier(b) is null).Select(static b => b.Name);
+        bool staysDown = broken.Count == 0 && StaysDown([.. baseline.WereDown, .. added]);
         return new(ProbeRound.Failures(broken))
         {
             FailedUrls = UrlsOf(broken),
@@ -138,16 +139,19 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
         }
     }
 
-    /// <summary>A reload takes a dead backend for up, so a repair that has not worked would end with OK.</summary>
-    private bool StaysDown(HashSet<string> wereDown)
+    /// <summary>
+    /// A reload takes a dead backend for up, so a repair that has not worked, or a new backend with a wrong address,
+    /// would end with OK.
+    /// </summary>
+    private bool StaysDown(HashSet<string> inDoubt)
     {
-        if (wereDown.Count == 0)
+        if (inDoubt.Count == 0)
         {
             return false;
         }
 
-        AwaitChecks(b => b.IsUndecided && wereDown.Contains(b.Name), FirstWaitMs);
-        return _backends.Exists(b => b is { Up: 0, Pending: 0, Down: > 0 } && wereDown.Contains(b.Name));
+        AwaitChecks(b => b.IsUndecided && inDoubt.Contains(b.Name), FirstWaitMs);
+        return _backends.Exists(b => b is { Up: 0, Pending: 0, Down: > 0 } && inDoubt.Contains(b.Name));
     }
 
     private List<ProbeOutcome> RunProbes() =>
@@ -158,7 +162,14 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
         _passed.Exists(before => before.Probe == probe && (before.Node == node || probe.IsLocal));
 
     private bool IsBroken(ProbeOutcome outcome) =>
-        outcome.Result is { Passed: false, IsOwnFault: false } && HasPassed(outcome.Node, outcome.Probe);
+        outcome.Result is { Passed: false, IsOwnFault: false } && HasPassed(outcome.Node, outcome.Probe)
+        && !EndsMaintenance(outcome);
+
+    /// <summary>
+    /// A probe that expects a maintenance page must not take back the apply that ends the maintenance.
+    /// </summary>
+    private static bool EndsMaintenance(ProbeOutcome outcome) =>
+        outcome is { Probe.Status: >= 500, Result.Status: >= 200 and < 400 };
 
     private BackendCounts? Earlier(BackendCounts backend) => _earlier.GetValueOrDefault((backend.Node, backend.Name));
 

@@ -8,8 +8,9 @@ import time
 import pytest
 
 from lab.manual.pages import await_status
+from lab.manual.site import SERVERS
 from lab.slips import setups
-from lab.slips.authority import DAY, issue
+from lab.slips.authority import DAY, DOMAIN, issue
 from lab.slips.scene import Scene
 from lab.slips.setups import PEM, WEB
 from lab.stack import HAPROXY_CFG, release
@@ -241,6 +242,36 @@ def test_advice_names_the_balancer_that_changed_last(scene):
     active.shell("buoy apply second --force")
     active.shell(await_status(active, r"not intended: (buoy apply --\S+( \d+)? second)\.")[1])
     assert all_have(scene, path, second) and all_have(scene, HAPROXY_CFG, changed(31))
+
+
+def test_end_of_a_maintenance_page_stays(scene):
+    scene.has_probes = False
+    active, _ = setups.web(scene)
+    active.write(HAPROXY_CFG, WEB + "  http-request return status 503\n")
+    active.shell(f"buoy apply && buoy probe add https://{DOMAIN}/ --insecure --status 503")
+    active.write(HAPROXY_CFG, DENY)
+    assert "until the probe is changed too" in refusal(active, "buoy apply")
+    active.write(HAPROXY_CFG, WEB)
+    assert "WARNING: the probe" in active.shell("buoy apply 2>&1")
+    assert all_have(scene, HAPROXY_CFG, WEB)
+
+
+def test_new_backend_without_a_server_is_not_ok(scene):
+    scene.has_probes = False
+    active, _ = setups.web(scene)
+    active.write(HAPROXY_CFG, WEB + f"backend new\n  server closed {SERVERS[0]}:8008 check\n")
+    assert active.shell("buoy apply").splitlines()[-1].startswith("WARNING")
+
+
+def test_console_and_report_list_revisions_without_keys(scene):
+    active, _ = setups.web(scene)
+    active.write(PEM, issue(), 0o600)
+    active.shell("buoy apply")
+    report = active.shell("buoy report /tmp/report >/dev/null && tar -xzOf /tmp/report.tar.gz")
+    active.shell("buoy console --listen 127.0.0.1:8484 >/dev/null 2>&1 &")
+    page = require(10, lambda: active.attempt("curl -sf --noproxy '*' http://127.0.0.1:8484/")[1], "the page comes")
+    assert re.search(rf"^2 \(current\) .* apply .* {PEM}$", report, re.MULTILINE) and "Revision 2" in page
+    assert "PRIVATE KEY" not in report + page
 
 
 def test_renewal_that_went_back_is_reported(scene):
