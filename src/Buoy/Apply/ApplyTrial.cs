@@ -166,10 +166,11 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
         && !EndsMaintenance(outcome);
 
     /// <summary>
-    /// A probe that expects a maintenance page must not take back the apply that ends the maintenance.
+    /// While every probe expects a maintenance page, the apply that ends the maintenance must stay. Beside a probe of a
+    /// working page, one that expects such a status guards a closed host or path.
     /// </summary>
-    private static bool EndsMaintenance(ProbeOutcome outcome) =>
-        outcome is { Probe.Status: >= 500, Result.Status: >= 200 and < 400 };
+    private bool EndsMaintenance(ProbeOutcome outcome) =>
+        outcome.Result.Status is >= 200 and < 400 && _passed.TrueForAll(static before => before.Probe.Status >= 500);
 
     private BackendCounts? Earlier(BackendCounts backend) => _earlier.GetValueOrDefault((backend.Node, backend.Name));
 

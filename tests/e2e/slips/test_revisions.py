@@ -255,6 +255,12 @@ def test_end_of_a_maintenance_page_stays(scene):
     assert "WARNING: the probe" in active.shell("buoy apply 2>&1")
     assert all_have(scene, HAPROXY_CFG, WEB)
 
+    active.write(HAPROXY_CFG, WEB + "  http-request return status 503 if { path /closed }\n")
+    active.shell(f"buoy apply && buoy probe add https://{DOMAIN}/ --insecure")
+    active.shell(f"buoy probe add https://{DOMAIN}/closed --insecure --status 503")
+    active.write(HAPROXY_CFG, WEB)
+    assert "passes again" in refusal(active, "buoy apply")
+
 
 def test_new_backend_without_a_server_is_not_ok(scene):
     scene.has_probes = False
