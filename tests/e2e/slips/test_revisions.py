@@ -265,7 +265,8 @@ def test_end_of_a_maintenance_page_stays(scene):
 def test_new_backend_without_a_server_is_not_ok(scene):
     scene.has_probes = False
     active, _ = setups.web(scene)
-    active.write(HAPROXY_CFG, WEB + f"backend new\n  server closed {SERVERS[0]}:8008 check\n")
+    backend = f"backend new\n  server closed {SERVERS[0]}:8008 check\n"
+    active.write(HAPROXY_CFG, WEB + "  use_backend new if { path /new }\n" + backend)
     assert active.shell("buoy apply").splitlines()[-1].startswith("WARNING")
 
 
