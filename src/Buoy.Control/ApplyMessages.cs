@@ -17,6 +17,12 @@ public sealed record ApplyRequest(string? Resource = null)
 
     public bool IsDryRun { get; init; }
 
+    /// <summary>The cluster has <c>apply-confirm</c>, and the command has no <c>--yes</c>.</summary>
+    public bool NeedsConsent { get; init; }
+
+    /// <summary>The <see cref="ApplyEnd.Question"/> to which the operator has said yes.</summary>
+    public string? Consent { get; init; }
+
     public string? User { get; init; }
 
     /// <inheritdoc cref="FileRequest.ExpectedAddresses"/>
@@ -38,6 +44,12 @@ public sealed record ApplyEnd(string? Error = null)
 
     /// <summary>A node does not know the resource yet. That ends when the cluster has probed it there.</summary>
     public bool MayRetry { get; init; }
+
+    /// <summary>
+    /// The apply needs the operator's consent. This identifies the change, for a new request that has it. So no
+    /// terminal keeps other applies waiting.
+    /// </summary>
+    public string? Question { get; init; }
 }
 
 /// <summary>The servers of one backend on an active node.</summary>
@@ -52,10 +64,29 @@ public sealed record PassedProbe(string Node, Probe Probe);
 /// <param name="WereDown">The backends that had no server up.</param>
 public sealed record TrialBaseline(
     string Placement, IReadOnlyList<PassedProbe> Passed, IReadOnlyList<BackendCounts> Backends,
-    IReadOnlyList<string> WereDown);
+    IReadOnlyList<string> WereDown)
+{
+    /// <summary>A backend that loses its last server takes the apply back, as a probe does.</summary>
+    public bool GuardsBackends { get; init; }
+
+    /// <summary>A local probe follows the floating IP to another node.</summary>
+    public bool HasPassed(string node, Probe probe) =>
+        Passed.Any(before => before.Probe == probe && (before.Node == node || probe.IsLocal));
+
+    /// <summary>Whether this result of a probe with the new files takes the apply back.</summary>
+    public bool IsBroken(string node, Probe probe, ProbeResult result) =>
+        result is { Passed: false, IsOwnFault: false } && HasPassed(node, probe) && !EndsMaintenance(result);
+
+    /// <summary>
+    /// While every probe expects a maintenance page, the apply that ends the maintenance must stay. Beside a probe of a
+    /// working page, one that expects such a status guards a closed host or path.
+    /// </summary>
+    private bool EndsMaintenance(ProbeResult result) =>
+        result.Status is >= 200 and < 400 && Passed.All(static before => before.Probe.Status >= 500);
+}
 
 /// <summary>What has become of the probes of a <see cref="TrialBaseline"/>.</summary>
-/// <param name="Failures">A sentence for each probe that passed before and fails now.</param>
+/// <param name="Failures">A sentence for each probe that passed before and fails now, or guarded backend.</param>
 public sealed record TrialResult(IReadOnlyList<string> Failures)
 {
     public IReadOnlyList<string> FailedUrls { get; init; } = [];
@@ -72,11 +103,13 @@ public sealed record TrialResult(IReadOnlyList<string> Failures)
     public bool IsCertificateFault { get; init; }
 }
 
-/// <summary>Compares what clients get before and after an apply. Both methods block, and may throw.</summary>
+/// <summary>Compares what clients get before and after an apply. The methods block, and may throw.</summary>
 public interface IApplyTrial
 {
     /// <summary>Returns null if the cluster's state is unknown.</summary>
     TrialBaseline? Measure(string resource);
 
     TrialResult Judge(string resource, TrialBaseline baseline);
+
+    CandidateReport AskCandidates(CandidateJob job);
 }

@@ -34,6 +34,9 @@ public static class FileCommand
     /// </summary>
     public const string Apply = "files-apply";
 
+    /// <summary>This node asks a candidate of its files, or of a revision, for <see cref="FileRequest.Url"/>.</summary>
+    public const string Explain = "files-explain";
+
     /// <summary>The prefix of the error from a node on which the resource has not been probed yet.</summary>
     public const string NoBalancer = "it has no built-in balancer";
 }
@@ -79,6 +82,11 @@ public sealed record FileRequest(string? Resource = null, string? Version = null
 
     /// <summary>The request has waited for an apply that went back. What that one has written is not newer.</summary>
     public bool FollowsRollback { get; init; }
+
+    /// <summary>In a stage, each active node compares the version with its served files in candidates.</summary>
+    public bool NeedsTrial { get; init; }
+
+    public UrlRequest? Url { get; init; }
 }
 
 /// <summary>Whether the files on a node's disk have served clients.</summary>
@@ -169,6 +177,12 @@ public sealed record FileResponse(string Node, string? Error = null)
 
     /// <summary>After a stage on an active node: the certificates in use that the version renews.</summary>
     public IReadOnlyList<CertificateRenewal>? Renewals { get; init; }
+
+    /// <summary>What the node's candidates have found. Null if it had nothing to try.</summary>
+    public CandidateReport? Trial { get; init; }
+
+    /// <summary>After a stage: one of the warnings is that clients would refuse a certificate.</summary>
+    public bool BreaksCertificate { get; init; }
 
     /// <summary>The error is that the node does not know the resource.</summary>
     public bool LacksResource { get; init; }

@@ -43,6 +43,10 @@ public sealed record Probe(string Url, string Address, int Timeout = Probe.Defau
             return OnlyConnects ? "a connection" : status + text;
         }
     }
+
+    /// <param name="got">The <see cref="ProbeResult.Got"/> of those nodes.</param>
+    public string DescribeFailure(string nodes, string got) =>
+        $"the probe {Url} fails on {nodes}: it expected {Expectation} from {Target}, and got {got}";
 }
 
 /// <param name="Got">Describes the outcome, phrased to follow the word "got" in a message.</param>

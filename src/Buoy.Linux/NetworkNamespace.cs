@@ -30,6 +30,43 @@ public sealed partial class NetworkNamespace
         return fd < 0 ? null : new NetworkNamespace(fd, name);
     }
 
+    /// <summary>Whether the calling thread is in another network namespace.</summary>
+    public bool IsAnother => new FileInfo(Own).LinkTarget is { } own && own != Name;
+
+    /// <summary>Opens the calling thread's namespace for a child, which then calls <see cref="Inherit"/>.</summary>
+    public static int OpenOwn()
+    {
+        int fd = open(Own, ReadOnlyCloseOnExec);
+        return fd >= 0 ? fd : throw new LinuxException($"open {Own}", Marshal.GetLastPInvokeError());
+    }
+
+    /// <summary>Returns null if the descriptor is no network namespace.</summary>
+    public static NetworkNamespace? Inherit(int fd)
+    {
+        string? name = ProcSelf.Link($"fd/{fd}");
+        return name?.StartsWith("net:", StringComparison.Ordinal) == true ? new NetworkNamespace(fd, name) : null;
+    }
+
+    /// <summary>Does some work in the namespace, or where the thread is if it may not enter.</summary>
+    public T Visit<T>(Func<T> work)
+    {
+        int home = OpenOwn();
+        bool hasEntered = setns(_fd, NetworkKind) == 0;
+        try
+        {
+            return work();
+        }
+        finally
+        {
+            if (hasEntered && setns(home, NetworkKind) < 0)
+            {
+                Environment.FailFast("a thread cannot return to its network namespace");
+            }
+
+            _ = close(home);
+        }
+    }
+
     /// <summary>
     /// Calls socket(2) in the namespace, by switching this thread into it and back. Returns a negated errno on failure.
     /// </summary>

@@ -118,6 +118,18 @@ public sealed unsafe class TlsClientSession : IDisposable
         return Error(count) switch { OpenSsl.ErrorWantRead => -1, OpenSsl.ErrorZeroReturn => 0, _ => -2 };
     }
 
+    /// <summary>The server's certificate, or null if it has sent none.</summary>
+    public CertificateInfo? PeerCertificate
+    {
+        get
+        {
+            nint certificate = OpenSslRecords.SSL_get1_peer_certificate(_ssl);
+            var facts = certificate == 0 ? null : TlsCertificate.FactsOf(certificate);
+            OpenSsl.X509_free(certificate);
+            return facts;
+        }
+    }
+
     /// <summary>Encrypts data. Returns false if the session is broken.</summary>
     public bool Write(ReadOnlySpan<byte> data)
     {

@@ -16,7 +16,7 @@ public sealed partial class BalancerFloorTests
     private static readonly string[][] Floors =
     [
         ["Language"],
-        ["Links"],
+        ["Links", "Trials"],
         ["Expressions.Samples", "Expressions.Patterns", "Expressions.Conditions"],
         ["StickTables", "Resolvers", "Mailers", "Health"],
         ["Logging", "Filters", "Filters.Caching"],

@@ -30,7 +30,13 @@ public static class FrontendChains
         return backends;
     }
 
-    private static bool Reaches(ServerConfig server, BindConfig bind)
+    internal static bool IsOwnListener(BalancerConfig config, ServerConfig server) =>
+        config.Binds.Any(bind => !config.Proxies[bind.Proxy].Disabled && Reaches(server, bind));
+
+    public static bool IsWildcard(IPAddress address) =>
+        address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+
+    internal static bool Reaches(ServerConfig server, BindConfig bind)
     {
         if (server.UnixPath is not null)
         {
@@ -43,7 +49,6 @@ public static class FrontendChains
             return false;
         }
 
-        bool isWildcard = end.Address.Equals(IPAddress.Any) || end.Address.Equals(IPAddress.IPv6Any);
-        return address.Equals(end.Address) || (isWildcard && IPAddress.IsLoopback(address));
+        return address.Equals(end.Address) || (IsWildcard(end.Address) && IPAddress.IsLoopback(address));
     }
 }

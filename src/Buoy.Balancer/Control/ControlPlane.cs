@@ -152,6 +152,9 @@ public sealed partial class ControlPlane : IDisposable
         _thread = new Thread(_loop.Run) { Name = "buoy-control", IsBackground = true };
     }
 
+    /// <summary>A candidate opens no socket of its own, and runs no checks, peers, ACME or OCSP.</summary>
+    private bool IsCandidate => State.Trace is not null;
+
     /// <summary>Orders certificates through ACME.</summary>
     internal Balancer.Acme.AcmeService Acme { get; }
 
@@ -276,6 +279,11 @@ public sealed partial class ControlPlane : IDisposable
     /// <returns>The error messages, worded as in HAProxy. The list is empty on success.</returns>
     public IReadOnlyList<string> Prepare()
     {
+        if (IsCandidate)
+        {
+            return [.. Extensions.Select(e => e.Prepare(this)).OfType<string>()];
+        }
+
         if (Statuses.IsOn || State.Config.Acme.Count > 0)
         {
             _client.Prepare();
@@ -483,6 +491,11 @@ public sealed partial class ControlPlane : IDisposable
 
     private void Begin()
     {
+        if (IsCandidate)
+        {
+            return;
+        }
+
         Resolved.Begin(_servers, EventLoop.Now);
         _checker.Start(_servers);
         _peers.Start();

@@ -105,8 +105,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
         var spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, accounts,
             new AdoptedStreams<TPoller>(_shard, _acceptor, accounts, _sessions, destinations));
         _spliced = spliced;
+        var sampler = new RequestSampler(_shard, _work, destinations, streams);
         var exchange = new HttpExchange<TPoller>(
-            _shard, _work, streams, accounts, _sticks, pages, _wire, path, http, httpRules);
+            _shard, _work, streams, accounts, _sticks, pages, sampler, _wire, path, http, httpRules);
         var start = new SessionStart<TPoller>(
             _shard, _work, destinations, streams, accounts, deadlines, stage, _wire, _runQueue, tcpRules);
         _flow = new StreamFlow<TPoller>(

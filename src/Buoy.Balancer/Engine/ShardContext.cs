@@ -16,6 +16,9 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
     public readonly Logging.ILogSink Logs = plane.Logs.ForShard();
     public readonly int Id = id;
 
+    /// <summary>Null unless the balancer is a candidate.</summary>
+    public readonly Trials.CandidateTrace? Trace = plane.State.Trace;
+
     /// <summary>Streams with their clients' links.</summary>
     public readonly LinkSlab Clients = new(sizeof(Stream));
 

@@ -255,7 +255,12 @@ public static class BalancerProgram
         BalancerConfig config, InitialAddresses addresses, CommandLine line, WorkerRole? role, IBalancerParts parts,
         Messages messages)
     {
-        var state = BalancerStates.Create(config, addresses) with { StartupLogs = () => messages.Written };
+        var state = BalancerStates.Create(config, addresses);
+        state = state with
+        {
+            StartupLogs = () => messages.Written,
+            RecentRequests = ClusterSocket.OpenSample(config, state.Shards, messages),
+        };
         using var control = parts.CreateControl(state);
         using var plane = parts.CreateDataPlane(state, control.Logs, control.Local);
 

@@ -1,6 +1,9 @@
 using System.Globalization;
+using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.State;
+using Buoy.Balancer.Trials;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Host;
@@ -59,6 +62,49 @@ internal static class ClusterSocket
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Begins the sample of recent requests with that of the previous balancer, which still has the cluster's socket.
+    /// Returns null without a cluster, or if the sample is turned off.
+    /// </summary>
+    public static RecentRequests? OpenSample(BalancerConfig config, int shards, Messages messages)
+    {
+        string? setting = Environment.GetEnvironmentVariable(RecentRequests.Variable);
+        if (config.ClusterSocket is not { } path || setting == "off")
+        {
+            return null;
+        }
+
+        if (setting is not (null or "on"))
+        {
+            messages.Write(Severity.Warning,
+                $"{RecentRequests.Variable} is '{setting}', expected 'on' or 'off': no request is sampled.");
+            return null;
+        }
+
+        return new RecentRequests(config, shards) { Inherited = AskForSample(path) };
+    }
+
+    private static string? AskForSample(string path)
+    {
+        // A balancer that hangs must hardly delay the one that replaces it.
+        const int PatienceMs = 50;
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        socket.SendTimeout = PatienceMs;
+        socket.ReceiveTimeout = PatienceMs;
+        try
+        {
+            socket.Connect(new UnixDomainSocketEndPoint(path));
+            socket.Send(ByteText.Bytes(SampledRequest.Command + '\n'));
+            socket.Shutdown(SocketShutdown.Send);
+            using var reader = new StreamReader(new NetworkStream(socket));
+            return reader.ReadToEnd();
+        }
+        catch (Exception e) when (e is SocketException or IOException or ArgumentException)
+        {
+            return null;
+        }
     }
 
     /// <summary>

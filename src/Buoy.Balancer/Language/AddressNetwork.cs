@@ -75,7 +75,7 @@ public sealed class AddressNetwork
                 return null;
             }
 
-            return Array.Find(Dns.GetHostAddresses(ByteText.ToSystem(text)),
+            return Array.Find(NameLookup.Resolve(ByteText.ToSystem(text)),
                 a => a.AddressFamily == AddressFamily.InterNetwork);
         }
         catch (Exception e) when (e is SocketException or ArgumentException)

@@ -150,7 +150,7 @@ internal static class AddressParser
     {
         try
         {
-            return Dns.GetHostAddresses(host, family).OrderBy(a => a.AddressFamily).FirstOrDefault();
+            return NameLookup.Resolve(host, family).OrderBy(a => a.AddressFamily).FirstOrDefault();
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {

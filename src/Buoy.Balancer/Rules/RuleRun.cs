@@ -1,5 +1,6 @@
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Trials;
 
 namespace Buoy.Balancer.Rules;
 
@@ -12,6 +13,9 @@ internal sealed unsafe class RuleRun : IDisposable
     private char[] _name = [];
 
     public StreamScope Scope { get; } = new();
+
+    /// <summary>Null unless the balancer is a candidate.</summary>
+    public CandidateTrace? Trace { get; init; }
 
     /// <summary>Counts a rewrite that failed.</summary>
     public Action? CountFailure { get; set; }
@@ -103,6 +107,9 @@ internal sealed unsafe class RuleRun : IDisposable
         return RuleResult.Wait;
     }
 
+    /// <summary>Like <see cref="Wait"/>, for a delay that decides nothing. A candidate does not sit it out.</summary>
+    public RuleResult Delay(IPendingAction pending, long ms) => Wait(pending, Trace is null ? ms : 1);
+
     /// <summary>Runs a list whose actions cannot wait.</summary>
     public RuleResult Run(RuleList rules)
     {
@@ -192,7 +199,7 @@ internal sealed unsafe class RuleRun : IDisposable
             }
 
             var mark = Scope.Temporary.Mark;
-            var result = Checked(rule.Action.Run(this));
+            var result = Checked(Trace is null ? rule.Action.Run(this) : RunTraced(rule, Trace));
             if (!rule.Action.KeepsMemory)
             {
                 Scope.Temporary.Mark = mark;
@@ -207,6 +214,25 @@ internal sealed unsafe class RuleRun : IDisposable
         }
 
         return Checked(RuleResult.Continue);
+    }
+
+    private RuleResult RunTraced(Rule rule, CandidateTrace trace)
+    {
+        byte[] before = Scope.Request.Present ? Scope.Request.UriBytes.ToArray() : [];
+        var result = rule.Action.Run(this);
+        bool goesOn = result is RuleResult.Continue or RuleResult.Stop or RuleResult.Upgrade
+            || (result == RuleResult.Wait && Stream.Pending?.RefusalPhase is null or '\0');
+        if (!goesOn)
+        {
+            trace.Rule(rule.Place, RuleEffect.Ends);
+        }
+        else
+        {
+            bool isRewritten = Scope.Request.Present && !Scope.Request.UriBytes.SequenceEqual(before);
+            trace.Rule(rule.Place, isRewritten ? RuleEffect.ChangesPath : RuleEffect.Acts);
+        }
+
+        return result;
     }
 
     /// <summary>Returns the result, or <see cref="RuleResult.Error"/> if the scope has recorded a failure.</summary>

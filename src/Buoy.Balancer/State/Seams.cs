@@ -20,6 +20,14 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
         Config.Proxies.SelectMany(p => p.StickRules.Select(r => r.Table ?? p.Name)).ToHashSet(),
         Config.Peers.Where(p => p.Shards > 0).Select(p => (p.Name, p.Shards)));
 
+    /// <summary>Null unless the balancer is a candidate.</summary>
+    internal Trials.CandidateTrace? Trace { get; init; }
+
+    Trials.CandidateTrace? Expressions.Samples.IRunningBalancer.Trace => Trace;
+
+    /// <summary>Null without a cluster, or if the sample is turned off.</summary>
+    internal RecentRequests? RecentRequests { get; init; }
+
     internal InternalErrors InternalErrors { get; } = new();
 
     internal GuardLog Guards { get; } = new();

@@ -7,8 +7,8 @@ namespace Buoy.Cluster.Apply;
 /// 1. The applying node judges. While it is offline, or if it takes far too long, every other node does.
 /// 2. It waits for the result of each online node.
 /// 3. If a node could not install or load the files, the apply goes back.
-/// 4. If a probe passed before and fails now, the apply goes back, unless it was forced. Probes count only in a
-///    partition that may serve.
+/// 4. If a probe passed before and fails now, the apply goes back, unless it was forced. So it does if a guarded
+///    backend loses its last server. Both count only in a partition that may serve.
 /// 5. The way back is an apply too. Its verdict says whether it has worked.
 /// 6. An active node that learns of an apply only after its verdict has the probes judge it again, because they have
 ///    not seen this node with these files.
@@ -156,7 +156,10 @@ internal sealed class ApplyJudge(uint self)
         // Rule 4.
         if (_trial is { Failures.Count: > 0 } && !run.IsForced)
         {
-            var reasons = new ApplyFailure(_trial.Failures, _trial.FailedUrls, results.Warnings);
+            var reasons = new ApplyFailure(_trial.Failures, _trial.FailedUrls, results.Warnings)
+            {
+                HasLostBackend = _trial.FailedUrls.Count == 0,
+            };
             return GoBack(_trial.IsCertificateFault ? run with { Renewals = null } : run, facts, reasons);
         }
 

@@ -7,7 +7,8 @@ namespace Buoy.Cluster.Apply;
 /// 1. A request's files are packed at once, because another apply may replace them while it waits.
 /// 2. It waits while any node's apply is open.
 /// 3. If that apply asked for the same, its verdict is this request's too.
-/// 4. Otherwise it is staged on all nodes, the probes are measured, and it is committed.
+/// 4. Otherwise it is staged and tried on all nodes, the probes are measured, and it is committed. If the trial has
+///    broken a probe, the way back is committed in its place. If it needs the operator's consent, it ends.
 /// 5. If another apply is committed first, or replaces its commit, it goes back to step 2.
 /// Two nodes that commit at the same moment have both measured the old files and name them as their way back. So it
 /// does not matter which of the two entries the journal keeps.
@@ -47,7 +48,8 @@ internal sealed class ApplyQueue(uint self)
                 pending.Step = ApplyStep.Staged;
                 break;
             case BaselineMeasured measured when Find(measured.Token) is { Step: ApplyStep.Measuring } pending:
-                pending.Baseline = measured.Baseline;
+                bool guardsBackends = pending.NeedsConsent && !pending.Request.IsForced;
+                pending.Baseline = measured.Baseline is { } known ? known with { GuardsBackends = guardsBackends } : null;
                 pending.Step = ApplyStep.Measured;
                 break;
         }
@@ -224,17 +226,25 @@ internal sealed class ApplyQueue(uint self)
             return;
         }
 
-        Print(pending, stage.Differences, effects);
+        bool isKnown = pending.HasConsent(facts);
+        Print(pending, isKnown ? "" : stage.Differences, effects);
         if (stage.Refusal is { } end)
         {
             Finish(pending, end, effects);
             return;
         }
 
-        Warn(pending, stage.Warnings, effects);
-        Print(pending, $"The configuration is valid on {ApplyTexts.Names(stage.Nodes)}.\n", effects);
+        if (!isKnown)
+        {
+            Warn(pending, stage.Warnings, effects);
+            Print(pending, $"The configuration is valid on {ApplyTexts.Names(stage.Nodes)}.\n", effects);
+            Print(pending, pending.StageRequest(facts).NeedsTrial ? stage.Trial.Text : "", effects);
+        }
+
         if (pending.Request.IsDryRun)
         {
+            var failures = ApplyTexts.Failures(stage.Trial.BrokenProbes);
+            Warn(pending, failures.Select(static line => $"with these files, {line}"), effects);
             Print(pending, "This was a dry run, so nothing was changed.\n", effects);
             Finish(pending, new(), effects);
         }
@@ -257,9 +267,18 @@ internal sealed class ApplyQueue(uint self)
 
     private void Commit(PendingApply pending, ApplyFacts facts, List<ApplyEffect> effects)
     {
+        var stage = new StageResults(pending, facts);
+        var wayBack = stage.WayBackBeforeLoad(self);
+        if (wayBack is null && stage.MustAsk)
+        {
+            Finish(pending, new($"{ApplyTexts.NeedsYes}\n{pending.Outcome}") { Question = pending.Question(facts) },
+                effects);
+            return;
+        }
+
         pending.Step = ApplyStep.Committed;
         pending.HasCommitted = true;
-        effects.Add(new CommitFiles(new StageResults(pending, facts).Entry(self)));
+        effects.Add(new CommitFiles(wayBack ?? stage.Entry(self)));
     }
 
     private static void Print(PendingApply pending, string text, List<ApplyEffect> effects) =>

@@ -63,7 +63,11 @@ internal sealed record ApplyRun(long Id, uint Node, string How, string Content)
 /// <param name="FailedUrls">The probes that it broke. Empty if a node could not load the files.</param>
 /// <param name="Warnings">Those from the installation of the new files.</param>
 internal sealed record ApplyFailure(
-    IReadOnlyList<string> Reasons, IReadOnlyList<string> FailedUrls, IReadOnlyList<string> Warnings);
+    IReadOnlyList<string> Reasons, IReadOnlyList<string> FailedUrls, IReadOnlyList<string> Warnings)
+{
+    /// <summary>No probe has failed, but a backend has lost its last server under <c>apply-confirm</c>.</summary>
+    public bool HasLostBackend { get; init; }
+}
 
 /// <summary>What a node has made of <see cref="AppliedFiles"/>.</summary>
 /// <param name="Applied">The stamp of that entry.</param>

@@ -12,6 +12,14 @@ internal static class ApplyTexts
     public const string NotJudgedYet = "no node may serve now, so the probes judge these files when one does. If they "
         + "fail then, all nodes go back";
 
+    public const string RefusedBeforeLoad = "a trial has shown that, so the new files were not loaded";
+    public const string NeedsYes = "the cluster has apply-confirm, so this change needs --yes";
+
+    public static IEnumerable<string> Failures(IEnumerable<BrokenProbe> probes) =>
+        from broken in probes
+        group broken.Node by (broken.Probe, broken.Result.Got) into same
+        select same.Key.Probe.DescribeFailure(Names(same), same.Key.Got);
+
     public static string Names(IEnumerable<string> nodes) => string.Join(" and ", nodes);
 
     public static string Loaded(string resource, bool isIdle, IEnumerable<string> nodes, IEnumerable<string> offline)
@@ -45,7 +53,11 @@ internal static class ApplyTexts
         {
             lines.AddRange(AfterWayBack(failure, trial));
             lines.Add("a forced change leaves the status CRITICAL until the probe is changed too; see buoy probe list");
-            lines.Add(HowToInsist(run, hasKeptCopy, usesStoredCopies));
+            lines.Add(HowToInsist(run, "--force", hasKeptCopy, usesStoredCopies));
+        }
+        else if (failure.HasLostBackend)
+        {
+            lines.Add(HowToInsist(run, "--yes", hasKeptCopy, usesStoredCopies));
         }
 
         return Lines(lines);
@@ -62,16 +74,16 @@ internal static class ApplyTexts
             .Select(static url => $"the probe {url} passes again").DefaultIfEmpty("no node runs the probe now");
     }
 
-    private static string HowToInsist(ApplyRun run, bool hasKeptCopy, bool usesStoredCopies)
+    private static string HowToInsist(ApplyRun run, string option, bool hasKeptCopy, bool usesStoredCopies)
     {
         const string Intended = "if the change is intended, ";
         return run.How switch
         {
             RevisionCause.Undo => Intended + "this brings it back: buoy apply --undo --force",
             RevisionCause.Return => Intended + "repeat the command with --force",
-            _ when hasKeptCopy => Intended + "copy the kept files back and run: buoy apply --force",
-            _ when usesStoredCopies => Intended + "run: buoy apply --force",
-            _ => Intended + "make it again and run: buoy apply --force",
+            _ when hasKeptCopy => Intended + $"copy the kept files back and run: buoy apply {option}",
+            _ when usesStoredCopies => Intended + $"run: buoy apply {option}",
+            _ => Intended + $"make it again and run: buoy apply {option}",
         };
     }
 

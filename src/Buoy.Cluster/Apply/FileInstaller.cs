@@ -242,7 +242,7 @@ internal sealed class FileInstaller(
         }
 
         Remove(store.Staging);
-        LayOut(Copied, flush: true);
+        LayOut(Copied, store.Staging, flush: true);
         Directory.CreateDirectory(Parent(tree), FilePermissions.UserBits);
         StoredCopies.Remove(tree);
         Directory.Move(store.Staging, tree);
@@ -253,12 +253,12 @@ internal sealed class FileInstaller(
         }
     }
 
-    /// <summary>Writes files into the staging directory, where they stand in for the real ones.</summary>
-    private void LayOut(IEnumerable<FileChange> changes, bool flush)
+    /// <summary>Writes files into a tree, where they stand in for the real ones.</summary>
+    public static void LayOut(IEnumerable<FileChange> changes, string tree, bool flush)
     {
         foreach (var (item, _, _) in changes)
         {
-            string staged = store.Staging + item.Path;
+            string staged = tree + item.Path;
             Directory.CreateDirectory(item.Kind == FileKind.Directory ? staged : Parent(staged));
             if (item.Kind != FileKind.Directory)
             {
@@ -356,7 +356,7 @@ internal sealed class FileInstaller(
         Remove(store.Staging);
         try
         {
-            LayOut(Differing, flush: false);
+            LayOut(Differing, store.Staging, flush: false);
             return look();
         }
         finally

@@ -25,6 +25,8 @@ internal sealed class FileSteps(
 
     public required Func<ClusterState> Cluster { get; init; }
 
+    public required Func<IEnumerable<NodeProbes>> Probes { get; init; }
+
     /// <summary>The files and directories in which an apply may write on this node.</summary>
     public List<string> Writable() => [.. Setups().SelectMany(FileInstaller.DirectoriesOf).Union(options.Writable)];
 
@@ -124,6 +126,9 @@ internal sealed class FileSteps(
                 services.Worker.Run(Packing(request, setup, own),
                     packed => done([packed]), error => done([own with { Error = error }]));
                 break;
+            case FileCommand.Explain when setup is not null && request.Url is not null:
+                Explain(request, setup, response => done([response]));
+                break;
             case FileCommand.Previous:
                 done([NamePrevious(setup, own)]);
                 break;
@@ -143,6 +148,53 @@ internal sealed class FileSteps(
         { Version: null } lost => own with { Error = RevisionList.NotKept(lost) },
         var revision => own with { Version = revision.Version },
     };
+
+    private void Explain(FileRequest request, BalancerSetup setup, Action<FileResponse> respond)
+    {
+        var own = new FileResponse(services.Self);
+        var floatingIps = options.Addresses?.Hosts.Select(static h => h.Kernel?.Address?.ToString()).OfType<string>();
+        var url = request.Url! with { FloatingIps = [.. floatingIps ?? []] };
+        var trials = TrialsOf(setup);
+        if (request.Revision is not { } number)
+        {
+            Ask(null);
+            return;
+        }
+
+        var named = NameRevision(HostOf(setup.Name).Revisions.List, number, own);
+        if (named.Version is not { } version)
+        {
+            respond(named);
+            return;
+        }
+
+        services.Exchange.Need(version, problem =>
+        {
+            if (problem is null)
+            {
+                Ask(version);
+                return;
+            }
+
+            respond(own with { Error = problem });
+        });
+
+        void Ask(string? files) =>
+            services.Worker.Run(() => own with { Trial = trials?.Explain(files, url) }, respond, Failure(respond));
+    }
+
+    private CandidateTrials? TrialsOf(BalancerSetup setup) =>
+        options.Trials is { } trial ? new(trial, _store, setup, services.LocalFilesOf(setup)) : null;
+
+    /// <summary>Prepares the worker's trial of a version. Only an active node has recent requests.</summary>
+    private Func<CandidateReport?> Trial(FileRequest request, BalancerSetup setup, FileStage stage)
+    {
+        var trials = request.NeedsTrial && stage.IsStarted ? TrialsOf(setup) : null;
+        string socket = Path.Combine(options.RunDirectory, $"balancer-{setup.Resource}.sock");
+        List<ProbeOrigin> probes = [.. Probes().SelectMany(
+            static node => node.Reports, static (node, report) => new ProbeOrigin(node.Node, report.Probe, node.Sources))];
+        return () => trials?.Compare(stage.Snapshot, request.Version!, socket, probes);
+    }
 
     private FileResponse NamePrevious(BalancerSetup? setup, FileResponse own)
     {
@@ -260,10 +312,12 @@ internal sealed class FileSteps(
     {
         var compare = Comparison(request, setup);
         var stage = NewStage(request, setup);
+        var trial = Trial(request, setup, stage);
         services.Worker.Run(() =>
         {
             var (installer, compared) = compare();
-            return stage.Run(installer, compared);
+            var staged = stage.Run(installer, compared);
+            return stage.CheckBeforeReload is null ? staged : staged with { Trial = trial() };
         }, staged => respond(WithLosses(staged, setup, stage.CheckBeforeReload)), Failure(respond));
     }
 
@@ -276,9 +330,11 @@ internal sealed class FileSteps(
         }
 
         var running = services.IsStarted(setup) ? _context.Processes.GetValueOrDefault(setup.Name)?.Inventory : null;
-        var renewals = CertificateWarnings.Renewals(running, output, DateTimeOffset.UtcNow.ToUnixTimeSeconds());
+        long now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+        var renewals = CertificateWarnings.Renewals(running, output, now);
         return staged with
         {
+            BreaksCertificate = CertificateWarnings.Of(running, output, now).Count > 0,
             Warnings = [.. staged.Warnings!, .. _context.ReloadLosses(setup.Resource, output)],
             StandbyError = _context.StateOf(setup.Resource).StandbyError,
             Renewals = [.. renewals.Select(static renewal => new CertificateRenewal(renewal.File, renewal.NotAfter))],

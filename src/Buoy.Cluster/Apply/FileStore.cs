@@ -18,6 +18,9 @@ internal sealed class FileStore(string directory)
     /// <summary>Where a version is laid out for a check.</summary>
     public string Staging => Path.Combine(directory, "staging");
 
+    /// <summary>Where versions are laid out for candidates.</summary>
+    public string Trials => Path.Combine(directory, "trial");
+
     public static string VersionOf(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes));
 
     public bool Has(string version) => File.Exists(PathOf(version)) || _revisions.Has(version);

@@ -53,6 +53,16 @@ internal sealed class PendingApply(long id, ApplyRequest request)
         _ => RevisionCause.Apply,
     };
 
+    /// <summary>Going back never asks, because clients may be failing meanwhile.</summary>
+    public bool NeedsConsent => request.NeedsConsent && How == RevisionCause.Apply && !request.IsDryRun;
+
+    /// <summary>Identifies the change that the operator is asked about: these files in place of the served ones.
+    /// </summary>
+    public string Question(ApplyFacts facts) => $"{Packed.Content} {facts.Revisions.Current?.Content}";
+
+    /// <summary>The operator has seen this very change and its trial, and has said yes.</summary>
+    public bool HasConsent(ApplyFacts facts) => request.Consent == Question(facts);
+
     public FileRequest PackRequest => new(request.Resource)
     {
         WithKeys = true,
@@ -114,6 +124,7 @@ internal sealed class PendingApply(long id, ApplyRequest request)
         Version = Packed.Version,
         Times = request.IsForced ? null : Packed.Times,
         IsDryRun = request.IsDryRun,
+        NeedsTrial = (request.IsDryRun || !request.IsUndo) && !HasConsent(facts),
         Restores = How != RevisionCause.Apply,
         FollowsRollback = facts.Applied?.Run is { Failure: not null } run && run.Id != SettledRun,
     };

@@ -15,15 +15,19 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
 
     public string Differences => string.Concat(_staged.Select(static r => r.Difference));
 
+    public TrialFindings Trial { get; } = new(pending.Staged);
+
+    /// <summary>The operator must say yes before these files are loaded.</summary>
+    public bool MustAsk => pending.NeedsConsent && !pending.HasConsent(facts)
+        && (Trial.HasDifferences || _staged.Exists(static r => r.BreaksCertificate));
+
     public bool IsIdle => _staged.TrueForAll(static r => r.IsCurrent);
 
     /// <summary>Files that all nodes run already are still committed once, for offline nodes.</summary>
     public bool NeedsNoCommit => IsIdle && IsRepeated && facts.Offline.Count == 0 && facts.OpenRun is null;
 
-    /// <summary>After a dry run an undo would take the previous apply back, and after an undo it would repeat the
-    /// mistake.</summary>
     public IEnumerable<string> Warnings => _staged.SelectMany(static r => r.Warnings ?? [])
-        .Select(warning => _request.IsUndo || _request.IsDryRun ? warning.Replace(UndoAdvice, "") : warning);
+        .Select(warning => HasUndo ? warning : warning.Replace(UndoAdvice, ""));
 
     /// <summary>After a refused apply the operator means the edit, and not the good change before it.</summary>
     public string? RefusalOfUndo
@@ -63,6 +67,12 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
         }
     }
 
+    /// <summary>
+    /// After a dry run or a refusal an undo would take the previous apply back, and after an undo it would repeat the
+    /// mistake.
+    /// </summary>
+    private bool HasUndo => !_request.IsUndo && !_request.IsDryRun && !MustAsk;
+
     private bool IsRepeated => facts.Applied is { } last
         && (last.Version == pending.Packed.Version || (pending.Packed.IsApplied && !pending.HasWaited));
 
@@ -91,6 +101,33 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
 
         long? packed = _request.IsForced ? null : pending.Packed.Times?.Packed;
         return new AppliedFiles(pending.Packed.Version!, Previous(), facts.Nodes, packed) { Run = run };
+    }
+
+    /// <summary>
+    /// Returns the way back if a candidate has failed a probe that passes now, and else null. The new files are then
+    /// never loaded. They also leave the disk, or the next failover or reboot would serve them.
+    /// </summary>
+    public AppliedFiles? WayBackBeforeLoad(uint self)
+    {
+        if (_request.IsForced || pending.Baseline is not { } baseline || Trial.Broken(baseline) is not [_, ..] broken)
+        {
+            return null;
+        }
+
+        var run = Entry(self).Run!;
+        if (run.WayBack is not { } version)
+        {
+            return null;
+        }
+
+        var failure = new ApplyFailure(
+            [.. ApplyTexts.Failures(broken), ApplyTexts.RefusedBeforeLoad],
+            [.. broken.Select(static b => b.Probe.Url).Distinct()], Warnings: []);
+        bool isCertificateFault = broken.Exists(static b => b.Result.IsCertificateFault);
+        return new AppliedFiles(version, run.WayBackPrevious, facts.Nodes)
+        {
+            Run = run with { Failure = failure, Renewals = isCertificateFault ? null : run.Renewals },
+        };
     }
 
     /// <summary>Applying the newer file from its own node would spread the fault.</summary>

@@ -9,7 +9,7 @@ using Buoy.Linux;
 namespace Buoy.Cluster.Probes;
 
 /// <summary>Sends a probe as a new client would: nothing is kept from one request to the next.</summary>
-internal static class ProbeClient
+public static class ProbeClient
 {
     private const int MaxBody = 1 << 20, ReadSize = 16 << 10, MaxMessage = 300;
     private const string NoConnection = "no connection";
@@ -17,7 +17,7 @@ internal static class ProbeClient
     /// <summary>Returns the first result that passes, or else the last. It never throws.</summary>
     /// <param name="requests">The number of requests to send at once.</param>
     /// <param name="connected">Receives the local address of each connection, on another thread.</param>
-    public static async Task<ProbeResult> Send(Probe probe, int requests, Action<IPAddress> connected)
+    internal static async Task<ProbeResult> Send(Probe probe, int requests, Action<IPAddress> connected)
     {
         var results = Enumerable.Range(0, requests).Select(_ => SendOnOwnThread(probe, connected)).ToList();
         await foreach (var done in Task.WhenEach(results))
@@ -42,7 +42,8 @@ internal static class ProbeClient
             var request = Task.Factory.StartNew(() =>
             {
                 ProcessControl.MakeThreadOrdinary();
-                return SendOne(probe, connected);
+                var socket = new Socket(probe.Target.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+                return SendOn(socket, probe, connected);
             }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
             // The probe's own timeout cannot interrupt a read from a disk that hangs.
@@ -54,11 +55,12 @@ internal static class ProbeClient
         }
     }
 
-    private static ProbeResult SendOne(Probe probe, Action<IPAddress> connected)
+    /// <summary>Connects a new socket, sends one request on it, and closes it. It blocks.</summary>
+    public static ProbeResult SendOn(Socket unconnected, Probe probe, Action<IPAddress>? connected = null)
     {
+        using var socket = unconnected;
         var url = new Uri(probe.Url);
         using var tls = url.Scheme == "https" ? new ProbeTls(probe) : null;
-        using var socket = new Socket(probe.Target.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         socket.NoDelay = true;
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(probe.Timeout));
         using var abort = limit.Token.Register(socket.Dispose);
@@ -66,7 +68,7 @@ internal static class ProbeClient
         try
         {
             socket.Connect(probe.Target);
-            connected(((IPEndPoint)socket.LocalEndPoint!).Address);
+            connected?.Invoke(((IPEndPoint)socket.LocalEndPoint!).Address);
             if (probe.OnlyConnects)
             {
                 return new(true, "a connection");

@@ -83,6 +83,7 @@ internal sealed class SharingHost : IDisposable
             Setups = () => Setups,
             HostOf = HostOf,
             Cluster = Cluster,
+            Probes = () => ClientEvidence().Probes,
         };
         History = new SharedHistory(_journal, engine.LocalNodeId);
         _journal.Changed += kind => _worker.Contain(() => OnJournalChanged(kind));
@@ -169,7 +170,7 @@ internal sealed class SharingHost : IDisposable
         }
 
         if (r.Command is not (FileCommand.Pack or FileCommand.Previous or FileCommand.Compare or FileCommand.Stage
-            or FileCommand.Commit or FileCommand.Copy or FileCommand.Apply))
+            or FileCommand.Commit or FileCommand.Copy or FileCommand.Apply or FileCommand.Explain))
         {
             return false;
         }

@@ -15,12 +15,17 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
     /// <summary>The status will name a backend without a server, once the new balancer has reported it.</summary>
     public bool HasDownBackend { get; private set; }
 
+    /// <summary>Puts a question to the operator, and returns the reply. Null without a terminal.</summary>
+    public Func<string, string?>? Ask { get; init; }
+
     public void Run(ApplyRequest request)
     {
+        var cib = new LiveCibSource(daemon).Query();
         request = request with
         {
+            NeedsConsent = request.NeedsConsent && ClusterProperties.ConfirmsApplies(cib.Root),
             User = Environment.GetEnvironmentVariable("SUDO_USER") ?? Environment.UserName,
-            ExpectedAddresses = request.IsForced ? null : ExpectedAddresses(),
+            ExpectedAddresses = request.IsForced ? null : ExpectedAddresses(cib),
         };
         var end = Follow(request);
         if (end.MayRetry)
@@ -28,6 +33,12 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
             // A node that has just joined learns of the balancer through its probe.
             daemon.Call(ControlCommand.WaitIdle, null, ("timeout", "60"));
             end = Follow(request);
+        }
+
+        while (end.Question is { } question && Ask is not null)
+        {
+            bool agrees = Ask("Apply this change? [y/N] ")?.Trim().ToLowerInvariant() is "y" or "yes";
+            end = agrees ? Follow(request with { Consent = question }) : new("nothing was changed");
         }
 
         HasDownBackend = end.HasDownBackend;
@@ -97,10 +108,9 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
     /// The addresses that some resource may bring at a failover, and those that the active balancer has bound already.
     /// An old mistake must not block the renewal of a certificate.
     /// </summary>
-    private List<string> ExpectedAddresses()
+    private List<string> ExpectedAddresses(CibDocument cib)
     {
         var ring = daemon.Membership();
-        var cib = new LiveCibSource(daemon).Query();
         var view = new Service.StatusView(cib, DateTimeOffset.Now);
         var managed = from resource in new CibResources(cib.Root).Primitives
                       from parameter in resource.Parameters.SelectMany(static values => values)

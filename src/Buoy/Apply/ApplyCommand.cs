@@ -5,6 +5,7 @@ using Buoy.Control;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Status;
+using Microsoft.Win32.SafeHandles;
 
 namespace Buoy.Apply;
 
@@ -24,12 +25,13 @@ internal static class ApplyCommand
             Description = "keep a change that fails a probe, replace newer files and edits, and accept files that "
                 + "only the active node can load",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "show and validate, but change nothing" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "show, validate and try, but change nothing" };
+        var yes = new Option<bool>("--yes", "-y") { Description = "do not ask, although the cluster has apply-confirm" };
         var root = new Command("apply", "Makes this node's haproxy.cfg, and the files that it names, those of all "
-            + "nodes. It shows the difference, validates on every node, and loads everywhere or nowhere. No "
-            + "request fails. If the change makes a probe fail, all nodes go back.")
+            + "nodes. It shows the difference, validates on every node, tries the change on recent requests, and "
+            + "loads everywhere or nowhere. No request fails. If the change makes a probe fail, all nodes go back.")
         {
-            resource, undo, revision, force, dryRun,
+            resource, undo, revision, force, dryRun, yes,
         };
         root.Validators.Add(result =>
         {
@@ -40,13 +42,15 @@ internal static class ApplyCommand
         });
         root.SetAction(p => Run("apply", ControlStatus.Error, daemon =>
         {
-            var client = new ApplyClient(daemon, Console.Out, Console.Error);
+            bool hasTerminal = !Console.IsInputRedirected && !Console.IsOutputRedirected;
+            var client = new ApplyClient(daemon, Console.Out, Console.Error) { Ask = hasTerminal ? Ask : null };
             client.Run(new ApplyRequest(p.GetValue(resource))
             {
                 IsUndo = p.GetValue(undo),
                 Revision = p.GetValue(revision),
                 IsForced = p.GetValue(force),
                 IsDryRun = p.GetValue(dryRun),
+                NeedsConsent = !p.GetValue(yes),
             });
             if (!p.GetValue(dryRun))
             {
@@ -97,6 +101,14 @@ internal static class ApplyCommand
         }
 
         Console.WriteLine(StatusCommand.Lines(status).First());
+    }
+
+    /// <summary>It reads the descriptor, because .NET's own line editor changes the terminal's mode.</summary>
+    private static string? Ask(string question)
+    {
+        Console.Write(question);
+        using var input = new StreamReader(new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read));
+        return input.ReadLine();
     }
 
     private static Option<int?> Revision(string description) =>

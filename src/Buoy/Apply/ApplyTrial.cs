@@ -23,6 +23,9 @@ internal sealed class DaemonTrials : IApplyTrial
         using var daemon = new ControlConnection(null, Timeout);
         return new ApplyTrial(daemon, resource).Judge(baseline);
     }
+
+    public CandidateReport AskCandidates(CandidateJob job) =>
+        Trials.TrialProcess.Run(job, Agents.BalancerSetup.Variables);
 }
 
 /// <summary>Judges an apply by the probes and the first health checks; verdict.md, "An apply", has the rules.</summary>
@@ -34,7 +37,7 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
     private string _placement = "";
     private Dictionary<(string Node, string Name), BackendCounts> _earlier = [];
     private List<BackendCounts> _backends = [];
-    private List<PassedProbe> _passed = [];
+    private TrialBaseline? _baseline;
 
     public TrialBaseline? Measure()
     {
@@ -54,7 +57,7 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
     {
         _placement = baseline.Placement;
         _earlier = baseline.Backends.ToDictionary(static b => (b.Node, b.Name));
-        _passed = [.. baseline.Passed];
+        _baseline = baseline;
         _cluster = ReadOverview() ?? throw new CibException(ControlStatus.Error, "the cluster's state is unknown");
 
         // After a crash of the applying node, no probe says anything until its successor serves.
@@ -64,7 +67,9 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
         var lost = _backends.Where(b => b.Up == 0 && Earlier(b)?.Up > 0).DistinctBy(static b => b.Name).ToList();
         var added = _backends.Where(b => Earlier(b) is null).Select(static b => b.Name);
         bool staysDown = broken.Count == 0 && StaysDown([.. baseline.WereDown, .. added]);
-        return new(ProbeRound.Failures(broken))
+        var guarded = lost.FindAll(backend => baseline.GuardsBackends && !backend.IsUndecided);
+        var losses = guarded.Select(static backend => $"backend {backend.Name} had a server up, and now it has none");
+        return new([.. ProbeRound.Failures(broken), .. losses])
         {
             FailedUrls = UrlsOf(broken),
             PassedUrls = UrlsOf(outcomes.Where(static outcome => outcome.Result.Passed)),
@@ -155,28 +160,16 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
     }
 
     private List<ProbeOutcome> RunProbes() =>
-        ProbeRound.Run(_cluster!, _cluster!.Probes.All, ProbeRequest.Tries, (node, probe) => !HasPassed(node, probe));
+        ProbeRound.Run(
+            _cluster!, _cluster!.Probes.All, ProbeRequest.Tries, (node, probe) => !_baseline!.HasPassed(node, probe));
 
-    /// <summary>A local probe follows the floating IP to another node.</summary>
-    private bool HasPassed(string node, Probe probe) =>
-        _passed.Exists(before => before.Probe == probe && (before.Node == node || probe.IsLocal));
-
-    private bool IsBroken(ProbeOutcome outcome) =>
-        outcome.Result is { Passed: false, IsOwnFault: false } && HasPassed(outcome.Node, outcome.Probe)
-        && !EndsMaintenance(outcome);
-
-    /// <summary>
-    /// While every probe expects a maintenance page, the apply that ends the maintenance must stay. Beside a probe of a
-    /// working page, one that expects such a status guards a closed host or path.
-    /// </summary>
-    private bool EndsMaintenance(ProbeOutcome outcome) =>
-        outcome.Result.Status is >= 200 and < 400 && _passed.TrueForAll(static before => before.Probe.Status >= 500);
+    private bool IsBroken(ProbeOutcome outcome) => _baseline!.IsBroken(outcome.Node, outcome.Probe, outcome.Result);
 
     private BackendCounts? Earlier(BackendCounts backend) => _earlier.GetValueOrDefault((backend.Node, backend.Name));
 
     /// <summary>A new backend matters only because a probe may now lead to it.</summary>
     private bool MayLoseAll(BackendCounts backend) =>
-        backend.IsUndecided && (Earlier(backend) is { } before ? before.Up > 0 : _passed.Count > 0);
+        backend.IsUndecided && (Earlier(backend) is { } before ? before.Up > 0 : _baseline!.Passed.Count > 0);
 
     private bool MayRecover(BackendCounts backend) => backend is { Up: 0, Starting: > 0 } || MayUseDeadServer(backend);
 

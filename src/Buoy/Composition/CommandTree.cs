@@ -56,7 +56,7 @@ internal static class CommandTree
         },
         new("console", "serve the cluster's state as a web page", Web.ConsoleCommand.Create),
         new("history", "list failovers, step by step", ViewCommands.History),
-        new("explain RESOURCE", "explain where a resource runs, and what would move or block it",
+        new("explain URL | RESOURCE", "explain the way of a request, or where a resource runs",
             ViewCommands.Explain, ControlStatus.Usage),
         new("check [--files DIR]", "predict the outage of each failure, and warn of risky settings",
             Check.CheckCommand.Create),

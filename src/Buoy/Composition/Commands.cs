@@ -84,6 +84,10 @@ internal static class Commands
                 return DrainScope.Run();
             case Drill.DrillConstraint.CleanerSubcommand:
                 return Drill.DrillConstraint.Clean();
+            case CandidateProgram.Subcommand:
+                return CandidateProgram.Run(args);
+            case Trials.TrialProcess.Subcommand when Console.IsInputRedirected:
+                return Trials.TrialProcess.Serve();
             case "complete":
                 return CompleteCommand.Run(args);
             case "lab":

@@ -57,7 +57,7 @@ internal static class ViewCommands
 
     public static Command Explain()
     {
-        var resource = new Argument<string>("resource") { Description = "the resource's id", HelpName = "resource" };
+        var resource = new Argument<string>("resource") { Description = "a resource's id, or a URL", HelpName = "resource" };
         resource.CompletionSources.Add(static _ =>
             Daily.DailyTask.Offer(
                 static task => task.ReadOverview().Model.Resources.Primitives.Select(static r => r.Id)));
@@ -67,13 +67,29 @@ internal static class ViewCommands
         {
             Description = "read a saved CIB instead of the live cluster's", HelpName = "FILE",
         };
-        var root = new Command(
-            "explain", "Explains why a resource runs where it does, and what would move or block it.")
+        var root = new Command("explain", "Explains why a resource runs where it does, and what would move or block "
+            + "it. With a URL, it shows what this node's haproxy.cfg does with that request. No server gets it.")
         {
             resource, node, json, file,
         };
+        var url = new Trials.ExplainUrlCommand();
+        Array.ForEach(url.Options, root.Add);
+        root.Validators.Add(result =>
+        {
+            bool isUrl = result.GetResult(resource)?.Tokens is [var word] && Trials.ExplainUrlCommand.IsUrl(word.Value);
+            Option[] foreign = isUrl ? [node, file] : url.Options;
+            if (Array.Find(foreign, option => result.GetResult(option) is { Implicit: false }) is { } wrong)
+            {
+                result.AddError($"{wrong.Name} needs {(isUrl ? "a resource" : "a URL, such as https://HOST/PATH")}");
+            }
+        });
         root.SetAction(p =>
         {
+            if (Trials.ExplainUrlCommand.IsUrl(p.GetValue(resource)!))
+            {
+                return url.Run(p.GetValue(resource)!, p, p.GetValue(json));
+            }
+
             Commands.CollectLate();
             var request =
                 new ExplainRequest(p.GetValue(resource)!, p.GetValue(node), p.GetValue(file), p.GetValue(json));

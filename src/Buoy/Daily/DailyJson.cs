@@ -10,6 +10,7 @@ namespace Buoy.Daily;
 [JsonSerializable(typeof(List<Service.Verdicts.FloatingIpSummary>))]
 [JsonSerializable(typeof(List<Service.Verdicts.ProbeSummary>))]
 [JsonSerializable(typeof(List<Control.FailoverRecord>))]
+[JsonSerializable(typeof(Control.UrlExplanation))]
 [JsonSerializable(typeof(Check.CheckReport))]
 [JsonSerializable(typeof(Drill.DrillReport))]
 internal sealed partial class DailyJson : JsonSerializerContext;

@@ -54,9 +54,7 @@ internal static class ProbeRound
         .. from outcome in outcomes
            where !outcome.Result.Passed
            group outcome by (outcome.Probe, outcome.Result.Got) into same
-           let probe = same.Key.Probe
-           select $"the probe {probe.Url} fails on {Nodes(same)}: it expected {probe.Expectation} from "
-               + $"{probe.Target}, and got {same.Key.Got}",
+           select same.Key.Probe.DescribeFailure(Nodes(same), same.Key.Got),
     ];
 
     public static string Nodes(IEnumerable<ProbeOutcome> outcomes) =>

@@ -338,6 +338,13 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 return;
             }
 
+            if (line == Trials.SampledRequest.Command && IsFromClusterSocket)
+            {
+                long now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+                reply.Append(plane.State.RecentRequests?.Export(EventLoop.Now, now) ?? Trials.SampledRequest.Off);
+                continue;
+            }
+
             if (line == "_getsocks")
             {
                 if (Exposed)

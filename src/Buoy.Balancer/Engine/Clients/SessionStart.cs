@@ -34,6 +34,7 @@ internal sealed unsafe class SessionStart<TPoller>(
     /// <summary>Called when a client's connection has been accepted.</summary>
     public Outcome Begin(Stream* c)
     {
+        _shard.Trace?.Accept(_shard, c);
         if (_streams.Begin(c) is { } st && _config.Proxies[c->Frontend].Rules is { } rules
             && !MayBegin(c, st, rules.Connection, Counter.DeniedConnections))
         {

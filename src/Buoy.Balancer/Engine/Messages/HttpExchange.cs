@@ -15,7 +15,7 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class HttpExchange<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
-    LocalPages pages,
+    LocalPages pages, RequestSampler sampler,
     Wire<TPoller> wire, ServerConnector<TPoller> path, Http1<TPoller> http, HttpRules<TPoller> rules)
     where TPoller : struct, IPoller
 {
@@ -28,6 +28,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
     private readonly SessionAccounting _accounts = accounts;
     private readonly StickPersistence _sticks = sticks;
     private readonly LocalPages _pages = pages;
+    private readonly RequestSampler _sampler = sampler;
     private readonly Wire<TPoller> _wire = wire;
     private readonly ServerConnector<TPoller> _path = path;
     private readonly Http1<TPoller> _http = http;
@@ -41,6 +42,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         var ruled = _streams.Of(c);
         if (ruled is not { IsWaiting: true })
         {
+            _sampler.OnRequest(c);
             _http.TakeRequest(c);
         }
 
@@ -70,6 +72,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
     {
         if (!c->Has(StreamFlags.Http))
         {
+            _sampler.OnConnection(c, have);
             return _path.Enter(c, backend, _scratch, have);
         }
 

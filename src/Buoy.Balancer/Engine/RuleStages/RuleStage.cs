@@ -392,6 +392,7 @@ internal sealed unsafe class RuleStage
 
             if (rule.Format is null)
             {
+                run.Trace?.Rule(rule.Place, Trials.RuleEffect.ChoosesBackend);
                 return rule.Backend;
             }
 
@@ -401,6 +402,7 @@ internal sealed unsafe class RuleStage
             if (_backendNames.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out int found)
                 && (_config.Proxies[found].Mode == frontend.Mode || _config.Proxies[found].Mode == ProxyMode.Http))
             {
+                run.Trace?.Rule(rule.Place, Trials.RuleEffect.ChoosesBackend);
                 return found;
             }
 

@@ -27,7 +27,7 @@ internal sealed unsafe class RuleStreams
             return;
         }
 
-        Run = new RuleRun { CountFailure = () => Count(Described, Counter.FailedRewrites) };
+        Run = new RuleRun { CountFailure = () => Count(Described, Counter.FailedRewrites), Trace = shard.Trace };
         Run.Scope.Request.Reserve(work.Head.Fields.Length / 2);
         Run.Scope.Response.Reserve(work.Head.Fields.Length / 2);
         Run.Scope.Config = shard.Config;

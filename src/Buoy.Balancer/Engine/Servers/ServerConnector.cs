@@ -60,6 +60,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
         bool isIntercepted = backend == c->Frontend && _streams.Of(c) is { Server: >= 0 and int service }
             && _config.Servers[service].IsLocal && _config.Proxies[backend].HasBackend;
         _accounts.EnterBackend(c, backend, counts: !isIntercepted);
+        _shard.Trace?.Enter(_shard, backend, _streams.Of(c));
         _chooser.TakeCookieKey(c, new ReadOnlySpan<byte>(payload, length));
         if (_config.Proxies[backend].PersistRdpCookie is { } rdp && !c->Has(StreamFlags.Http))
         {
@@ -98,6 +99,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
                 return Assign(c, backend.DispatchServer, payload, length);
             }
 
+            _shard.Trace?.Write(Trials.TraceKind.NoServer);
             c->BackendCounters[(int)Counter.ConnectErrors]++;
             if (!c->ListenerContext->IsForProbes)
             {
@@ -224,6 +226,11 @@ internal sealed unsafe class ServerConnector<TPoller>(
     /// <summary>Sends the request over an idle connection to the server, or over a new one.</summary>
     private Outcome SendRequest(Stream* c, byte* payload, int length)
     {
+        if (_shard.Trace?.Ends(_shard, c, new(payload, length)) == true)
+        {
+            return Outcome.Fail(503, 'S', 'C');
+        }
+
         _names.Choose(c, payload, length);
         if (c->Has(StreamFlags.Http))
         {

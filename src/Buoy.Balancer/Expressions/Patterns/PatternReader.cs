@@ -308,7 +308,7 @@ internal static class PatternReader
 
         try
         {
-            foreach (var a in Dns.GetHostAddresses(host, AddressFamily.InterNetwork))
+            foreach (var a in NameLookup.Resolve(host, AddressFamily.InterNetwork))
             {
                 return BinaryPrimitives.ReadUInt32BigEndian(a.GetAddressBytes());
             }

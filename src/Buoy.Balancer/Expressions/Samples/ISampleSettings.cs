@@ -22,6 +22,9 @@ internal interface ISampleSettings
 /// <summary>The running balancer, as seen through <see cref="SampleScope.Running"/>.</summary>
 internal interface IRunningBalancer
 {
+    /// <summary>Null unless the balancer is a candidate.</summary>
+    Trials.CandidateTrace? Trace => null;
+
     /// <summary>Counts and logs what was given to <see cref="SampleScope.Fail"/>.</summary>
     void ReportFailure(int proxy, string reason);
 }

@@ -131,6 +131,22 @@ internal ref struct TlsHello
         return default;
     }
 
+    /// <summary>The host name of the SNI extension (RFC 6066, 3). It is empty if there is none.</summary>
+    public readonly ReadOnlySpan<byte> ServerName
+    {
+        get
+        {
+            const int ServerNameType = 0;
+            if (!TryExtension(ServerNameType, out var data) || data.Length < 5 || data[2] != 0)
+            {
+                return default;
+            }
+
+            int length = BinaryPrimitives.ReadUInt16BigEndian(data[3..]);
+            return 5 + length > data.Length ? default : data.Slice(5, length);
+        }
+    }
+
     /// <summary>The data of an extension; false where there is none.</summary>
     public readonly bool TryExtension(int type, out ReadOnlySpan<byte> data)
     {

@@ -11,6 +11,7 @@ internal sealed class LuaAction(LuaFunction function, byte[][] arguments, bool m
 
     public override RuleResult Run(RuleRun run)
     {
+        run.Trace?.Caveat(Trials.Caveat.Lua);
         var state = function.StateOf(run.Scope.Shard);
         var transaction = run.Stream.Attachment<LuaTransaction>(state);
         var call = transaction.Begin(this, run, mayWait);

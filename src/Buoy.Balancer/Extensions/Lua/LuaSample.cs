@@ -38,6 +38,7 @@ internal sealed class LuaSample(LuaFunction function)
             return scope.Fail("Lua fetches and converters are nested too deeply");
         }
 
+        scope.Running?.Trace?.Caveat(Trials.Caveat.Lua);
         var state = function.StateOf(scope.Shard);
         var call = _spare ?? new();
         bool iterates = scope.Iterate;

@@ -42,6 +42,13 @@ internal sealed class SpoeAction(string subject) : RuleAction
             return RuleResult.Continue;
         }
 
+        if (run.Trace is { } trace)
+        {
+            // The agent is out of a candidate's reach, so the request goes on as if it had set no variable.
+            trace.Caveat(Trials.Caveat.Agent);
+            return RuleResult.Continue;
+        }
+
         return exchange.Begin(run, Agent, subject);
     }
 

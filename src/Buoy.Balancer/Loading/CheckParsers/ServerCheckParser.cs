@@ -257,7 +257,7 @@ internal static class ServerCheckParser
 
         try
         {
-            if (Dns.GetHostAddresses(a) is [var first, ..])
+            if (NameLookup.Resolve(a) is [var first, ..])
             {
                 return first;
             }

@@ -81,7 +81,7 @@ internal sealed class PauseAction(RuleNumber time) : RuleAction, IPendingAction
     {
         if (time.Of(run) is long ms && ms > 0)
         {
-            return run.Wait(this, ms);
+            return run.Delay(this, ms);
         }
 
         return RuleResult.Continue;

@@ -28,7 +28,7 @@ internal sealed class ReplyAction(bool tarpit, int status, Reply? reply, char ca
         var timeouts = run.Scope.Config!.Proxies[run.Scope.Frontend].Timeouts;
         var own = run.Scope.Config!.Proxies[run.Scope.CurrentProxy].Timeouts;
         int configured = own.Tarpit ?? own.Connect ?? timeouts.Tarpit ?? timeouts.Connect ?? 0;
-        return run.Wait(this, run.Stream.TarpitTimeout ?? configured);
+        return run.Delay(this, run.Stream.TarpitTimeout ?? configured);
     }
 
     public RuleResult Resume(RuleRun run)

@@ -29,9 +29,10 @@ internal sealed class ResolveAction(VariableName variable, string resolvers, boo
             return RuleResult.Continue;
         }
 
+        run.Trace?.Caveat(Trials.Caveat.Dns);
         var lookup = new Lookup(variable, run.Waker);
         resolve(resolvers, ByteText.Of(name.Bytes), ipv4, lookup.Complete);
-        return run.Wait(lookup, TimeoutMs + Spare);
+        return run.Delay(lookup, TimeoutMs + Spare);
     }
 
     private sealed class Lookup(VariableName variable, StreamWaker waker) : IPendingAction

@@ -43,6 +43,13 @@ internal static class RateFetches
             return false;
         }
 
+        if (state.Trace is not null)
+        {
+            // A replay is much faster than the clients were.
+            sample.SetInteger(1);
+            return true;
+        }
+
         var c = state.Counters;
         int entity = kind switch { 0 => c.Frontend(index), 1 => c.Backend(index), _ => c.Server(index) };
         sample.SetInteger(

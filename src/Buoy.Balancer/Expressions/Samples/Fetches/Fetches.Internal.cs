@@ -96,10 +96,26 @@ internal static class InternalFetches
     private static bool Random(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         uint number = (uint)System.Random.Shared.NextInt64();
+        if (scope.Running?.Trace is { } trace)
+        {
+            trace.Caveat(Trials.Caveat.Random);
+            number = RepeatableNumber(scope);
+        }
+
         long range = arguments.Integer(0, 0);
         sample.SetInteger(range > 0 ? (long)((UInt128)number * (ulong)range >> 32) : number);
         sample.Flags |= SampleFlags.MayChange;
         return true;
+    }
+
+    /// <summary>A request gets the same number in each candidate, or else equal files would differ.</summary>
+    private static unsafe uint RepeatableNumber(SampleScope scope)
+    {
+        var source = scope.Source;
+        var hash = new System.IO.Hashing.XxHash32();
+        hash.Append(Engine.Sockets.Bytes(&source));
+        hash.Append(scope.Request.Present ? scope.Request.UriBytes : default);
+        return hash.GetCurrentHashAsUInt32();
     }
 
     private static string? CheckUuid(SampleArguments arguments, SampleContext context)

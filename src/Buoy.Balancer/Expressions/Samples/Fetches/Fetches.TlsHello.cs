@@ -7,7 +7,6 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// </summary>
 internal static unsafe class TlsHelloFetches
 {
-    private const int ServerName = 0;
     private const int SupportedGroups = 10;
     private const int Signatures = 13;
     private const int KeyShares = 51;
@@ -98,21 +97,14 @@ internal static unsafe class TlsHelloFetches
 
     private static bool Sni(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
-        if (!Client(scope, ref sample, out var hello) || !hello.TryExtension(ServerName, out var data)
-            || data.Length < 5)
+        if (!Client(scope, ref sample, out var hello) || hello.ServerName is not [_, ..] name)
         {
             return false;
         }
 
-        int length = BinaryPrimitives.ReadUInt16BigEndian(data[3..]);
-        if (data[2] != 0 || length == 0 || 5 + length > data.Length)
+        fixed (byte* p = name)
         {
-            return false;
-        }
-
-        fixed (byte* p = data.Slice(5, length))
-        {
-            sample.SetText(p, length); // It points into the scratch buffer, which does not move.
+            sample.SetText(p, name.Length); // It points into the scratch buffer, which does not move.
         }
 
         return true;

@@ -1,0 +1,153 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Control;
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Tls;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading;
+using Buoy.Balancer.Trials;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Host;
+
+/// <summary>
+/// Runs the balancer as a candidate (trial.md). Its parent starts it in an empty network namespace, with the three
+/// descriptors below, and kills it. It writes errors to the standard error, and then exits with 1.
+/// </summary>
+public static class CandidateProgram
+{
+    public const string Subcommand = "candidate";
+
+    /// <summary>Gets the trace; is closed when it is ready; is the network namespace in which names resolve.</summary>
+    private const int TraceFd = 3, ReadyFd = 4, OutsideFd = 5;
+
+    /// <param name="args">HAProxy's options.</param>
+    public static int Run(string[] args)
+    {
+        try
+        {
+            Isolate();
+            Serve(Load(CommandLine.Parse(args) ?? throw new IOException("the balancer's options are not valid")));
+        }
+        catch (Exception e)
+        {
+            Console.Error.WriteLine(e.Message);
+        }
+
+        return 1;
+    }
+
+    /// <summary>This comes first, because loading runs Lua scripts.</summary>
+    private static void Isolate()
+    {
+        var outside = NetworkNamespace.Inherit(OutsideFd);
+        if (outside is not { IsAnother: true })
+        {
+            throw new IOException("only buoy apply and buoy explain start a candidate");
+        }
+
+        NameLookup.Outside = outside;
+        Isolation.EndWithParent();
+        TrySet("/proc/self/oom_score_adj", "1000");
+        Isolation.MakeFilesReadOnly();
+    }
+
+    private static void TrySet(string path, string value)
+    {
+        try
+        {
+            File.WriteAllText(path, value);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The parent still watches this process's memory.
+        }
+    }
+
+    private static BalancerConfig Load(CommandLine line)
+    {
+        if (line.Directory is not null)
+        {
+            Environment.CurrentDirectory = line.Directory;
+        }
+
+        var options = new LoadOptions
+        {
+            LocalPeer = line.LocalPeer, GlobalLines = line.GlobalLines, OnlyIpv4 = line.OnlyIpv4,
+            MasterWorker = line.MasterWorker, Export = Environment.SetEnvironmentVariable,
+        };
+        string? tree = Environment.GetEnvironmentVariable(ReferencedFiles.StagingVariable);
+        var loaded = ReferencedFiles.Record(new FileList(), tree, () => ConfigurationLoader.Load(line.Files, options));
+        NameLookup.Outside = null;
+        ProcessControl.Close(OutsideFd);
+        var alerts = loaded.Diagnostics.Where(static d => d.Severity == Severity.Alert).Select(static d => d.Text);
+        var config = CandidateConfig.Of(loaded.Config ?? throw new IOException(string.Join('\n', alerts)));
+        var messages = new Messages(TextWriter.Null, quiet: true);
+        return Limits.Apply(config, null, null, messages) ?? throw new IOException("it may open too few files");
+    }
+
+    private static void Serve(BalancerConfig config)
+    {
+        var trace = new CandidateTrace(TraceFd);
+        var addresses = CandidateConfig.AddressesOf(config);
+        var state = BalancerStates.Create(config, addresses) with { Trace = trace };
+        var control = new ControlPlane(state, addresses.Addresses, new ControlOptions());
+        var plane = new DataPlane(state, control.Logs, control.Local, TlsChannels.For(config));
+        Listen(config, plane, trace);
+        if (control.Prepare() is [var problem, ..])
+        {
+            throw new IOException(problem);
+        }
+
+        foreach (var (file, certificate) in config.Certificates.Certificates)
+        {
+            trace.Write(TraceKind.Certificate, Convert.ToHexString(certificate.Facts.Sha1), file);
+        }
+
+        DropPrivileges(config.Global);
+        ProcessControl.Ignore(ProcessControl.SigPipe);
+        control.Start(plane);
+        plane.Start();
+        plane.Ping(static () => ProcessControl.WriteByte(ReadyFd, (byte)'R'));
+        Thread.Sleep(Timeout.Infinite);
+    }
+
+    private static void Listen(BalancerConfig config, DataPlane plane, CandidateTrace trace)
+    {
+        var binds = config.Binds.Where(bind => bind.EndPoint is not null && !config.Proxies[bind.Proxy].Disabled);
+        List<string> addresses = [];
+        foreach (var bind in binds)
+        {
+            trace.Write(TraceKind.Listener, $"{bind.EndPoint}", bind.AcceptProxy ? "proxy" : "");
+            if (!FrontendChains.IsWildcard(bind.EndPoint!.Address))
+            {
+                Isolation.AddLocalRoute(bind.EndPoint.Address);
+                addresses.Add($"{bind.EndPoint.Address}");
+            }
+        }
+
+        Environment.SetEnvironmentVariable(Links.ListenerSocket.FloatingVariable, string.Join(',', addresses));
+        if (plane.Bind() is [var failure, ..])
+        {
+            throw new IOException($"{failure.Bind.Place}: {failure.Error}");
+        }
+    }
+
+    private static void DropPrivileges(GlobalConfig global)
+    {
+        _ = LocalTime.Now;
+        _ = Environment.ProcessPath;
+        ProcSelf.Keep();
+        Isolation.HideFiles();
+        _ = NoNewPrivileges.Set();
+        try
+        {
+            ProcessControl.SetUser(global.Uid ?? 0);
+        }
+        catch (LinuxException)
+        {
+            // In a user namespace there is no other user, and this one has no privilege outside.
+        }
+
+        Isolation.EndWithParent();
+    }
+}

@@ -1,0 +1,131 @@
+using Buoy.Control;
+
+namespace Buoy.Cluster.Apply;
+
+/// <summary>Joins what the active nodes' candidates have found in a stage. It is pure.</summary>
+internal sealed class TrialFindings(List<FileResponse> staged)
+{
+    /// <summary>With fewer requests, a fault that hits one in ten is missed too often to call the result a sign.
+    /// </summary>
+    private const int MinRequests = 20;
+
+    private const int MaxDifferences = 10, MaxPlaces = 3;
+
+    private readonly List<CandidateReport> _reports =
+        [.. staged.Select(static r => r.Trial).OfType<CandidateReport>().Where(static r => r.Problem is null)];
+
+    public bool HasDifferences => Differences.Any();
+
+    public IEnumerable<BrokenProbe> BrokenProbes =>
+        _reports.SelectMany(static r => r.BrokenProbes ?? []).DistinctBy(static broken => (broken.Node, broken.Probe));
+
+    public string Text => string.Concat(Problems().Concat(Results()).Select(static line => line + '\n'));
+
+    /// <summary>The worst comes first, and then the most frequent.</summary>
+    private IEnumerable<RequestDifference> Differences =>
+        from difference in _reports.SelectMany(static r => r.Differences ?? [])
+        group difference by (difference.Kind, difference.Effect, difference.Cause) into same
+        let weight = same.Sum(static d => d.Weight)
+        orderby same.Key.Kind, weight descending
+        select same.First() with
+        {
+            Weight = weight,
+            Places = [.. same.SelectMany(static d => d.Places).Distinct()],
+            Probes = [.. same.SelectMany(static d => d.Probes).Distinct()],
+        };
+
+    private int Requests => _reports.Sum(static r => r.Requests);
+
+    /// <summary>Returns the probes that pass now, and would fail with the new files.</summary>
+    public List<BrokenProbe> Broken(TrialBaseline baseline) =>
+        [.. BrokenProbes.Where(broken => baseline.IsBroken(broken.Node, broken.Probe, broken.Result))];
+
+    private static string Count(int count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
+
+    private static string PlacesOf(RequestDifference difference)
+    {
+        string named = string.Join(", ", difference.Places.Take(MaxPlaces));
+        return difference.Places.Count > MaxPlaces ? $"{named} and more" : named;
+    }
+
+    private IEnumerable<string> Problems()
+    {
+        foreach (var response in staged)
+        {
+            bool isEarlierRelease = response is { KeepsRevisions: false, Use.Serving: not null, IsCurrent: false };
+            if ((isEarlierRelease ? "it runs an earlier release" : response.Trial?.Problem) is { } problem)
+            {
+                yield return $"The change was not tried on {response.Node}: {problem}.";
+            }
+        }
+    }
+
+    private IEnumerable<string> Results()
+    {
+        if (_reports.Count == 0)
+        {
+            return [];
+        }
+
+        var all = Differences.ToList();
+        if (all.Count == 0)
+        {
+            return [NoDifference()];
+        }
+
+        List<string> lines = [.. all.Take(MaxDifferences).SelectMany(Describe)];
+        if (all.Count > MaxDifferences)
+        {
+            lines.Add($"The trial shows {Count(all.Count - MaxDifferences, "more difference")}.");
+        }
+
+        if (Requests is > 0 and < MinRequests)
+        {
+            lines.Add($"The sample has only {Count(Requests, "request")}, so the shares are rough.");
+        }
+
+        return lines;
+    }
+
+    private IEnumerable<string> Describe(RequestDifference difference)
+    {
+        double share = 100 * difference.Weight / _reports.Sum(static r => r.Weight);
+        string percent = share < 1 ? "Under 1" : $"{share:0}";
+        var probes = difference.Probes.Select(static url => $"the probe {url}");
+        string subject = difference.Weight > 0 ? $"{percent} % of recent requests" : "Requests of probes";
+        yield return $"{subject} would {difference.Effect}";
+
+        string[] parts = [PlacesOf(difference), .. probes.Take(MaxPlaces), difference.Cause];
+        yield return "  " + string.Join(", ", parts.Where(static part => part != ""));
+    }
+
+    private string NoDifference()
+    {
+        int probes = _reports.Max(static r => r.Probes);
+        int undecided = _reports.Sum(static r => r.Undecided);
+        string lack = "the sample has no recent request";
+        if (_reports.TrueForAll(static r => r.IsSampleOff))
+        {
+            lack = "the sample of recent requests is off";
+        }
+        else if (undecided > 0)
+        {
+            lack = "the rules need more time or data than a replay of the recent requests gives them";
+        }
+
+        if (Requests == 0)
+        {
+            return probes == 0 ? $"The change was not tried: {lack}, and there is no probe."
+                : $"A trial of {Count(probes, "probe")} shows no difference, but {lack}.";
+        }
+
+        string tried = Count(Requests, "recent request") + (probes == 0 ? "" : $" and {Count(probes, "probe")}");
+        if (Requests < MinRequests)
+        {
+            return $"A trial of {tried} shows no difference, but that sample is too small to tell.";
+        }
+
+        string rest = undecided == 0 ? "" : $"; {undecided} more had no result";
+        return $"A trial of {tried} shows no difference{rest}.";
+    }
+}

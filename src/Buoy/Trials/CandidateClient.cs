@@ -1,0 +1,218 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Trials;
+using Buoy.Cluster.Probes;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Replication;
+using Buoy.Tls;
+
+namespace Buoy.Trials;
+
+/// <summary>Sends requests to a candidate, one at a time, and joins what it gets with the candidate's trace.</summary>
+internal sealed class CandidateClient : IDisposable
+{
+    private readonly TraceReader _trace;
+    private readonly Dictionary<string, string> _certificateFiles = [];
+    private TlsClientContext? _tls;
+
+    public CandidateClient(TraceReader trace)
+    {
+        _trace = trace;
+        foreach (var (kind, fields) in trace.Read())
+        {
+            if (kind == TraceKind.Listener)
+            {
+                Listeners.Add((IPEndPoint.Parse(fields[0]), ExpectsProxyHeader: fields[1] != ""));
+            }
+            else if (kind == TraceKind.Certificate)
+            {
+                _certificateFiles.TryAdd(fields[0], ByteText.ToSystem(fields[1]));
+            }
+        }
+    }
+
+    public List<(IPEndPoint Address, bool ExpectsProxyHeader)> Listeners { get; } = [];
+
+    /// <param name="headers">They replace the usual ones of the same name.</param>
+    public ReplayResult Replay(SampledRequest request, int limitMs, IReadOnlyList<string>? headers = null)
+    {
+        _ = _trace.Read();
+        ReplayConnection connection;
+        try
+        {
+            connection = new ReplayConnection(request, limitMs);
+        }
+        catch (Exception e) when (e is SocketException or LinuxException)
+        {
+            return new(ReplayEnd.Unknown);
+        }
+
+        using (connection)
+        {
+            var (end, response) = Exchange(connection, request, headers ?? []);
+            var events = _trace.Read();
+            bool lacksBytes = request.Method == "" && (request.Sni is null || connection.IsEncrypted);
+            bool needsBytes = events.Exists(static e => e is { Kind: TraceKind.Frontend, Fields: [_, not ""] });
+            var result = Read(end, response, events) with
+            {
+                Certificate = Describe(connection.Certificate, request.Sni),
+            };
+            return lacksBytes && needsBytes ? result with { End = ReplayEnd.Unknown } : result;
+        }
+    }
+
+    /// <summary>
+    /// Runs a probe with the cluster's own client. Returns null if the result would be a server's, or says nothing of
+    /// the live balancer.
+    /// </summary>
+    public ProbeResult? Send(Probe probe, IPAddress source)
+    {
+        _ = _trace.Read();
+        var clock = Stopwatch.StartNew();
+        try
+        {
+            var result = ProbeClient.SendOn(ReplayConnection.Open(source, probe.Target.Address), probe);
+            bool isOwn = probe.OnlyConnects
+                || !_trace.Read().Exists(static e => e.Kind is TraceKind.Server or TraceKind.Caveat);
+            return isOwn && !result.IsOwnFault && clock.Elapsed.TotalSeconds < probe.Timeout * 0.9 ? result : null;
+        }
+        catch (Exception e) when (e is SocketException or LinuxException or IOException)
+        {
+            return null;
+        }
+    }
+
+    public void Dispose() => _tls?.Dispose();
+
+    private static string RequestText(SampledRequest request, IReadOnlyList<string> headers)
+    {
+        // Many sites deny a request without these, and every real client sends them.
+        List<string> usual = ["User-Agent: buoy-trial", "Accept: */*"];
+        if (request.Host != "")
+        {
+            usual.Insert(0, $"Host: {request.Host}");
+        }
+
+        if (request.Method is not ("GET" or "HEAD"))
+        {
+            usual.Add("Content-Length: 0");
+        }
+
+        var kept = usual.ExceptBy(headers.Select(NameOf), NameOf, StringComparer.OrdinalIgnoreCase);
+        string[] lines = [$"{request.Method} {request.Path} HTTP/1.1", .. kept, .. headers, "", ""];
+        return string.Join("\r\n", lines);
+
+        static string NameOf(string line) => line.Split(':')[0];
+    }
+
+    private static string? FaultOf(CertificateInfo certificate, string? sni)
+    {
+        var names = certificate.HostNames.Select(static name => name.ToLowerInvariant()).ToHashSet();
+        if (sni is [_, ..] && !TlsOffer.Covers(names, sni.ToLowerInvariant()))
+        {
+            return "is for another name";
+        }
+
+        if (certificate.NotAfter < DateTimeOffset.UtcNow)
+        {
+            return "has expired";
+        }
+
+        return certificate.NotBefore > DateTimeOffset.UtcNow ? "is not valid yet" : null;
+    }
+
+    private (ReplayEnd End, string[]? Response) Exchange(
+        ReplayConnection connection, SampledRequest request, IReadOnlyList<string> headers)
+    {
+        var failure = request.Sni is null ? ReplayEnd.Closed : ReplayEnd.NoHandshake;
+        try
+        {
+            connection.Connect(request);
+            if (request.Sni is { } sni)
+            {
+                _tls ??= TlsLibrary.Problem is { } problem ? throw new IOException(problem) : new TlsClientContext();
+                connection.Handshake(_tls, sni);
+                if (!connection.IsEncrypted)
+                {
+                    return (failure, null);
+                }
+            }
+
+            failure = ReplayEnd.Closed;
+            if (request.Method == "")
+            {
+                connection.AwaitClose();
+                return (failure, null);
+            }
+
+            connection.Send(RequestText(request, headers));
+            return connection.ReadResponse() is { } response ? (ReplayEnd.Responded, response) : (failure, null);
+        }
+        catch (SocketException e)
+        {
+            var end = e.SocketErrorCode switch
+            {
+                SocketError.ConnectionRefused => ReplayEnd.NoListener,
+                SocketError.ConnectionReset or SocketError.Shutdown or SocketError.NotConnected => failure,
+                _ => ReplayEnd.Unknown,
+            };
+            return (end, null);
+        }
+    }
+
+    /// <param name="seen">What the client has seen. At a server's place it gets a 503, or a close.</param>
+    private ReplayResult Read(ReplayEnd seen, string[]? response, List<TraceEvent> events)
+    {
+        List<ExplainedStep> steps = [];
+        List<ActedRule> rules = [];
+        var result = new ReplayResult(seen)
+        {
+            Steps = steps,
+            Rules = rules,
+            Caveats = [.. events.Where(static e => e.Kind == TraceKind.Caveat).Select(e => e.Fields[0]).Distinct()],
+        };
+        foreach (var e in events)
+        {
+            switch (e.Kind)
+            {
+                case TraceKind.Frontend:
+                    steps.Add(new("frontend", e.Fields[0]));
+                    result = result with { Backend = null };
+                    break;
+                case TraceKind.Rule:
+                    var rule = _trace.RuleOf(e);
+                    rules.Add(rule);
+                    steps.Add(new("rule", rule.Text, rule.File, rule.Line));
+                    break;
+                case TraceKind.Backend:
+                    steps.Add(new("backend", e.Fields[0]));
+                    result = result with { Backend = e.Fields[0], Servers = e.Fields[1] };
+                    break;
+                case TraceKind.Server:
+                    string[]? request = e.Fields[0] == "" ? null : e.Fields[0].Split('\n');
+                    return result with { End = ReplayEnd.Forwarded, Request = request };
+                case TraceKind.NoServer:
+                    return result with { End = ReplayEnd.NoServer, Response = response };
+                case TraceKind.Loop:
+                    return result with { End = ReplayEnd.Loop, Steps = [.. steps.Distinct()] };
+            }
+        }
+
+        bool isRejected = seen == ReplayEnd.NoHandshake && result.LastRule(RuleEffect.Ends) is not null;
+        return result with { End = isRejected ? ReplayEnd.Closed : seen, Response = response };
+    }
+
+    private ExplainedCertificate? Describe(CertificateInfo? certificate, string? sni)
+    {
+        if (certificate is null)
+        {
+            return null;
+        }
+
+        return new(_certificateFiles.GetValueOrDefault(Convert.ToHexString(certificate.Sha1)),
+            [.. certificate.HostNames.Distinct()], certificate.NotAfter, FaultOf(certificate, sni));
+    }
+}

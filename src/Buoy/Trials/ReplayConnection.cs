@@ -1,0 +1,162 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Buoy.Balancer.Trials;
+using Buoy.Linux;
+using Buoy.Tls;
+
+namespace Buoy.Trials;
+
+/// <summary>One connection to a candidate. Its methods block, and throw <see cref="SocketException"/>.</summary>
+internal sealed class ReplayConnection : IDisposable
+{
+    private const int MaxHeaders = 64 << 10;
+
+    private readonly Socket _socket;
+    private readonly byte[] _buffer = new byte[16 << 10];
+    private TlsClientSession? _tls;
+
+    public ReplayConnection(SampledRequest request, int limitMs)
+    {
+        _socket = Open(request.Client, request.Listener.Address);
+        _socket.ReceiveTimeout = limitMs;
+        _socket.SendTimeout = limitMs;
+    }
+
+    public CertificateInfo? Certificate => _tls?.PeerCertificate;
+
+    public bool IsEncrypted { get; private set; }
+
+    /// <summary>Makes both addresses local, and binds a socket to the first. Its close leaves no state behind.</summary>
+    public static Socket Open(IPAddress client, IPAddress listener)
+    {
+        const int FreeBind = 15;
+        Isolation.AddLocalRoute(client);
+        Isolation.AddLocalRoute(listener);
+        var socket = new Socket(client.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            socket.NoDelay = true;
+            socket.LingerState = new(enable: true, seconds: 0);
+            socket.SetRawSocketOption(DataSyscalls.IPPROTO_IP, FreeBind, BitConverter.GetBytes(1));
+            socket.Bind(new IPEndPoint(client, 0));
+            return socket;
+        }
+        catch (SocketException)
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    public void Connect(SampledRequest request)
+    {
+        _socket.Connect(request.Listener);
+        if (request.Proxied is var (client, listener))
+        {
+            string family = client.AddressFamily == AddressFamily.InterNetwork ? "TCP4" : "TCP6";
+            int port = ((IPEndPoint)_socket.LocalEndPoint!).Port;
+            Send($"PROXY {family} {client} {listener.Address} {port} {listener.Port}\r\n");
+        }
+    }
+
+    public void Handshake(TlsClientContext context, string sni)
+    {
+        _tls = new TlsClientSession(context, sni == "" ? null : sni, verifyName: null, "\bhttp/1.1"u8);
+        var state = _tls.Handshake();
+        while (state == HandshakeState.Waiting && Exchange())
+        {
+            state = _tls.Handshake();
+        }
+
+        IsEncrypted = state == HandshakeState.Done;
+    }
+
+    /// <param name="text">Has one character for each byte.</param>
+    public void Send(string text)
+    {
+        byte[] bytes = Encoding.Latin1.GetBytes(text);
+        _tls?.Write(bytes);
+        _socket.Send(_tls?.Take() ?? bytes);
+    }
+
+    /// <summary>Says that nothing will come, so that no rule waits for it, and waits for the candidate to close.
+    /// </summary>
+    public void AwaitClose()
+    {
+        _tls?.Shutdown();
+        _socket.Send(_tls?.Take() ?? []);
+        _socket.Shutdown(SocketShutdown.Send);
+        while (_socket.Receive(_buffer) > 0)
+        {
+            // What a service of the balancer says in TCP mode is not compared.
+        }
+    }
+
+    /// <summary>Returns the lines of the final response's headers, or null if the connection ends before them.</summary>
+    public string[]? ReadResponse()
+    {
+        string text = "";
+        while (text.Length < MaxHeaders)
+        {
+            string[] parts = text.Replace("\r\n", "\n").Split("\n\n", 2);
+            if (parts is [var headers, var rest])
+            {
+                if (headers.Split(' ') is not [_, ['1', ..], ..])
+                {
+                    return headers.Split('\n');
+                }
+
+                text = rest;
+                continue;
+            }
+
+            int count = Read();
+            if (count <= 0)
+            {
+                return null;
+            }
+
+            text += Encoding.Latin1.GetString(_buffer, 0, count);
+        }
+
+        return null;
+    }
+
+    public void Dispose()
+    {
+        _tls?.Dispose();
+        _socket.Dispose();
+    }
+
+    private int Read()
+    {
+        const int NeedsRecords = -1;
+        if (_tls is null)
+        {
+            return _socket.Receive(_buffer);
+        }
+
+        int count = _tls.Read(_buffer);
+        while (count == NeedsRecords && Exchange())
+        {
+            count = _tls.Read(_buffer);
+        }
+
+        return count;
+    }
+
+    /// <summary>Sends the pending TLS records and waits for the next. Returns false if the candidate has closed.
+    /// </summary>
+    private bool Exchange()
+    {
+        if (_tls!.Take() is [_, ..] records)
+        {
+            _socket.Send(records);
+        }
+
+        int count = _socket.Receive(_buffer);
+        _tls.Put(_buffer.AsSpan(0, count));
+        return count > 0;
+    }
+}
