@@ -28,6 +28,7 @@ nav:
       - docs/status.md
       - docs/console.md
       - docs/changes.md
+      - docs/trial.md
       - docs/pair.md
       - docs/maintenance.md
       - docs/scale-out.md
@@ -91,4 +92,5 @@ nav:
       - docs/dev/design/routed.md
       - docs/dev/design/scheduler.md
       - docs/dev/design/splice.md
+      - docs/dev/design/trial.md
       - docs/dev/design/witness.md

@@ -259,7 +259,7 @@ public static class BalancerProgram
         state = state with
         {
             StartupLogs = () => messages.Written,
-            RecentRequests = ClusterSocket.OpenSample(config, state.Shards, messages),
+            RecentRequests = ClusterSocket.OpenSample(config, state.Shards, line.TransferFrom is not null, messages),
         };
         using var control = parts.CreateControl(state);
         using var plane = parts.CreateDataPlane(state, control.Logs, control.Local);

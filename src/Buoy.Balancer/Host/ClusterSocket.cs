@@ -65,10 +65,10 @@ internal static class ClusterSocket
     }
 
     /// <summary>
-    /// Begins the sample of recent requests with that of the previous balancer, which still has the cluster's socket.
-    /// Returns null without a cluster, or if the sample is turned off.
+    /// Begins the sample of recent requests. In a reload it gets that of the previous balancer, which still has the
+    /// cluster's socket. Returns null without a cluster, or if the sample is turned off.
     /// </summary>
-    public static RecentRequests? OpenSample(BalancerConfig config, int shards, Messages messages)
+    public static RecentRequests? OpenSample(BalancerConfig config, int shards, bool isReload, Messages messages)
     {
         string? setting = Environment.GetEnvironmentVariable(RecentRequests.Variable);
         if (config.ClusterSocket is not { } path || setting == "off")
@@ -83,13 +83,12 @@ internal static class ClusterSocket
             return null;
         }
 
-        return new RecentRequests(config, shards) { Inherited = AskForSample(path) };
+        return new RecentRequests(config, shards) { Inherited = isReload ? AskForSample(path) : null };
     }
 
     private static string? AskForSample(string path)
     {
-        // A balancer that hangs must hardly delay the one that replaces it.
-        const int PatienceMs = 50;
+        const int PatienceMs = 500;
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         socket.SendTimeout = PatienceMs;
         socket.ReceiveTimeout = PatienceMs;
@@ -97,8 +96,8 @@ internal static class ClusterSocket
         {
             socket.Connect(new UnixDomainSocketEndPoint(path));
             socket.Send(ByteText.Bytes(SampledRequest.Command + '\n'));
-            socket.Shutdown(SocketShutdown.Send);
             using var reader = new StreamReader(new NetworkStream(socket));
+            socket.Shutdown(SocketShutdown.Send);
             return reader.ReadToEnd();
         }
         catch (Exception e) when (e is SocketException or IOException or ArgumentException)

@@ -19,7 +19,8 @@ internal sealed class RecentRequests
     {
         _config = config;
         int capacity = Math.Max(MaxRequests / shards, 2 * SampleRing.PerSecond);
-        Rings = [.. Enumerable.Range(0, shards).Select(_ => new SampleRing(capacity, (ulong)Random.Shared.NextInt64()))];
+        Rings = [.. Enumerable.Range(0, shards)
+            .Select(_ => new SampleRing(capacity, (ulong)Random.Shared.NextInt64()))];
     }
 
     /// <summary>One for each shard.</summary>

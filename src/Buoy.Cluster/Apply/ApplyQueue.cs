@@ -48,8 +48,8 @@ internal sealed class ApplyQueue(uint self)
                 pending.Step = ApplyStep.Staged;
                 break;
             case BaselineMeasured measured when Find(measured.Token) is { Step: ApplyStep.Measuring } pending:
-                bool guardsBackends = pending.NeedsConsent && !pending.Request.IsForced;
-                pending.Baseline = measured.Baseline is { } known ? known with { GuardsBackends = guardsBackends } : null;
+                bool guards = pending.NeedsConsent && !pending.Request.IsForced;
+                pending.Baseline = measured.Baseline is { } known ? known with { GuardsBackends = guards } : null;
                 pending.Step = ApplyStep.Measured;
                 break;
         }

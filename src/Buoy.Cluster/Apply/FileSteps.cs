@@ -191,8 +191,12 @@ internal sealed class FileSteps(
     {
         var trials = request.NeedsTrial && stage.IsStarted ? TrialsOf(setup) : null;
         string socket = Path.Combine(options.RunDirectory, $"balancer-{setup.Resource}.sock");
-        List<ProbeOrigin> probes = [.. Probes().SelectMany(
-            static node => node.Reports, static (node, report) => new ProbeOrigin(node.Node, report.Probe, node.Sources))];
+        List<ProbeOrigin> probes =
+        [
+            .. from node in Probes()
+               from report in node.Reports
+               select new ProbeOrigin(node.Node, report.Probe, node.Sources),
+        ];
         return () => trials?.Compare(stage.Snapshot, request.Version!, socket, probes);
     }
 

@@ -26,7 +26,7 @@ internal static class ApplyCommand
                 + "only the active node can load",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "show, validate and try, but change nothing" };
-        var yes = new Option<bool>("--yes", "-y") { Description = "do not ask, although the cluster has apply-confirm" };
+        var yes = new Option<bool>("--yes", "-y") { Description = "do not ask, despite apply-confirm" };
         var root = new Command("apply", "Makes this node's haproxy.cfg, and the files that it names, those of all "
             + "nodes. It shows the difference, validates on every node, tries the change on recent requests, and "
             + "loads everywhere or nowhere. No request fails. If the change makes a probe fail, all nodes go back.")

@@ -57,7 +57,7 @@ internal static class ViewCommands
 
     public static Command Explain()
     {
-        var resource = new Argument<string>("resource") { Description = "a resource's id, or a URL", HelpName = "resource" };
+        var resource = new Argument<string>("resource") { Description = "its id, or a URL", HelpName = "resource" };
         resource.CompletionSources.Add(static _ =>
             Daily.DailyTask.Offer(
                 static task => task.ReadOverview().Model.Resources.Primitives.Select(static r => r.Id)));

@@ -100,7 +100,8 @@ internal sealed class ExplainUrlCommand
             return "the URL has a user; send it with --header 'Authorization: Basic ...'";
         }
 
-        if (Array.Find([request.From, request.To], static ip => ip is not null && !IPAddress.IsValid(ip)) is { } address)
+        string? address = Array.Find([request.From, request.To], static ip => ip is not null && !IPAddress.IsValid(ip));
+        if (address is not null)
         {
             return $"the address is '{address}', expected one of IPv4 or IPv6";
         }
@@ -124,8 +125,8 @@ internal sealed class ExplainUrlCommand
         try
         {
             string body = JsonSerializer.Serialize(files with { Url = request }, FileJson.Default.FileRequest);
-            var response =
-                JsonSerializer.Deserialize(daemon.Call(FileCommand.Explain, body), FileJson.Default.ListFileResponse)![0];
+            string json = daemon.Call(FileCommand.Explain, body);
+            var response = JsonSerializer.Deserialize(json, FileJson.Default.ListFileResponse)![0];
             return response.Trial ?? new(response.Error);
         }
         catch (CibException e) when (e.Status is ControlStatus.Usage or ControlStatus.NotSupported)

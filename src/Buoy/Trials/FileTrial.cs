@@ -16,7 +16,7 @@ internal static class FileTrial
 {
     private const int SampleMs = 2000, RequestMs = 500, RoundMs = 3000, MaxPlaces = 4, MaxPlaceLength = 60;
 
-    /// <summary>So many requests to one listener may run into their time limit before its others are left out.</summary>
+    /// <summary>After so many requests to a listener have timed out, its others are left out.</summary>
     private const int MaxSlowRequests = 2;
 
     private static readonly ReplayResult NotAsked = new(ReplayEnd.Unknown);

@@ -27,7 +27,7 @@ internal sealed class ReplayConnection : IDisposable
 
     public bool IsEncrypted { get; private set; }
 
-    /// <summary>Makes both addresses local, and binds a socket to the first. Its close leaves no state behind.</summary>
+    /// <summary>Makes both addresses local, and binds a socket to the first. It closes with a reset.</summary>
     public static Socket Open(IPAddress client, IPAddress listener)
     {
         const int FreeBind = 15;
@@ -93,7 +93,7 @@ internal sealed class ReplayConnection : IDisposable
         }
     }
 
-    /// <summary>Returns the lines of the final response's headers, or null if the connection ends before them.</summary>
+    /// <summary>Returns the lines of the final response's headers, or null if the connection ends first.</summary>
     public string[]? ReadResponse()
     {
         string text = "";

@@ -22,7 +22,8 @@ internal static class ReplayPlan
     public static List<PlannedRequest> Of(IEnumerable<SampledRequest> sample)
     {
         var distinct = sample.GroupBy(static request => request with { Weight = 0, Time = 0 })
-            .Select(static same => new PlannedRequest(same.Key with { Weight = same.Sum(r => r.Weight) }, same.Count()));
+            .Select(static same =>
+                new PlannedRequest(same.Key with { Weight = same.Sum(static r => r.Weight) }, same.Count()));
         var places = distinct.GroupBy(static planned => (planned.Request.Listener, PlaceOf(planned.Request)))
             .OrderByDescending(WeightOf).ToList();
         var chosen = places
@@ -44,7 +45,7 @@ internal static class ReplayPlan
     public static IEnumerable<IPAddress> SourcesOf(ProbeOrigin origin) => origin.Sources.Select(IPAddress.Parse)
         .Where(source => source.AddressFamily == origin.Probe.Target.AddressFamily);
 
-    /// <summary>The output shows only a path's first segment, because the rest often names a person or a token.</summary>
+    /// <summary>It has only a path's first segment, because the rest often names a person or a token.</summary>
     public static string PlaceOf(SampledRequest request)
     {
         if (request.Method == "")

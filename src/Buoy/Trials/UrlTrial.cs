@@ -31,10 +31,10 @@ internal static class UrlTrial
         var from = asked.From is null ? stranger : IPAddress.Parse(asked.From);
         if (from.AddressFamily != to.AddressFamily)
         {
-            throw new IOException($"a client at {from} cannot connect to {to.Address}; give --from and --to one family");
+            throw new IOException($"a client at {from} cannot connect to {to.Address}, of another family");
         }
 
-        bool isProxied = client.Listeners.Exists(listener => listener.ExpectsProxyHeader && Takes(listener.Address, to));
+        bool isProxied = client.Listeners.Exists(l => l.ExpectsProxyHeader && Takes(l.Address, to));
         var request = Request(asked, url, from, to) with { Proxied = isProxied ? (from, to) : null };
         var result = client.Replay(request, RequestMs, [.. (asked.Headers ?? []).Select(BytesOf)]);
         return new($"{from}", $"{to}", result.Certificate, result.Steps.FirstOrDefault()?.Text, result.Steps,

@@ -101,6 +101,8 @@ internal sealed class ApplyInvariants(ApplyWorld world)
         string error = finish.End.Error ?? "";
         Count("waited", command.Text.Contains("this one waits"));
         Count("shared a result", command.Text.Contains("This is its result"));
+        Count("refused by its trial", error.Contains(ApplyTexts.RefusedBeforeLoad));
+        Count("asked", finish.End.Question is not null);
         if (error.Contains(ApplyTexts.Unchanged))
         {
             Check(!_committed.Contains(finish.Id), "A2: a committed apply says that nothing was changed");

@@ -13,6 +13,8 @@ namespace Buoy.Simulation.Applies;
 /// </summary>
 internal sealed class ApplyNode(ApplyWorld world, uint id)
 {
+    private static readonly Probe SiteProbe = new("http://site/", "10.0.0.1");
+
     private readonly List<Frame> _stored = [];
     private readonly Dictionary<(string Key, long Stamp), object?> _parsed = [];
     private ApplyCoordinator _coordinator = new(id);
@@ -207,7 +209,7 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
                 After(world.Draw(5, 100), () => Handle(new FilesPacked(pack.Id, packed)));
                 break;
             case StageFiles stage:
-                var responses = world.PartitionOf(this).ConvertAll(node => node.Stage(stage.Request.Version!));
+                var responses = world.PartitionOf(this).ConvertAll(node => node.Stage(stage.Request, Name));
                 After(world.Draw(10, 300), () => Handle(new FilesStaged(stage.Id, responses)));
                 break;
             case MeasureBaseline measure:
@@ -225,6 +227,19 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
         }
     }
 
+    /// <summary>A trial sees a difference in every second version, and a broken probe if that one is bad.</summary>
+    private FileResponse Stage(FileRequest request, string asker)
+    {
+        string version = request.Version!;
+        bool isSeen = request.NeedsTrial && Serving is not null && Serving != version && version[^1] % 2 == 1;
+        var trial = new CandidateReport
+        {
+            Differences = [new(DifferenceKind.Denial, "get 403", "", 0, [], [])],
+            BrokenProbes = ApplyWorld.IsBad(version) ? [new(asker, SiteProbe, new(false, "status 403"))] : [],
+        };
+        return Stage(version) with { Trial = isSeen ? trial : null };
+    }
+
     private FileResponse Stage(string version) => new(Name, world.Draw(0, 40) == 0 ? "the disk is full" : null)
     {
         IsCurrent = Disk == version && (Serving ?? version) == version,
@@ -236,8 +251,7 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
 
     private void Measure(long token)
     {
-        var probe = new Probe("http://site/", "10.0.0.1");
-        TrialBaseline baseline = new("", world.ProbePasses(this) ? [new(Name, probe)] : [], [], []);
+        TrialBaseline baseline = new("", world.ProbePasses(this) ? [new(Name, SiteProbe)] : [], [], []);
         After(world.Draw(0, 50), () => Handle(new BaselineMeasured(token, baseline)));
     }
 

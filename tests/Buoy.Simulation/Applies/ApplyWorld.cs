@@ -145,7 +145,7 @@ internal sealed class ApplyWorld
     private void EditAndApply(ApplyNode node)
     {
         string version = NewVersion();
-        var request = new ApplyRequest { IsForced = Draw(0, 12) == 0 };
+        var request = new ApplyRequest { IsForced = Draw(0, 12) == 0, NeedsConsent = _versions % 5 == 0 };
         var targets = Draw(0, 3) == 0 ? PartitionOf(node) : [node];
         foreach (var target in targets)
         {

@@ -17,8 +17,8 @@ from lab.stack import HAPROXY_CFG, release
 from lab.system import LOGS, each, now, require
 
 DENY, WITHOUT_REVISIONS = WEB + "  http-request deny\n", "bc45cb08"
-# The probes of this file take 5 s to fail, so its apply is open for that long.
-TARPIT = WEB + "  http-request tarpit\n  timeout tarpit 20s\n"
+# No trial shows that the probes of this file fail. That takes them 5 s, and its apply is open for that long.
+STALLED = WEB + "  http-request pause 20s\n"
 
 
 @pytest.fixture
@@ -155,9 +155,9 @@ def test_applies_on_all_nodes_at_once_give_one_result(scene):
 def test_apply_goes_back_without_its_command_or_node(scene, victim):
     active, passive = setups.web(scene)
     node, other = (passive, active) if victim == "passive" else (active, passive)
-    node.write(HAPROXY_CFG, TARPIT)
+    node.write(HAPROXY_CFG, STALLED)
     node.shell("buoy apply >/dev/null 2>&1 & echo $! >/run/apply.pid")
-    require(10, lambda: other.file(HAPROXY_CFG).read_text() == TARPIT, "the file arrives", 0.05)
+    require(10, lambda: other.file(HAPROXY_CFG).read_text() == STALLED, "the file arrives", 0.05)
     if victim == "command":
         node.shell("kill -STOP $(cat /run/apply.pid)")
     else:
