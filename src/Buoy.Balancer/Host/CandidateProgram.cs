@@ -2,6 +2,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.Engine;
 using Buoy.Balancer.Engine.Tls;
+using Buoy.Balancer.Extensions.Lua;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Trials;
@@ -26,7 +27,12 @@ public static class CandidateProgram
         try
         {
             Isolate();
-            Serve(Load(CommandLine.Parse(args) ?? throw new IOException("the balancer's options are not valid")));
+
+            // This comes before the load, which runs Lua scripts.
+            string? problem = Attempt(Isolation.MakeFilesReadOnly);
+            var config = Load(CommandLine.Parse(args) ?? throw new IOException("the balancer's options are not valid"));
+            RequireForLua(config, problem);
+            Serve(config);
         }
         catch (Exception e)
         {
@@ -36,7 +42,6 @@ public static class CandidateProgram
         return 1;
     }
 
-    /// <summary>This comes first, because loading runs Lua scripts.</summary>
     private static void Isolate()
     {
         var outside = NetworkNamespace.Inherit(OutsideFd);
@@ -48,7 +53,32 @@ public static class CandidateProgram
         NameLookup.Outside = outside;
         Isolation.EndWithParent();
         TrySet("/proc/self/oom_score_adj", "1000");
-        Isolation.MakeFilesReadOnly();
+    }
+
+    /// <summary>Returns why a step has failed, or null.</summary>
+    private static string? Attempt(Action step)
+    {
+        try
+        {
+            step();
+            return null;
+        }
+        catch (LinuxException e)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <summary>
+    /// A container may forbid mounts or chroot. Only a Lua script could then write a file or reach a socket, so any
+    /// other configuration is tried all the same.
+    /// </summary>
+    private static void RequireForLua(BalancerConfig config, string? problem)
+    {
+        if (problem is not null && config.Extensions.Any(static extension => extension is LuaRuntime))
+        {
+            throw new IOException($"its Lua scripts cannot be kept from this machine's files ({problem})");
+        }
     }
 
     private static void TrySet(string path, string value)
@@ -103,7 +133,7 @@ public static class CandidateProgram
             trace.Write(TraceKind.Certificate, Convert.ToHexString(certificate.Facts.Sha1), file);
         }
 
-        DropPrivileges(config.Global);
+        DropPrivileges(config);
         ProcessControl.Ignore(ProcessControl.SigPipe);
         control.Start(plane);
         plane.Start();
@@ -132,22 +162,16 @@ public static class CandidateProgram
         }
     }
 
-    private static void DropPrivileges(GlobalConfig global)
+    private static void DropPrivileges(BalancerConfig config)
     {
         _ = LocalTime.Now;
         _ = Environment.ProcessPath;
         ProcSelf.Keep();
-        Isolation.HideFiles();
+        RequireForLua(config, Attempt(Isolation.HideFiles));
         _ = NoNewPrivileges.Set();
-        try
-        {
-            ProcessControl.SetUser(global.Uid ?? 0);
-        }
-        catch (LinuxException)
-        {
-            // In a user namespace there is no other user, and this one has no privilege outside.
-        }
 
+        // In a user namespace there is no other user, and this one has no privilege outside.
+        _ = Attempt(() => ProcessControl.SetUser(config.Global.Uid ?? 0));
         Isolation.EndWithParent();
     }
 }

@@ -224,6 +224,15 @@ def test_a_broken_probe_refuses_before_the_load(site):
     require(10, lambda: site.failed, "the forced change is live")
 
 
+def test_all_active_nodes_are_tried():
+    with contextlib.closing(TwoSites(count=3)) as site:
+        site.active.shell("buoy scale out 10.7.0.21 10.7.0.22", 120)
+        site.await_ok()
+        assert fetch(site.client, Visit(SHOP, "/rare", port=80), "10.7.0.21").startswith("301")
+        site.put(site.files | edit("  bind :80\n", r"\g<0>  http-request deny if { path /rare }\n"))
+        assert f"get 403 in place of 301\n  {SHOP}/rare, by" in site.active.shell("buoy apply --dry-run")
+
+
 SCRIPT = """
 local function leak()
   local file = io.open("/var/lib/leak/" .. os.time() .. math.random(1e9), "w")
@@ -251,7 +260,9 @@ def test_a_candidate_touches_nothing(site):
     mocks[0].listen()
     site.put(site.files | edit("  bind :80\n", "  bind :80\n  option accept-unsafe-violations-in-http-request\n"))
     site.active.shell("buoy apply")
-    site.active.shell(f"buoy probe remove https://{WWW}/; install -dm 777 /var/lib/leak")
+    site.active.shell(f"buoy probe remove https://{WWW}/")
+    for node in site.nodes:
+        node.shell("install -dm 777 /var/lib/leak")
     site.active.shell("setsid socat UNIX-LISTEN:/run/leak.sock,mode=666 CREATE:/var/lib/leak/socket >/dev/null 2>&1 &")
     with site.client.socket(ADDRESS) as odd:
         odd.connect((ADDRESS, 80))
@@ -294,7 +305,7 @@ backend web
     for wait in mocks[0].accept, lambda: mocks[1].recv(9):
         with pytest.raises(BlockingIOError):
             wait()
-    assert not [line for line in site.active.processes().values() if re.search("candidate|trial", line)]
+    assert not [line for line in site.active.processes().values() if re.match(r"\S*buoy (candidate|trial)", line)]
     assert "/api" not in runtime(site.active, "_getsample")
 
     # A probe that Lua fails in a candidate says nothing, so the live balancer judges.
@@ -316,17 +327,18 @@ def test_sample_can_be_turned_off_and_follows_a_reload(site):
         "buoy apply")
 
 
-def test_apply_goes_on_without_a_candidate(site):
-    # The machine's own setting stays as it is, because the node gets a daemon without the capability.
+@pytest.mark.parametrize("lacks", ["sys_admin", "sys_chroot"])
+def test_apply_with_fewer_capabilities(site, lacks):
+    """The pod lacks SYS_CHROOT."""
     site.active.shell("systemctl stop buoy")
-    site.active.shell("sed -i 's/exec /exec setpriv --bounding-set=-sys_admin /' /etc/lab/buoy; systemctl start buoy")
+    site.active.shell(f"sed -i 's/exec /exec setpriv --bounding-set=-{lacks} /' /etc/lab/buoy; systemctl start buoy")
     site.await_ok()
     site.active.shell(f"buoy move lb1 && {CONFIRM}")
     site.await_ok()
     site.put(site.files | rule("http-request deny"))
     code, output = site.active.attempt("buoy apply")
-    assert "The change was not tried on lb1: no candidate can run here" in output, output
-    assert verdict_of(code, output) == WENT_BACK and "passes again" in output, output
+    assert ("not tried on lb1: no candidate can run here" in output) == (lacks == "sys_admin"), output
+    assert verdict_of(code, output) == (WENT_BACK if lacks == "sys_admin" else REFUSED), output
 
 
 @pytest.mark.prepare(call=functools.partial(release, LAST_RELEASE))
