@@ -28,7 +28,6 @@ nav:
       - docs/status.md
       - docs/console.md
       - docs/changes.md
-      - docs/trial.md
       - docs/pair.md
       - docs/maintenance.md
       - docs/scale-out.md
@@ -65,6 +64,7 @@ nav:
       - docs/reference/runtime-state.md
       - docs/reference/checks.md
       - docs/reference/probes.md
+      - docs/reference/trial.md
       - docs/reference/conversion.md
       - docs/reference/defects.md
       - docs/reference/maturity.md

@@ -310,7 +310,7 @@ backend web
 
     # A probe that Lua fails in a candidate says nothing, so the live balancer judges.
     site.active.shell(f"buoy probe add https://{WWW}/ --ca {CA}")
-    site.await_ok()
+    require(30, lambda: "passes on lb1 and lb2" in site.active.attempt("buoy status")[1], "the probe is reported")
     assert "with these files" not in site.active.shell("buoy apply --dry-run")
 
 
