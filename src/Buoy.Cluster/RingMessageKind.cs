@@ -57,6 +57,9 @@ internal enum RingMessageKind : byte
     /// <summary>The results of a node's probes.</summary>
     ProbeResults = 33,
 
+    /// <summary>The recipients of alerts, what they have got, and which nodes reach them.</summary>
+    Alerts = 34,
+
     /// <summary>The controller's messages, which are JSON objects.</summary>
     Controller = (byte)'{',
 }

@@ -265,6 +265,9 @@ public sealed record MembershipReport
     /// <summary>The probe results of all members, except those with release 0.7.0 or earlier.</summary>
     public IReadOnlyList<NodeProbes>? Probes { get; init; }
 
+    /// <summary>Null if alerts have no recipient, or the daemon is release 0.8.0 or earlier.</summary>
+    public AlertReport? Alerts { get; init; }
+
     /// <summary>
     /// The hosts whose ring datagrams were dropped in the last few seconds. Null if the daemon is an older release.
     /// </summary>

@@ -18,7 +18,7 @@ public sealed class CommandTreeTests
     private static readonly string[] Independent =
     [
         "console", "metrics", "check", "init", "invite", "join", "migrate", "cloud-init", "install", "uninstall",
-        "cluster", "witness", "demo", "help", "kubernetes", "report", "backup", "restore", "probe",
+        "cluster", "witness", "demo", "help", "kubernetes", "report", "backup", "restore", "probe", "alert",
     ];
 
     public static TheoryData<string> Names => [.. CommandTree.All.Select(static e => e.Name).Where(CommandTree.Has)];

@@ -182,6 +182,13 @@ public sealed class MigrateTests
             + "static_rules {\nfrom a\n}\n").Left.Select(static l => l.Text.Split(':')[0]));
 
     [Fact]
+    public void NotificationEmail_GetsTheCommandsForItsAddresses() => Assert.Contains(
+        Of("global_defs {\nnotification_email {\na@example.com\n\"Ops <b@example.com>\"\n$(id)@x\n}\nsmtp_server a\n}\n"
+            + Instance("smtp_alert")).Left,
+        static l => l.Text.EndsWith(
+            ": buoy alert add mailto:a@example.com && buoy alert add mailto:b@example.com", StringComparison.Ordinal));
+
+    [Fact]
     public void PreemptDelay_ThatIsNoNumber_IsNamed() => Assert.Contains(
         Of(Instance("preempt_delay 5m").Replace("nopreempt", "", StringComparison.Ordinal),
             Mirrored(Instance("priority 90"))).Left,

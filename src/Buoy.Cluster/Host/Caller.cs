@@ -19,10 +19,21 @@ internal sealed record Caller(string User, string Groups)
     /// Returns whether this user may make the request. Users other than root and hacluster may read, and may make
     /// changes that ACLs can control. They may not control the daemon itself, its ring or fencing.
     /// </summary>
-    public bool May(ControlRequest request) => IsTrusted || Reads(request)
-        || request.Command is ControlCommand.CibApply or ControlCommand.Cleanup or ControlCommand.WaitIdle
-        or ControlCommand.Explain or ControlCommand.MapList or ControlCommand.GroupList or AttributeCommand.Update
-        or AttributeCommand.Query;
+    public bool May(ControlRequest request)
+    {
+        if (IsOnlyForRoot(request))
+        {
+            return User == "root";
+        }
+
+        return IsTrusted || Reads(request)
+            || request.Command is ControlCommand.CibApply or ControlCommand.Cleanup or ControlCommand.WaitIdle
+            or ControlCommand.Explain or ControlCommand.MapList or ControlCommand.GroupList or AttributeCommand.Update
+            or AttributeCommand.Query;
+    }
+
+    /// <summary>The URLs of alerts are secrets, and their programs run as root.</summary>
+    public static bool IsOnlyForRoot(ControlRequest request) => request.Command == AlertRequest.Command;
 
     /// <summary>
     /// Returns whether the request is one of those that metrics need. None of them changes anything, waits, or runs the

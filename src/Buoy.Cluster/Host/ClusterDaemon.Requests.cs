@@ -51,6 +51,9 @@ public sealed partial class ClusterDaemon
             case ControlCommand.Probe:
                 _relay.Ask(id, r);
                 break;
+            case AlertRequest.Command:
+                _alerts.Serve(r, response => _control.Respond(id, response));
+                break;
             case ControlCommand.Reload:
                 Answer(Reload());
                 break;
@@ -83,6 +86,11 @@ public sealed partial class ClusterDaemon
         if (text.StartsWith(ProbeRequest.Prefix, StringComparison.Ordinal))
         {
             return _probes.Serve(text[ProbeRequest.Prefix.Length..]);
+        }
+
+        if (text == AlertRequest.Test)
+        {
+            return _alerts.Test();
         }
 
         return Task.Run(() => _options.Probe(text));
@@ -135,6 +143,7 @@ public sealed partial class ClusterDaemon
             Sharing = Try(FaultReport.Files, () => _sharing?.Report()),
             Evidence = [.. _evidence.Reports],
             Probes = [.. _probes.Reports],
+            Alerts = _alerts.Report(id => NameOf(id, null)),
             Faults = [.. _faults.Reports],
             Conflicts = [.. _controller.Conflicts.Select(static c =>
                 new ConflictReport(c.Id, c.Subject, c.Xml == "", c.Change.Node, c.Change.User, c.Change.At))],

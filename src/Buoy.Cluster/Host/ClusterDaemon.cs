@@ -6,6 +6,7 @@ using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cib.Persistence;
+using Buoy.Cluster.Alerts;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Daemon;
@@ -62,6 +63,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly EvidenceHost _evidence;
     private readonly ProbeRelay _relay;
     private readonly ProbeHost _probes;
+    private readonly AlertHost _alerts;
     private readonly CibWriter _writer;
     private readonly ParameterFiles _parameters;
     private readonly WatchdogKeeper? _watchdog;
@@ -158,6 +160,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             };
         _sharing?.ClientEvidence = () => (_probes.Reports, _traffic?.Reports ?? []);
         _evidence = new EvidenceHost(loop, engine, _controller, options, SendOptional);
+        _alerts = new AlertHost(loop, engine, options, SendOptional);
         _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
         _relay = new ProbeRelay(loop, engine.LocalNodeId, ServeRelayed, SendOptional,
             (id, response) => _control.Respond(id, response));
@@ -299,7 +302,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             RingMessageKind.Quic => FaultReport.Quic,
             RingMessageKind.Services or RingMessageKind.Reload or RingMessageKind.Replica or RingMessageKind.Traffic
                 or RingMessageKind.Probe or RingMessageKind.Faults or RingMessageKind.Evidence
-                or RingMessageKind.ProbeResults => "message",
+                or RingMessageKind.ProbeResults or RingMessageKind.Alerts => "message",
             // With a half handled message of the controller or a floating IP, this node could become a second owner.
             _ => null,
         };
@@ -359,6 +362,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         {
             _probes.OnMessage(sender, payload);
         }
+        else if (AlertHost.Owns(payload))
+        {
+            _alerts.OnMessage(sender, payload);
+        }
         else if (AcmeHost.Owns(payload))
         {
             _acme?.OnMessage(payload);
@@ -398,6 +405,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _traffic?.Dispose();
         _evidence.Dispose();
         _probes.Dispose();
+        _alerts.Dispose();
         _services.Dispose();
         _core.Dispose();
         _guard?.Dispose();
@@ -461,6 +469,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _traffic?.OnView(view.Left);
         _evidence.OnView(view.Left);
         _probes.OnView(view.Left);
+        _loop.Contain(AlertHost.Part, () => _alerts.OnView(view));
         _relay.OnView(view.Left);
         _splice?.OnView(view);
     }

@@ -77,6 +77,11 @@ public sealed record ClusterDaemonOptions
     /// <summary>Runs the probes before and after an apply. Without it an apply is not checked.</summary>
     public Control.IApplyTrial? Trials { get; init; }
 
+    /// <summary>
+    /// Gets the status for the alerts, or null if there is none. It is called on a thread that may wait for the daemon.
+    /// </summary>
+    public Func<Service.Alerts.StatusSample?> SampleStatus { get; init; } = static () => null;
+
     /// <summary>The watchdog that resets the machine if this daemon hangs, or null if there is none.</summary>
     public Watchdog? Watchdog { get; init; }
 

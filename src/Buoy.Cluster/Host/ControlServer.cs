@@ -294,8 +294,9 @@ public sealed class ControlServer : IDisposable
         _byRequest.Add(_lastRequest, c);
         if (c.OnlyReads ? !Caller.Reads(request) : !c.Peer.May(request))
         {
+            string who = Caller.IsOnlyForRoot(request) ? "root" : "root and hacluster";
             string why = c.OnlyReads ? $"'{request.Command}' is not allowed on the read-only socket"
-                : $"only root and hacluster may ask for '{request.Command}'";
+                : $"only {who} may ask for '{request.Command}'";
             Respond(_lastRequest, new ControlResponse(ControlStatus.NoPermission, "", why));
             return;
         }

@@ -1,4 +1,6 @@
 using Buoy.Cluster.Controller;
+using Buoy.Control;
+using Buoy.Service.Verdicts;
 using Microsoft.Extensions.Logging;
 
 namespace Buoy.Cluster.Host;
@@ -111,6 +113,12 @@ internal static partial class Log
 
     [LoggerMessage(241, LogLevel.Information, "the probe {Url} of {Address} passes again")]
     public static partial void ProbePasses(ILogger log, string url, string address);
+
+    [LoggerMessage(242, LogLevel.Information, "{Recipient} has got an alert with the state {State}")]
+    public static partial void AlertSent(ILogger log, AlertRecipient recipient, ServiceState state);
+
+    [LoggerMessage(243, LogLevel.Warning, "an alert has not reached {Recipient}: {Error}")]
+    public static partial void AlertFails(ILogger log, AlertRecipient recipient, string error);
 
     [LoggerMessage(212, LogLevel.Warning, "fault in {Part}: {Text}")]
     public static partial void Fault(ILogger log, string part, string text);

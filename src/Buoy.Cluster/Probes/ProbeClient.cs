@@ -129,7 +129,7 @@ internal static class ProbeClient
         return failure with { Got = $"{failure.Got}, and {cause}", IsOwnFault = true };
     }
 
-    private static HttpMessageInvoker ClientOn(Stream connection)
+    internal static HttpMessageInvoker ClientOn(Stream connection)
     {
         int uses = 0;
         return new(new SocketsHttpHandler
@@ -205,6 +205,6 @@ internal static class ProbeClient
     /// <summary>
     /// Shortens a message and removes control characters, because it can quote the server and is shown on terminals.
     /// </summary>
-    private static string Printable(string text) =>
+    internal static string Printable(string text) =>
         string.Concat(text.EnumerateRunes().Where(static rune => !Rune.IsControl(rune)).Take(MaxMessage)).TrimEnd('.');
 }

@@ -22,6 +22,11 @@ public sealed class ProbeTls : IDisposable
     private readonly X509Certificate2Collection? _authorities, _clientChain;
     private readonly X509Certificate2? _client;
 
+    /// <summary>Trusts the machine's authorities, and has no client certificate.</summary>
+    internal ProbeTls()
+    {
+    }
+
     /// <summary>Reads the probe's files, so that a renewal needs no restart. Throws <see cref="IOException"/>.
     /// </summary>
     internal ProbeTls(Probe probe)

@@ -28,6 +28,9 @@ public enum Reason
     /// <summary>A change of the configuration lost against another when the nodes met again.</summary>
     ConfigurationConflict,
 
+    /// <summary>No node can deliver an alert to one of the recipients.</summary>
+    AlertFails,
+
     // Floating IPs.
 
     /// <summary>No floating IP is configured.</summary>

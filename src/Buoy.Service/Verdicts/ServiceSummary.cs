@@ -24,6 +24,9 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     /// <inheritdoc cref="ProbeFindings.Summaries"/>
     public IReadOnlyList<ProbeSummary> Probes { get; init; } = [];
 
+    /// <summary>Who gets alerts, and whether they are muted. Null if there is no recipient.</summary>
+    public string? Alerts { get; init; }
+
     /// <summary>What was not checked for this status.</summary>
     public IReadOnlyList<string> NotChecked { get; init; } = [];
 
@@ -84,6 +87,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                 p.At.Node, ClientFindings.Name(p.Counts.State),
                 p.Counts.Arrived, p.Counts.Accepted, p.Counts.Answered))],
             Probes = o.Probes.Summaries,
+            Alerts = AlertFindings.Describe(o.Facts.Membership.Alerts, o.Now),
             NotChecked = [.. Unchecked(o, verdict)],
             Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
             Failback = PendingFailbacks.Of(o.PlacementFacts, o.Model),

@@ -132,6 +132,7 @@ public sealed class Verdict
             .. CertificateFindings.Of(_o),
             .. _o.Probes.Problems,
             .. new RevisionFindings(_o).Problems,
+            .. AlertFindings.Of(_o.Facts.Membership.Alerts),
         ];
         if (!HasAddresses)
         {

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cluster.Alerts;
 using Buoy.Linux;
 using Buoy.Setup;
 using static Buoy.Backups.BackupFiles;
@@ -28,7 +29,8 @@ internal sealed class BackupSurvey
         [
             "/etc/haproxy", "/etc/corosync", NodeFiles.BalancerVariables, .. Matching("/etc/default", "buoy*"),
             .. Matching("/etc/systemd/system", "buoy*.d"), "/etc/systemd/system/haproxy.service.d",
-            $"{state}/cib", $"{state}/acme", .. Matching("/var/lib/corosync", "ringid_*"),
+            $"{state}/cib", $"{state}/acme", $"{state}/{AlertStore.FileName}",
+            .. Matching("/var/lib/corosync", "ringid_*"),
         ];
         Files.AddWhole(_whole);
         List<string> ofCib = [.. NamedPaths.OfCib(cib).Distinct().Where(IsLasting)];
@@ -37,6 +39,9 @@ internal sealed class BackupSurvey
             .. ofCib, .. NamedPaths.Balancers(cib).SelectMany(AddBalancer),
             .. NamedPaths.LuaLibraries(), .. NamedPaths.InLines(File.ReadLines(NodeFiles.Corosync)),
             .. ExternalService.Units.SelectMany(NamedPaths.OfUnit),
+            .. from recipient in new AlertStore(state).Read().Recipients
+               where recipient.Kind == Control.RecipientKind.Command
+               select recipient.Target,
         ];
         Files.Add(named, MaxNamedFile);
         named.AddRange(AddCertbot());

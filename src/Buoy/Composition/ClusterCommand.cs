@@ -138,6 +138,7 @@ internal static class ClusterCommand
                     Splice = splice,
                     Balancers = balancers,
                     Trials = new Apply.DaemonTrials(),
+                    SampleStatus = Alerts.StatusSampler.Sample,
                     Writable = [Path.GetFullPath(path), .. ApplyDirectories.Split(':').Where(Path.IsPathRooted)],
                     RunDirectoryMade = () =>
                     {

@@ -48,6 +48,8 @@ internal static class CommandTree
         new("address add | remove | list", "change the floating IPs", Daily.AddressCommand.Create),
         new("probe add | remove | list", "name the requests that prove that clients are served",
             Probes.ProbeCommand.Create),
+        new("alert add | test | ...", "name who gets a message when the status is not OK",
+            Alerts.AlertCommand.Create),
         new("backup [FILE]", "write one archive from which all nodes can be restored", Backups.BackupCommand.Create),
 
         new("top", "watch nodes, floating IPs, resources and servers", ViewCommands.Top)

@@ -76,7 +76,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
 
     public IEnumerable<(int Line, string Text)> Left => _left.OrderBy(static l => l.Line);
 
-    private static string Reason(string keyword) => keyword switch
+    private static string Reason(KeepalivedStatement s) => s.Name switch
     {
         "static_routes" => "add a resource of ocf:heartbeat:Route for each",
         "use_vmac" or "vmac_xmit_base" => "the floating IP has the active node's MAC address; a switch that lets only "
@@ -84,7 +84,9 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         "vrrp_strict" or "no_accept" => "no firewall rule drops packets to the floating IP",
         "MISC_CHECK" or "SMTP_CHECK" or "DNS_CHECK" =>
             "the balancer has checks of its own (docs/reference/haproxy-keywords.md)",
-        _ when KeepalivedSettings.IsMail(keyword) => "an alert can send mail: crm configure alert ID \"PATH\"",
+        "notification_email" when KeepalivedSettings.AlertCommands(s) is [_, ..] commands =>
+            $"with sendmail on each node, run this once the cluster is up: {string.Join(" && ", commands)}",
+        _ when KeepalivedSettings.IsMail(s.Name) => "buoy alert mails through the machine's sendmail (docs/alerts.md)",
         _ => "nothing here does that",
     };
 
@@ -133,7 +135,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         foreach (var s in parent.Inner.Where(s =>
             s.Refusal is not null || !KeepalivedSettings.IsHarmless(s, file)))
         {
-            if ((s.Refusal ?? (s.IsTaken ? null : Reason(s.Name))) is { } why)
+            if ((s.Refusal ?? (s.IsTaken ? null : Reason(s))) is { } why)
             {
                 Report(s, why);
             }

@@ -1,3 +1,6 @@
+using Buoy.Control;
+using Buoy.Service.Alerts;
+
 namespace Buoy.Migrate;
 
 /// <summary>
@@ -54,6 +57,17 @@ internal static class KeepalivedSettings
 
     public static bool IsMail(string keyword) => keyword.StartsWith("smtp_", StringComparison.Ordinal)
         || keyword.StartsWith("notification_email", StringComparison.Ordinal);
+
+    /// <summary>
+    /// Returns a command for each address of a <c>notification_email</c> block that <c>buoy alert</c> accepts. An entry
+    /// may have the form <c>Name &lt;ADDRESS&gt;</c>.
+    /// </summary>
+    public static List<string> AlertCommands(KeepalivedStatement block) =>
+    [
+        .. block.Inner.SelectMany(static entry => entry.Words).SelectMany(static word => word.Split(' ', '<', '>'))
+            .Where(static word => word.Contains('@') && AlertTargets.Problem(RecipientKind.Mail, word) is null)
+            .Distinct().Select(static address => $"buoy alert add mailto:{address.Replace("'", "\\'")}"),
+    ];
 
     /// <summary>Instances send mail only with smtp_alert. Checks of real servers do by default.</summary>
     private static bool SendsMail(KeepalivedStatement file) => file.All().Any(static s => s.Name == "smtp_server")

@@ -67,6 +67,7 @@ internal static class StatusCommand
                 $"{c.At} {c.State}: {c.Arrived} arrived, {c.Accepted} accepted, {c.Answered} responses"
                 + (s.ActiveNodes.Count > 0 ? $" on {c.Node}" : ""))),
             ("Probes", ProbeLines(s)),
+            ("Alerts", s.Alerts is null ? [] : [s.Alerts]),
             ("Failover", s.Failover),
             ("Failback", s.Failback),
             ("Nodes", [string.Join("; ", s.Nodes.GroupBy(static n => n.Value, static n => n.Key)
@@ -89,6 +90,14 @@ internal static class StatusCommand
             yield return i == 0 ? $"\n{"Active nodes",-13}{line}" : $"{"",-13}{line}";
         }
 
+        foreach (string line in ProblemLines(s))
+        {
+            yield return line;
+        }
+    }
+
+    public static IEnumerable<string> ProblemLines(ServiceSummary s)
+    {
         foreach (var (i, problem) in s.Problems.Take(MaxProblems).Index())
         {
             string separator = i == 0 ? "\n" : "";
@@ -165,16 +174,22 @@ internal static class StatusCommand
 
     public static ServiceSummary Ask()
     {
-        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(5));
         try
         {
-            var facts = LocalFacts.Ask(daemon);
-            return FaultFindings.Summarize(facts, DateTimeOffset.Now, BalancerState.AskAll(facts.Cib));
+            return AskWithFacts().Summary;
         }
         catch (CibException e)
         {
             return Unknown(e);
         }
+    }
+
+    /// <summary>Throws <see cref="CibException"/> if the daemon cannot be asked.</summary>
+    public static (ClusterFacts Facts, ServiceSummary Summary) AskWithFacts()
+    {
+        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(5));
+        var facts = LocalFacts.Ask(daemon);
+        return (facts, FaultFindings.Summarize(facts, DateTimeOffset.Now, BalancerState.AskAll(facts.Cib)));
     }
 
     /// <summary>Returns the status for the case that the daemon could not be asked.</summary>

@@ -10,7 +10,7 @@ from lab.system import PROGRAM, WORK, require, sh
 
 IN_POD = "env BUOY_POD=1 chroot /image buoy"
 WORK_THERE = ["status --wait", "apply", "diff", "revisions", "reload", "server drain cp2", "server ready cp2",
-              "node standby",
+              "alert list", "node standby",
               "node online", "move", "address list", "probe list", "backup - >b", "restore --print-cib - <b",
               "history", "explain address", "drill --yes", "metrics", "report /tmp/report", "drain", "crm status",
               "kubernetes ready", "balancer -c -f /etc/haproxy/haproxy.cfg", "cluster --test", "help", "check", "top"]

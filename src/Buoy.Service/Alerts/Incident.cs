@@ -1,0 +1,43 @@
+using System.Globalization;
+using Buoy.Control;
+
+namespace Buoy.Service.Alerts;
+
+/// <summary>Something that a recipient must learn of even if the status is OK again.</summary>
+/// <param name="Key">It is the same on all nodes.</param>
+public sealed record Incident(string Key, DateTimeOffset At, string Text)
+{
+    /// <summary>Returns the failovers after a crash and the applies that went back, the oldest first.</summary>
+    public static List<Incident> Of(
+        IEnumerable<FailoverRecord> failovers, IEnumerable<RevisionReport> revisions, TimeSpan offset)
+    {
+        var crashes = failovers.Where(IsAfterCrash).Select(record => OfFailover(record, offset));
+        var applies =
+            from report in revisions
+            from revision in report.Revisions
+            where revision.WentBack
+            select new Incident($"revision {revision.Id}", revision.At,
+                $"An apply went back: revision {revision.Number} of {report.Resource} ({revision.Origin(offset)}). "
+                + "See buoy revisions");
+        return [.. crashes.Concat(applies).OrderBy(static incident => incident.At)];
+    }
+
+    /// <summary>
+    /// A record has its cause only as text, also from earlier releases. A node that stops in order has "left". The loss
+    /// of a passive node has a record too, but nothing starts in it.
+    /// </summary>
+    private static bool IsAfterCrash(FailoverRecord record)
+    {
+        bool isUnplanned = record.Cause.Contains(" was lost", StringComparison.Ordinal)
+            || record.Cause.Contains(" monitor on ", StringComparison.Ordinal);
+        bool hasStarted = record.Steps.Any(static s => s.What.Contains(" start done on ", StringComparison.Ordinal));
+        return isUnplanned && (hasStarted || record.OutageMs is not null);
+    }
+
+    private static Incident OfFailover(FailoverRecord record, TimeSpan offset)
+    {
+        string time = record.At.ToOffset(offset).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+        return new($"failover {record.At.ToUnixTimeMilliseconds()}", record.At,
+            $"A failover at {time}: {record.Cause}. See buoy history");
+    }
+}
