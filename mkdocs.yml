@@ -32,6 +32,7 @@ nav:
       - docs/maintenance.md
       - docs/scale-out.md
       - docs/upgrade.md
+      - docs/alerts.md
       - docs/monitoring.md
       - docs/security.md
   - Recover:
@@ -64,6 +65,7 @@ nav:
       - docs/reference/runtime-state.md
       - docs/reference/checks.md
       - docs/reference/probes.md
+      - docs/reference/alerts.md
       - docs/reference/conversion.md
       - docs/reference/defects.md
       - docs/reference/maturity.md

@@ -20,6 +20,8 @@ LOOKS, PAUSE = 3, 1.5
 PATIENCE = 30
 # With a probe, nothing may say OK after so many seconds of an outage.
 DETECTION = 30
+# A problem that the status reports gives a message within a minute, and so does its recovery.
+MESSAGE_SECONDS = 60
 WATCHED_SECONDS, MOST_REPAIRS = 20, 4
 
 
@@ -34,6 +36,7 @@ class Trial:
 
     def __init__(self, scene: Scene, findings: Findings, steps: list[str]) -> None:
         self.scene, self.findings, self.steps = scene, findings, steps
+        self._told = "OK"
 
     def _record(self, findings: Findings) -> None:
         for rule, what in findings.items():
@@ -86,6 +89,20 @@ class Trial:
         states = "/".join(sorted({state for status in statuses for state in status.states}))
         self._step(" ".join([states, *["unserved"] * bool(self.scene.clients.failing()), *fired]), statuses)
         return fired
+
+    def check_messages(self) -> None:
+        """Takes the messages since the last call. There must be one if the state has changed, and else none."""
+        scene, receiver = self.scene, self.scene.receiver
+        if not receiver or not scene.has_recipient:
+            return
+        time.sleep(MESSAGE_SECONDS - SETTLING)
+        states = {state for status in scene.statuses() for state in status.states} - {"UNKNOWN"}
+        got = receiver.states()
+        has_incident = any(message["incidents"] for message in receiver.messages)
+        receiver.messages.clear()
+        self._step(f"messages: {' '.join(got) or 'none'}")
+        self._record(rules.messages(states, self._told, got, has_incident))
+        self._told = got[-1] if got else self._told
 
     def follow_advice(self, statuses: Sequence[Status]) -> bool:
         """Runs one command after the other. Each must succeed, and must then no longer be advised."""
@@ -145,11 +162,13 @@ def judge(situation: Callable[[Scene], None], kind: Kind, steps: list[str], has_
         trial = Trial(scene, findings, steps)
         statuses = trial.watch_health() if kind is Kind.HEALTHY else trial.settle(kind is Kind.LOOMING)
         findings |= rules.silent(scene.silent_command, scene.clients.failing())
+        trial.check_messages()
         scene.after_verdict()
         has_advice = kind in (Kind.SLIP, Kind.LOOMING) and advice.commands(statuses, scene.knowledge)
         if not has_advice:
             trial.try_promises(statuses)
         elif trial.follow_advice(statuses):
+            trial.check_messages()
             trial.try_promises(scene.statuses())
     # The repair has removed the state in which the promise was made, so that state is built again.
     if has_advice and any(status.promises_failover or status.says_ok for status in statuses):

@@ -67,6 +67,17 @@ def inconsistent(statuses: Sequence[Status]) -> Findings:
             for status in statuses if len(status.states) > 1}
 
 
+def messages(states: Collection[str], told: str, got: Sequence[str], has_incident: bool) -> Findings:
+    """`told` is the state of the last message before these. Nodes that disagree may each send their own view."""
+    last = got[-1] if got else told
+    if states and last not in states:
+        return {"no-message": f"the status is {'/'.join(sorted(states))}, and the recipient knows {last}"}
+    is_unchanged = told == "OK" and set(states) == {"OK"} and not has_incident
+    if len(got) > (0 if is_unchanged else max(1, len(states))):
+        return {"messages": f"the recipient knew {told}, and got {', '.join(got)}"}
+    return {}
+
+
 def green(statuses: Sequence[Status], failing: Collection[str]) -> Findings:
     """`failing` are the URLs whose clients all fail."""
     return {"green": f"all clients of {', '.join(failing)} fail, and {status}, served={status.fields.get('served')}"

@@ -1,4 +1,5 @@
 """The machines and clients of one situation, and what an operator does with them."""
+import os
 import re
 import threading
 from collections.abc import Callable
@@ -9,6 +10,7 @@ from ..booted.network import GATEWAY, Network
 from ..container import Container, with_package
 from ..machine import Machine
 from ..manual.site import SERVERS, boot
+from ..receiver import Receiver
 from ..stack import HAPROXY_CFG, Stack
 from ..system import LOGS, Failure, each, now, require, until
 from . import authority
@@ -43,6 +45,9 @@ class Scene(Network):
         # The last command of the slip, if it is Buoy's and has succeeded without a warning.
         self.silent_command: str | None = None
         self._began, self._noting = now(), threading.Lock()
+        # Waiting for messages adds up to a minute to a situation, so they are judged only on request.
+        self.receiver = Receiver(self.servers, GATEWAY) if os.environ.get("BUOY_MESSAGES") else None
+        self.has_recipient = False
         traffic.serve(self.servers, *SERVERS)
 
     def note(self, text: str) -> None:
@@ -97,6 +102,8 @@ class Scene(Network):
 
     def close(self) -> None:
         self.clients.end()
+        if self.receiver:
+            self.receiver.close()
         for machine in *self.nodes, *self.bystanders:
             machine.cut_power()
 
@@ -155,6 +162,8 @@ class Scene(Network):
         self.knowledge = Knowledge(active)
         for url in self.clients.urls():
             self.add_probe(url)
+        if self.receiver and not self.has_recipient:
+            self.has_recipient = self.attempt(self.running()[0], f"buoy alert add {self.receiver.url}")
         # Clients are served, so no command up to here has harmed them.
         self.silent_command = None
         return sorted(self.nodes, key=lambda node: node.name != active)

@@ -1,0 +1,77 @@
+using System.Text;
+using System.Text.Json;
+using Buoy.Control;
+using Buoy.Service.Alerts;
+
+namespace Buoy.Service.Tests.Alerts;
+
+public sealed class AlertTextTests
+{
+    private const string Odd = "größe \"x\" ``` <!channel> =?utf-8?q?a?=\r\nBcc: other@example.com\e[2J";
+
+    [Fact]
+    public void Json_HasTheStatusFields_AndTextThatCannotLeaveItsCodeBlock()
+    {
+        using var json = JsonDocument.Parse(TextOf(Odd).ToJson());
+        string text = json.RootElement.GetProperty("text").GetString()!;
+        Assert.Equal("Warning", json.RootElement.GetProperty("state").GetString());
+        Assert.Matches("^```\nsite: größe \"x\" [^`<\e]*\n```$", text);
+        Assert.Contains("``` <!channel>", json.RootElement.GetProperty("message").GetString());
+    }
+
+    [Fact]
+    public void Mail_GetsNoHeaderFromTheStatus()
+    {
+        string[] headers = TextOf(Odd).ToMail().Split("\n\n")[0].Split('\n');
+        Assert.Equal(["To", "Subject", "Auto-Submitted", "MIME-Version", "Content-Type", "Content-Transfer-Encoding"],
+            headers.Select(static header => header.Split(':')[0]));
+        Assert.Matches("^[ -~]*$", headers[1]);
+        Assert.DoesNotContain("=?", headers[1]);
+    }
+
+    [Fact]
+    public void LongText_FitsChatAndMail()
+    {
+        var text = TextOf(string.Concat(Enumerable.Repeat("a\U0001F6DF", 3000)));
+        Assert.InRange(text.Chat.Length, 3000, 4000);
+        Assert.All(text.ToMail().Split('\n'), static line => Assert.InRange(line.Length, 0, 998));
+        byte[] body = Convert.FromBase64String(text.ToMail().Split("\n\n")[1]);
+        Assert.Equal(text.Plain + "\n", Encoding.UTF8.GetString(body));
+    }
+
+    [Theory]
+    [InlineData(RecipientKind.Webhook, "https://user:secret@[::1]:8/hooks/x?a=b", true)]
+    [InlineData(RecipientKind.Webhook, "slack://secret/b", false)]
+    [InlineData(RecipientKind.Webhook, "/secret", false)]
+    [InlineData(RecipientKind.Heartbeat, "https://host/secret b", false)]
+    [InlineData(RecipientKind.Mail, "first.o'last+lb@example.com", true)]
+    [InlineData(RecipientKind.Mail, "root", true)]
+    [InlineData(RecipientKind.Mail, "-oQ/tmp@example.com", false)]
+    [InlineData(RecipientKind.Mail, "a@example.com,b@example.com", false)]
+    [InlineData(RecipientKind.Mail, "a@example.com\n", false)]
+    [InlineData(RecipientKind.Command, "notify", false)]
+    [InlineData("pager", "/secret", false)]
+    public void Target_IsChecked_AndNoUrlIsQuoted(string kind, string target, bool isValid)
+    {
+        Assert.Equal(isValid, AlertTargets.Problem(kind, target) is null);
+        Assert.DoesNotContain("secret", AlertTargets.Problem(kind, target) ?? "");
+    }
+
+    [Theory]
+    [InlineData("lb1 was lost", "haproxy start done on lb2", true)]
+    [InlineData("haproxy monitor on lb1: not running", "haproxy start done on lb1", true)]
+    [InlineData("lb2 was lost", "scheduled", false)]
+    [InlineData("lb1 left", "haproxy start done on lb2", false)]
+    [InlineData("lb1 asked to stop", "haproxy start done on lb2", false)]
+    public void Failover_IsAnIncidentOnlyAfterACrash(string cause, string step, bool isIncident)
+    {
+        var record = new FailoverRecord { At = DateTimeOffset.UnixEpoch, Cause = cause, Steps = [new(step, 1)] };
+        Assert.Equal(isIncident, Incident.Of([record], [], TimeSpan.Zero).Count == 1);
+    }
+
+    private static AlertText TextOf(string line)
+    {
+        var status = AlertCluster.Status("a") with { Lines = [line], Json = static () => """{"state":"Warning"}""" };
+        return new(new(new("a", RecipientKind.Mail, "ops@example.com", 0), status, []), "lb1");
+    }
+}

@@ -1,0 +1,206 @@
+"""`buoy alert` on a real pair, with stand-ins for the recipients."""
+import functools
+import json
+import os
+import time
+from pathlib import Path
+
+import pytest
+
+from lab.daily import ADDRESS, BACKUP, CLIENT, PAGE, Site
+from lab.receiver import TOKEN, Receiver
+from lab.stack import HAPROXY_CFG, Stack, release
+from lab.system import PROGRAM, now, require
+
+LAST_WITHOUT_ALERTS = "bc45cb08"
+# A problem is sent after 30 s, and the status is read every 5 s.
+QUIET = 40
+SENDMAIL = '#!/bin/sh\n{ echo "$*"; cat; } >>/root/mails\n'
+COMMAND = "#!/bin/sh\ncat >>/root/inputs\n"
+
+
+def with_webhook():
+    site = Site()
+    receiver = Receiver(site.client, CLIENT)
+    site.await_ok()
+    assert "on lb1 and lb2" in site.nodes[1].shell(f"buoy alert add {receiver.url}")
+    return site, receiver
+
+
+def reasons(message):
+    return {problem["reason"] for problem in message["problems"]}
+
+
+def test_dead_standby_is_told_once_and_so_is_its_return():
+    site, receiver = with_webhook()
+    active, standby = site.nodes
+    standby.cut_power()
+    began = now()
+    message = receiver.next()
+    assert now() - began >= 30
+    assert (message["state"], message["incidents"]) == ("Warning", []) and "node_offline" in reasons(message)
+    status = active.attempt("buoy status")[1]
+    assert status.splitlines()[0] in message["text"] and status[status.index("\nWarning"):] in message["message"]
+
+    standby.power_on()
+    assert receiver.next()["state"] == "Ok"
+    time.sleep(12)
+    assert not receiver.messages
+
+
+@pytest.mark.limit(600)
+def test_incidents_are_told_and_planned_work_is_not():
+    site, receiver = with_webhook()
+    first, second = site.nodes
+    first.shell("buoy move lb2 && buoy node standby lb2 && buoy node online lb2")
+    first.shut_down()
+    first.power_on()
+    site.await_ok()
+    first.shell("buoy move lb1")
+    time.sleep(20)
+    assert not receiver.messages
+
+    first.cut_power()
+    require(20, lambda: "lb1 was lost" in second.shell("buoy history"), "the failover has ended", 0.5)
+    first.power_on()
+    message = receiver.next()
+    assert message["state"] == "Ok" and "lb1 was lost" in "".join(message["incidents"])
+
+    first.shell(f"buoy probe add http://{ADDRESS}/")
+    first.write(HAPROXY_CFG, PAGE.replace("200", "503"))
+    assert first.attempt("buoy apply", 90)[0]
+    message = receiver.next()
+    assert message["state"] == "Ok" and [text[:18] for text in message["incidents"]] == ["An apply went back"]
+
+    second.shell("buoy alert mute 2h")
+    first.shell("buoy node standby lb2")
+    time.sleep(QUIET)
+    assert not receiver.messages and "muted until" in first.attempt("buoy status")[1]
+    first.shell("buoy alert mute off")
+    assert "no_failover" in reasons(receiver.next())
+
+
+@pytest.mark.limit(600)
+def test_hanging_receiver_shows_in_the_status_and_delays_nothing():
+    site, receiver = with_webhook()
+    first, second = site.nodes
+    receiver.responds.clear()
+    first.shell("buoy node standby lb2")
+    require(60, lambda: receiver.hanging, "a delivery hangs")
+    # A blocked loop would respond only at the delivery's time limit of 10 s.
+    for node in site.nodes:
+        node.shell("crm_mon -1", 5)
+    require(60, lambda: "On lb1 and lb2: no response within" in second.attempt("buoy status")[1].replace(
+        "lb2 and lb1", "lb1 and lb2"), "the status shows the failure", 1)
+    assert "served by lb1" in first.attempt("buoy status")[1]
+
+    first.shell("buoy report /root/report; tar -xzOf /root/report.tar.gz >/root/all")
+    public = first.attempt("buoy status --json; buoy metrics; cibadmin -Q; cat /root/all")[1]
+    assert "alert_fails" in public and "an alert has not reached webhook" in first.log.read_text()
+    assert TOKEN not in public + "".join(node.log.read_text() + node.own_logs() for node in site.nodes)
+
+    receiver.responds.set()
+    assert "no_failover" in reasons(receiver.next(90))
+    require(20, lambda: "Alerts do not reach" not in first.attempt("buoy status")[1], "the failure is over", 1)
+
+
+def test_other_node_sends_what_one_cannot():
+    site, receiver = with_webhook()
+    site.client.rules("input", "ip saddr 10.7.0.11 tcp dport 8065 reject with tcp reset")
+    site.nodes[0].shell("buoy node standby lb2")
+    assert receiver.next()["sender"] == "lb2"
+    site.client.run("nft", "flush ruleset")
+    site.client.rules("input", "ip saddr 10.7.0.12 tcp dport 8065 reject with tcp reset")
+    site.nodes[0].shell("buoy node online lb2")
+    message = receiver.next()
+    assert (message["sender"], message["state"]) == ("lb1", "Ok")
+
+
+@pytest.mark.limit(600)
+def test_recipients_are_added_and_removed():
+    site = Site()
+    first, second = site.nodes
+    receiver = Receiver(site.client, CLIENT)
+    for node in site.nodes:
+        node.write("/usr/local/sbin/sendmail", SENDMAIL, 0o755)
+    first.write("/usr/local/bin/notify", COMMAND, 0o755)
+    for wrong in ("test", "mute 2h", "add", "add ftp://host/", "add mailto:-oQ@example.com", "add --command notify",
+                  "add --command /missing", "add --heartbeat mailto:a@example.com", "remove nobody"):
+        status, said = first.attempt(f"buoy alert {wrong}")
+        assert status == 1 and said.startswith("buoy alert "), said
+
+    second.shut_down()
+    first.shell("buoy alert add -", text=receiver.url)
+    first.shell("buoy alert add mailto:ops@example.com")
+    first.shell("buoy alert add --command /usr/local/bin/notify")
+    first.shell(f"buoy alert add --heartbeat {receiver.url}")
+    first.shell(f"buoy alert add {receiver.url}")
+    first.shell("buoy alert mute 2h")
+    require(15, lambda: receiver.heartbeats, "the heartbeat is called")
+    second.power_on()
+    site.await_ok()
+    assert second.shell("buoy alert list").count(TOKEN) == 2
+    assert second.file("/var/lib/buoy/alerts").stat().st_mode & 0o077 == 0
+    status, said = second.attempt("setpriv --reuid=nobody --regid=nogroup --groups=haclient buoy alert list")
+    assert status == 1 and TOKEN not in said
+
+    status, said = first.attempt("buoy alert test")
+    assert status == 1 and "from lb2: the program is not installed" in said and said.count(": delivered") == 7, said
+    assert sorted((message["sender"], message["test"]) for message in receiver.messages) == [
+        ("lb1", True), ("lb2", True)]
+    assert second.file("/root/mails").read_text().startswith("-i ops@example.com\nTo: ops@example.com\nSubject: Test")
+    assert json.loads(first.file("/root/inputs").read_text())["served"]
+
+    # A node that was away must not bring a removed recipient back.
+    second.shut_down()
+    first.shell("buoy alert remove mailto:ops@example.com")
+    second.power_on()
+    site.await_ok()
+    listed = first.shell("buoy alert list")
+    assert "ops@" not in listed and second.shell("buoy alert list") == listed
+
+    first.shell(f"buoy backup {BACKUP}")
+    for node in site.replace(first, second, backup_of=first):
+        node.shell(f"buoy restore {BACKUP}", 120)
+        Stack().enable(node)
+    site.await_ok()
+    assert site.nodes[1].shell("buoy alert list") == listed
+    site.nodes[1].shell("buoy alert test")
+
+
+@pytest.mark.prepare(call=functools.partial(release, LAST_WITHOUT_ALERTS))
+def test_node_beside_an_earlier_release_sends():
+    site = Site(Stack(release(LAST_WITHOUT_ALERTS)))
+    old, new = site.nodes
+    receiver = Receiver(site.client, CLIENT)
+    new.write("/usr/bin/buoy", PROGRAM.read_bytes(), 0o755)
+    new.shell("systemctl restart buoy")
+    site.await_ok()
+    assert "WARNING: lb1 has not confirmed" in new.shell(f"buoy alert add {receiver.url}")
+    site.await_ok()
+    old.cut_power()
+    message = receiver.next()
+    assert "node_offline" in reasons(message) and "lb1 was lost" in "".join(message["incidents"])
+
+
+@pytest.mark.limit(600)
+def test_recipient_costs_an_idle_node_little(record_property):
+    def share_of_core(seconds=60):
+        def ticks():
+            return sum(map(int, stat.read_text().rpartition(")")[2].split()[11:13]))
+
+        before = ticks()
+        time.sleep(seconds)
+        return 100 * (ticks() - before) / os.sysconf("SC_CLK_TCK") / seconds
+
+    site = Site()
+    node, receiver = site.nodes[0], Receiver(site.client, CLIENT)
+    stat = Path(f"/proc/{node.init()}/root/proc/{node.shell('cat /run/buoy/cluster.pid').strip()}/stat")
+    time.sleep(15)
+    without = share_of_core()
+    node.shell(f"buoy alert add {receiver.url} && buoy alert add --heartbeat {receiver.url}")
+    time.sleep(15)
+    with_recipients = share_of_core()
+    record_property("figures", f"{without:.2f} % of a core without recipients, {with_recipients:.2f} % with them")
+    assert len(receiver.heartbeats) == 2 and not receiver.messages
+    assert with_recipients - without <= 0.2
