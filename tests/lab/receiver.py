@@ -1,7 +1,9 @@
 """A stand-in for a chat's webhook and for a heartbeat's service."""
 import json
+import ssl
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from typing import Any
 
 from .network import Host
@@ -11,8 +13,9 @@ PORT, TOKEN = 8065, "s3cret-t0ken"
 
 
 class Receiver:
-    def __init__(self, host: Host, address: str) -> None:
-        self.url = f"http://{address}:{PORT}/hooks/{TOKEN}"
+    def __init__(self, host: Host, address: str, pem: Path | None = None) -> None:
+        """With a key and its certificate in `pem`, it speaks TLS."""
+        self.url = f"{'https' if pem else 'http'}://{address}:{PORT}/hooks/{TOKEN}"
         # The JSON of each POST that was accepted, and the time of each GET.
         self.messages: list[dict[str, Any]] = []
         self.heartbeats: list[float] = []
@@ -46,6 +49,10 @@ class Receiver:
 
         with host.entered():
             self._server = ThreadingHTTPServer((address, PORT), Handler)
+        if pem:
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(pem)
+            self._server.socket = tls.wrap_socket(self._server.socket, server_side=True)
         threading.Thread(target=self._server.serve_forever, daemon=True).start()
 
     def states(self) -> list[str]:

@@ -27,8 +27,11 @@ public sealed class AlertCourier(string directory)
     public static string? FindSendmail() =>
         SearchPath.Split(':').Select(static path => $"{path}/sendmail").FirstOrDefault(File.Exists);
 
-    /// <summary>Runs work on a thread of its own, because the pool's threads have the loop's priority.</summary>
-    internal static Task<T> OnOwnThread<T>(Func<T> work) => Task.Factory.StartNew(() =>
+    /// <summary>
+    /// Runs work on a thread of its own, because the pool's threads have the loop's priority. If no thread can be
+    /// started, the task fails.
+    /// </summary>
+    internal static async Task<T> OnOwnThread<T>(Func<T> work) => await Task.Factory.StartNew(() =>
     {
         ProcessControl.MakeThreadOrdinary();
         return work();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
@@ -8,7 +7,6 @@ using Buoy.Cib;
 using Buoy.Cib.Persistence;
 using Buoy.Cluster.Alerts;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Evidence;
 using Buoy.Cluster.Faults;
@@ -522,7 +520,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
                 break;
             case RunAlert a:
-                _loop.Contain("alert", () => Alert(a));
+                _loop.Contain("alert", () => AlertAgents.Run(a, _executor, _log));
                 break;
             case ExitFenced { Panic: true }:
                 _options.Panic();
@@ -538,29 +536,6 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _hasLeft = inOrder;
         _engine.Leave();
         _loop.Stop();
-    }
-
-    private void Alert(RunAlert a)
-    {
-        var at = a.At.ToLocalTime();
-        long micros = a.At.UtcTicks / TimeSpan.TicksPerMicrosecond % 1_000_000;
-        var environment = new Dictionary<string, string>(a.Call.Environment)
-        {
-            ["CRM_alert_timestamp"] = DateFormat.Format(a.Call.TimestampFormat, at),
-            ["CRM_alert_timestamp_epoch"] = at.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture),
-            ["CRM_alert_timestamp_usec"] = micros.ToString("D6", CultureInfo.InvariantCulture),
-        };
-        string id = $"alert {a.Call.Id} {environment["CRM_alert_node_sequence"]}";
-        _executor.Execute(
-            new AgentRequest(new AgentName("alert", null, a.Call.Path), id, "alert", 0, a.Call.TimeoutMs, 0,
-                environment),
-            r =>
-            {
-                if (r.Rc != 0)
-                {
-                    Log.Alert(_log, a.Call.Path, r.Rc, r.ExitReason);
-                }
-            });
     }
 
     /// <summary>

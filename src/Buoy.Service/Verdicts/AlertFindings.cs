@@ -30,6 +30,6 @@ public static class AlertFindings
         group failure by failure.Recipient into nodes
         let errors = nodes.GroupBy(static node => node.Error, static node => node.Node)
         select Finding.Warning(Reason.AlertFails, $"Alerts do not reach {nodes.Key}",
-            $"{string.Join("; ", errors.Select(static same => $"On {Finding.And(same)}: {same.Key}"))}.",
+            $"{string.Join(". ", errors.Select(static same => $"On {Finding.And(same)}: {same.Key}"))}.",
             "Repair that, or remove the recipient. To try it at once: buoy alert test");
 }

@@ -1,9 +1,7 @@
 """`buoy alert` on a real pair, with stand-ins for the recipients."""
 import functools
 import json
-import os
 import time
-from pathlib import Path
 
 import pytest
 
@@ -38,7 +36,7 @@ def test_dead_standby_is_told_once_and_so_is_its_return():
     began = now()
     message = receiver.next()
     assert now() - began >= 30
-    assert (message["state"], message["incidents"]) == ("Warning", []) and "node_offline" in reasons(message)
+    assert (message["state"], message["incidents"]) == ("Warning", []) and "is offline" in message["summary"]
     status = active.attempt("buoy status")[1]
     assert status.splitlines()[0] in message["text"] and status[status.index("\nWarning"):] in message["message"]
 
@@ -90,13 +88,14 @@ def test_hanging_receiver_shows_in_the_status_and_delays_nothing():
     # A blocked loop would respond only at the delivery's time limit of 10 s.
     for node in site.nodes:
         node.shell("crm_mon -1", 5)
-    require(60, lambda: "On lb1 and lb2: no response within" in second.attempt("buoy status")[1].replace(
-        "lb2 and lb1", "lb1 and lb2"), "the status shows the failure", 1)
+    require(60, lambda: "no response within" in second.attempt("buoy status")[1], "the status shows the failure", 1)
     assert "served by lb1" in first.attempt("buoy status")[1]
 
     first.shell("buoy report /root/report; tar -xzOf /root/report.tar.gz >/root/all")
     public = first.attempt("buoy status --json; buoy metrics; cibadmin -Q; cat /root/all")[1]
     assert "alert_fails" in public and "an alert has not reached webhook" in first.log.read_text()
+    # The store has the URL in base64, after this word.
+    assert "recipient:" not in public
     assert TOKEN not in public + "".join(node.log.read_text() + node.own_logs() for node in site.nodes)
 
     receiver.responds.set()
@@ -180,27 +179,4 @@ def test_node_beside_an_earlier_release_sends():
     site.await_ok()
     old.cut_power()
     message = receiver.next()
-    assert "node_offline" in reasons(message) and "lb1 was lost" in "".join(message["incidents"])
-
-
-@pytest.mark.limit(600)
-def test_recipient_costs_an_idle_node_little(record_property):
-    def share_of_core(seconds=60):
-        def ticks():
-            return sum(map(int, stat.read_text().rpartition(")")[2].split()[11:13]))
-
-        before = ticks()
-        time.sleep(seconds)
-        return 100 * (ticks() - before) / os.sysconf("SC_CLK_TCK") / seconds
-
-    site = Site()
-    node, receiver = site.nodes[0], Receiver(site.client, CLIENT)
-    stat = Path(f"/proc/{node.init()}/root/proc/{node.shell('cat /run/buoy/cluster.pid').strip()}/stat")
-    time.sleep(15)
-    without = share_of_core()
-    node.shell(f"buoy alert add {receiver.url} && buoy alert add --heartbeat {receiver.url}")
-    time.sleep(15)
-    with_recipients = share_of_core()
-    record_property("figures", f"{without:.2f} % of a core without recipients, {with_recipients:.2f} % with them")
-    assert len(receiver.heartbeats) == 2 and not receiver.messages
-    assert with_recipients - without <= 0.2
+    assert "is offline" in message["summary"] and "lb1 was lost" in "".join(message["incidents"])

@@ -54,6 +54,7 @@ def test_year(name, request, record_property):
             assert f"Nbthread: {way.threads}\n" in runtime(pair.roles()[0], "show info")
             assert way.poller != "epoll" or not uses_io_uring(pair.roles()[0])
         pair.add_probe()
+        pair.add_recipient()
         steps.live(pair, first)
         restore_both(pair)
     except Failure as failure:

@@ -1,6 +1,7 @@
 """A pair in use: what it runs, what its clients get during a step, and what must hold after each."""
 import contextlib
 import enum
+import os
 import re
 import shutil
 import time
@@ -10,15 +11,19 @@ from pathlib import Path
 
 from .. import traffic
 from ..booted import verdict
+from ..booted.network import GATEWAY
 from ..container import DEBIAN_13, Container, packages
 from ..manual import images
 from ..manual.pages import await_status
 from ..manual.site import FLOATING, IDLE, Site, on
+from ..receiver import Receiver
 from ..system import WORK, Failure, certificate, now, require, sh, until
 
 INTERVAL, WATCHES = 0.05, 3
 # The three tries of a probe begin at least so many seconds apart, so a shorter outage must give no finding.
 PROBE_SPAN = 9
+# A recovery or an incident is sent when the status has been OK for 10 s, and the status is read every 5 s.
+MESSAGE_DELAY = 20
 
 
 class Runner(enum.Enum):
@@ -66,6 +71,7 @@ class Pair(Site):
         self.balancer_id = "haproxy"
         # Debian's HAProxy was there before, so the operator's scripts call its init script.
         self.reload = "systemctl reload haproxy"
+        self.receiver: Receiver | None = None
         self.files: dict[str, str] = {}
         # Operators who come from Pacemaker or from the example keep their commands.
         self.uses_crm = way.runner is Runner.RESOURCE or way.interfaces > 1
@@ -161,6 +167,23 @@ class Pair(Site):
         protocol = self.way.protocols[-1]
         scheme = "--insecure https" if protocol in ("api", "h2") else "http"
         on(self.nodes[0], f"buoy probe add {scheme}://{self.addresses[0]}:{traffic.PORTS[protocol]}/")
+
+    def add_recipient(self) -> None:
+        """Only on request, because each step must then wait for its messages."""
+        if os.environ.get("BUOY_MESSAGES"):
+            self.receiver = Receiver(self.servers, GATEWAY)
+            on(self.nodes[0], f"buoy alert add {self.receiver.url}")
+
+    def check_messages(self, step: str, is_crash: bool) -> None:
+        """A crash must be told, and its last message must be OK. Planned work must give none."""
+        if not self.receiver:
+            return
+        time.sleep(MESSAGE_DELAY)
+        states = self.receiver.states()
+        self.receiver.messages.clear()
+        self.figures.append(figures := f"{step}: messages: {' '.join(states) or 'none'}")
+        if states[-1:] != ["OK"] * is_crash:
+            self.findings[f"{step}: messages"] = figures
 
     def probe_failures(self, since: float) -> list[str]:
         """What the daemons have logged from that time of day on."""

@@ -239,3 +239,4 @@ def live(pair: Pair, first: Step, without: Step | None = None) -> None:
             print(f"--- {step.__name__}")
             step(pair)
             pair.check(step.__name__)
+            pair.check_messages(step.__name__, step in (service_dies_on_active, cut_power, replace_node))
