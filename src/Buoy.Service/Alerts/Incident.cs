@@ -38,6 +38,6 @@ public sealed record Incident(string Key, DateTimeOffset At, string Text)
     {
         string time = record.At.ToOffset(offset).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
         return new($"failover {record.At.ToUnixTimeMilliseconds()}", record.At,
-            $"A failover at {time}: {record.Cause}. See buoy history");
+            $"A failure at {time}: {record.Cause}. See buoy history");
     }
 }
