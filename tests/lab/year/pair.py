@@ -174,7 +174,7 @@ class Pair(Site):
             self.receiver = Receiver(self.servers, GATEWAY)
             on(self.nodes[0], f"buoy alert add {self.receiver.url}")
 
-    def check_messages(self, step: str, is_crash: bool) -> None:
+    def check_messages(self, step: str, is_crash: bool, may_warn: bool) -> None:
         """A crash must be told, and its last message must be OK. Planned work must give none."""
         if not self.receiver:
             return
@@ -182,7 +182,8 @@ class Pair(Site):
         states = self.receiver.states()
         self.receiver.messages.clear()
         self.figures.append(figures := f"{step}: messages: {' '.join(states) or 'none'}")
-        if states[-1:] != ["OK"] * is_crash:
+        must_end_ok = is_crash or (may_warn and bool(states))
+        if states[-1:] != ["OK"] * must_end_ok:
             self.findings[f"{step}: messages"] = figures
 
     def probe_failures(self, since: float) -> list[str]:

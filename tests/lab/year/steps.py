@@ -239,4 +239,5 @@ def live(pair: Pair, first: Step, without: Step | None = None) -> None:
             print(f"--- {step.__name__}")
             step(pair)
             pair.check(step.__name__)
-            pair.check_messages(step.__name__, step in (service_dies_on_active, cut_power, replace_node))
+            # The replaced node is passive, so its absence gives a message only if it lasts 30 s.
+            pair.check_messages(step.__name__, step in (service_dies_on_active, cut_power), step is replace_node)
