@@ -459,7 +459,12 @@ public sealed partial class ControlPlane : IDisposable
     private void ReportServer(int proxy, int level, string text)
     {
         Report(proxy, level, text);
-        _mails.Notify(proxy, level, text);
+
+        // A waiting balancer checks the same servers, so each mail would come twice.
+        if (_cli?.Replica?.IsPassive != true)
+        {
+            _mails.Notify(proxy, level, text);
+        }
     }
 
     /// <summary>Returns the values that <c>show info</c> needs in addition to the counters.</summary>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
@@ -6,8 +5,8 @@ using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cib.Persistence;
+using Buoy.Cluster.Alerts;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Evidence;
 using Buoy.Cluster.Faults;
@@ -62,6 +61,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly EvidenceHost _evidence;
     private readonly ProbeRelay _relay;
     private readonly ProbeHost _probes;
+    private readonly AlertHost _alerts;
     private readonly CibWriter _writer;
     private readonly ParameterFiles _parameters;
     private readonly WatchdogKeeper? _watchdog;
@@ -158,6 +158,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             };
         _sharing?.ClientEvidence = () => (_probes.Reports, _traffic?.Reports ?? []);
         _evidence = new EvidenceHost(loop, engine, _controller, options, SendOptional);
+        _alerts = new AlertHost(loop, engine, options, SendOptional);
         _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
         _relay = new ProbeRelay(loop, engine.LocalNodeId, ServeRelayed, SendOptional,
             (id, response) => _control.Respond(id, response));
@@ -299,7 +300,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             RingMessageKind.Quic => FaultReport.Quic,
             RingMessageKind.Services or RingMessageKind.Reload or RingMessageKind.Replica or RingMessageKind.Traffic
                 or RingMessageKind.Probe or RingMessageKind.Faults or RingMessageKind.Evidence
-                or RingMessageKind.ProbeResults => "message",
+                or RingMessageKind.ProbeResults or RingMessageKind.Alerts => "message",
             // With a half handled message of the controller or a floating IP, this node could become a second owner.
             _ => null,
         };
@@ -359,6 +360,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         {
             _probes.OnMessage(sender, payload);
         }
+        else if (AlertHost.Owns(payload))
+        {
+            _alerts.OnMessage(sender, payload);
+        }
         else if (AcmeHost.Owns(payload))
         {
             _acme?.OnMessage(payload);
@@ -398,6 +403,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _traffic?.Dispose();
         _evidence.Dispose();
         _probes.Dispose();
+        _alerts.Dispose();
         _services.Dispose();
         _core.Dispose();
         _guard?.Dispose();
@@ -461,6 +467,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _traffic?.OnView(view.Left);
         _evidence.OnView(view.Left);
         _probes.OnView(view.Left);
+        _loop.Contain(AlertHost.Part, () => _alerts.OnView(view));
         _relay.OnView(view.Left);
         _splice?.OnView(view);
     }
@@ -513,7 +520,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
                 break;
             case RunAlert a:
-                _loop.Contain("alert", () => Alert(a));
+                _loop.Contain("alert", () => AlertAgents.Run(a, _executor, _log));
                 break;
             case ExitFenced { Panic: true }:
                 _options.Panic();
@@ -529,29 +536,6 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _hasLeft = inOrder;
         _engine.Leave();
         _loop.Stop();
-    }
-
-    private void Alert(RunAlert a)
-    {
-        var at = a.At.ToLocalTime();
-        long micros = a.At.UtcTicks / TimeSpan.TicksPerMicrosecond % 1_000_000;
-        var environment = new Dictionary<string, string>(a.Call.Environment)
-        {
-            ["CRM_alert_timestamp"] = DateFormat.Format(a.Call.TimestampFormat, at),
-            ["CRM_alert_timestamp_epoch"] = at.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture),
-            ["CRM_alert_timestamp_usec"] = micros.ToString("D6", CultureInfo.InvariantCulture),
-        };
-        string id = $"alert {a.Call.Id} {environment["CRM_alert_node_sequence"]}";
-        _executor.Execute(
-            new AgentRequest(new AgentName("alert", null, a.Call.Path), id, "alert", 0, a.Call.TimeoutMs, 0,
-                environment),
-            r =>
-            {
-                if (r.Rc != 0)
-                {
-                    Log.Alert(_log, a.Call.Path, r.Rc, r.ExitReason);
-                }
-            });
     }
 
     /// <summary>

@@ -31,7 +31,7 @@ internal static class FormerCluster
 
         try
         {
-            foreach (string name in (string[])["cib", "journal", "files", "stations"])
+            foreach (string name in (string[])["cib", "journal", "files", "stations", "alerts"])
             {
                 if (Path.Exists(Path.Combine(state, name)))
                 {

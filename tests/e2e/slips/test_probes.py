@@ -57,7 +57,8 @@ def test_harmful_applies_go_back(scene, record_property):
              (HAPROXY_CFG, WEB.replace(":8080", ":8008"), "status 503"),
              (HAPROXY_CFG, WEB.replace(":443", ":433"), "no connection"),
              (HAPROXY_CFG, WRONG_CHECK, "status 503"),
-             (HAPROXY_CFG, WEB + "  http-request tarpit\n  timeout tarpit 20s\n", "no response within 5 s")]
+             (HAPROXY_CFG, WEB + "  http-request tarpit\n  timeout tarpit 20s\n", "status 500"),
+             (HAPROXY_CFG, WEB + "  http-request pause 20s\n", "no response within 5 s")]
     for number, (path, text, got) in enumerate(edits):
         node = nodes[number % 2]
         before, began = node.file(path).read_text(), now()

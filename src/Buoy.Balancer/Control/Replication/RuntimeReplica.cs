@@ -86,6 +86,9 @@ internal sealed class RuntimeReplica : IDisposable
 
     public SharedTables Tables { get; }
 
+    /// <summary>New clients go to another node's balancer, and not to this one.</summary>
+    public bool IsPassive => _roles.HasFlag(BalancerRoles.OtherIsActive) && !_roles.HasFlag(BalancerRoles.Active);
+
     private bool CanReport => _link is { IsOpen: true, Backlog: < BusyBytes };
 
     private bool Coordinates =>
