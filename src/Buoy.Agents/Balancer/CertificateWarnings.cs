@@ -55,6 +55,9 @@ public static class CertificateWarnings
                select (old.File, renewed.NotAfter);
     }
 
+    /// <summary>Returns the warnings for a certificate that has no predecessor.</summary>
+    public static IEnumerable<string> OfFirst(OfferedCertificate first, long now) => Flaws([], [first], now);
+
     private static bool Renews(OfferedCertificate next, OfferedCertificate old) =>
         next.NotAfter > old.NotAfter && (next.Chain != ChainKind.SelfSigned || old.Chain == ChainKind.SelfSigned);
 

@@ -155,6 +155,11 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
             return;
         }
 
+        if (token.Length == 0 && hosts.Contains($"*.{host}", StringComparer.OrdinalIgnoreCase))
+        {
+            throw new AcmeException($"*.{host}: HTTP-01 cannot obtain a wildcard, so list each name in 'domains'");
+        }
+
         if (token.Length == 0 || !token.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '='))
         {
             throw new AcmeException($"{host}: the authority does not offer a check by HTTP (http-01)");

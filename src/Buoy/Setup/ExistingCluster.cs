@@ -43,6 +43,10 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         }
     }
 
+    public bool HasBalancer => _resources.Any(static r => r.IsBalancer);
+
+    public int FloatingIpCount => _resources.Sum(static r => r.Addresses.Count());
+
     public bool IsScaledOut => facts is not null && Scale.ScalePlan.HasHomes(facts.Cib.Root);
 
     /// <summary>Whether this node knows all resources, so that no other node can have further ones.</summary>
@@ -125,6 +129,27 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
 
         return null;
     }
+
+    /// <summary>Returns why no balancer would load the haproxy.cfg of a site, or null if one would.</summary>
+    public string? SiteConflict()
+    {
+        var balancer = _resources.FirstOrDefault(static r => r.IsBalancer);
+        if (balancer is null && _resources.Count > 0)
+        {
+            return "--site needs the built-in balancer, but the cluster has resources without it";
+        }
+
+        var files = balancer is null ? Migrate.InstalledStack.BalancerFiles() : ServiceModel.FilesOf(balancer);
+        if (files is not [NodeFiles.Balancer])
+        {
+            return $"--site writes {NodeFiles.Balancer}, but the balancer reads {string.Join(" and ", files)}";
+        }
+
+        return null;
+    }
+
+    public bool HasProperty(string name) =>
+        facts is not null && ClusterProperties.Value(facts.Cib.Root, name) is not null;
 
     public bool Has(string resource) => _resources.Any(r => r.Id == resource);
 

@@ -60,21 +60,50 @@ internal static class InitCommand
             Description = $"all nodes serve. It takes, {Scale.ScaleCommand.Further}", HelpName = "IP...",
             Arity = ArgumentArity.ZeroOrMore, AllowMultipleArgumentsPerToken = true,
         };
-        var force = new Option<bool>("--force") { Description = "take the floating IP without trying it first" };
+        var site = new Option<string[]>("--site")
+        {
+            Description = "a web site's names: writes a haproxy.cfg that serves it, in plain HTTP unless --cert or "
+                + "--acme is given", HelpName = "NAME...", AllowMultipleArgumentsPerToken = true,
+        };
+        var servers = new Option<string[]>("--server")
+        {
+            Description = "with --site: its web servers, which speak plain HTTP", HelpName = "IP:PORT...",
+            AllowMultipleArgumentsPerToken = true,
+        };
+        var cert = new Option<string?>("--cert")
+        {
+            Description = "with --site: its certificate and chain, in PEM", HelpName = "FILE",
+        };
+        var key = new Option<string?>("--key")
+        {
+            Description = "with --cert: the key, unless that file has it", HelpName = "FILE",
+        };
+        var acme = new Option<string?>("--acme")
+        {
+            Description = "with --site: get the certificate from Let's Encrypt, and agree to its terms",
+            HelpName = "MAIL",
+        };
+        var force = new Option<bool>("--force")
+        {
+            Description = "take the floating IP without trying it first, and a certificate that browsers would refuse",
+        };
         var root = new Command("init",
             "Makes this machine the first node of a cluster: writes the files that are missing, starts the service, "
                 + "and prints the command with which the next node joins. Files that exist are left as they are. "
                 + "It can be repeated, and fails if its options contradict the existing cluster.")
         {
-            address, service, kubernetes, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs, allActive, force,
+            address, site, servers, cert, key, acme, service, kubernetes, gateway, crm, cluster, node, alone, bgp,
+            ownAs, peerAs, allActive, force,
         };
         root.SetAction(p =>
         {
             var routing = new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs));
             string[]? further = p.GetResult(allActive) is null ? null : p.GetValue(allActive) ?? [];
+            var web = new SiteOptions(
+                p.GetValue(site) ?? [], p.GetValue(servers) ?? [], p.GetValue(cert), p.GetValue(key), p.GetValue(acme));
             return Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster), p.GetValue(node),
                 p.GetValue(alone), routing, p.GetValue(gateway), p.GetValue(kubernetes) ?? [],
-                p.GetValue(service) ?? [], further, p.GetValue(force));
+                p.GetValue(service) ?? [], further, web, p.GetValue(force));
         });
         return root;
     }
@@ -82,7 +111,7 @@ internal static class InitCommand
     /// <param name="further">The addresses of --all-active, or null if only one node is active.</param>
     private static int Init(
         string? floating, string? crm, string? cluster, string? node, bool alone, Bgp bgp, string? gateway,
-        string[] kubernetes, string[] services, string[]? further, bool force)
+        string[] kubernetes, string[] services, string[]? further, SiteOptions web, bool force)
     {
         if (ProcessControl.EffectiveUser != 0)
         {
@@ -119,6 +148,11 @@ internal static class InitCommand
         if (services.Length > 0 && (kubernetes.Length > 0 || gateway is not null))
         {
             return Fail("--kubernetes and --server-gateway need the built-in balancer, so they exclude --service");
+        }
+
+        if (web.AreGiven && (vip is null || services.Length > 0 || kubernetes.Length > 0))
+        {
+            return Fail("--site needs --address, and excludes --service and --kubernetes");
         }
 
         if ((bgp.Problem(vip)
@@ -171,6 +205,12 @@ internal static class InitCommand
             return Fail("--all-active: --kubernetes names this machine, expected API servers on other machines");
         }
 
+        var site = web.AreGiven ? PlanSite(web, vip!.Value, further is not null, existing, force) : null;
+        if (web.AreGiven && site is null)
+        {
+            return 1;
+        }
+
         if (bgp.Routers.Length > 0 && !BirdFile.Install("init", BirdFile.Text(bgp.As,
             [.. bgp.Routers.Select(r => BgpNeighbour.Parse(r, bgp.PeerAs))], [IPAddress.Parse(own)])))
         {
@@ -203,7 +243,11 @@ internal static class InitCommand
             || StarterFiles.HasOwnQuorum(File.ReadAllText(NodeFiles.Corosync));
         WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster ?? "buoy", HostName.Full, own)));
         WriteMissing(NodeFiles.Key, NodeFiles.NewKey, NodeFiles.Secret);
-        if (services.Length == 0 && (api.Text.Length == 0 || !File.Exists(NodeFiles.Balancer)))
+        if (site is not null)
+        {
+            site.Write();
+        }
+        else if (services.Length == 0 && (api.Text.Length == 0 || !File.Exists(NodeFiles.Balancer)))
         {
             WriteMissing(NodeFiles.Balancer,
                 () => Text(further is null ? StarterFiles.HaproxyCfg : StarterFiles.AllActiveCfg));
@@ -241,6 +285,12 @@ internal static class InitCommand
             return 1;
         }
 
+        bool needsApply = existing.HasBalancer || existing.OtherMembers.Count > 0;
+        if (site is not null && !SitePlan.Activate(needsApply))
+        {
+            return 1;
+        }
+
         // The balancer can bind only the floating IPs that the cluster has, so the section comes after them.
         if (further is not null
             && (Scale.ScaleCommand.Out("init", further) != 0 || !(api with { IsRunning = true }).Add()))
@@ -248,7 +298,7 @@ internal static class InitCommand
             return 1;
         }
 
-        if (isPlain && further is null && Check.SpliceWarnings.ProtectsOnlyKubernetes())
+        if (isPlain && further is null && site is null && Check.SpliceWarnings.ProtectsOnlyKubernetes())
         {
             Console.WriteLine("Connections to Kubernetes API servers survive the crash of a node. Others in mode tcp "
                 + $"can too,\nif their servers accept {vip} as a client: "
@@ -260,13 +310,34 @@ internal static class InitCommand
             Console.WriteLine("The check alive is of the kind service: a node on which it fails cannot serve.");
         }
 
-        int status = Finish(wanted, isRouted, alone);
+        int status = Finish(wanted, isRouted, alone, site);
         if (status == 0 && floating is not null && ExistingCluster.Find().OwnersOf(floating).Count > 0)
         {
             UnfinishedInit.End();
         }
 
         return status;
+    }
+
+    /// <summary>Checks a site without changing anything. Prints why it is refused, and then returns null.</summary>
+    private static SitePlan? PlanSite(
+        SiteOptions options, UdpAddress floating, bool isAllActive, ExistingCluster existing, bool force)
+    {
+        try
+        {
+            var site = WebSite.Parse(options) with { HasIpv6 = floating.IsV6, IsAllActive = isAllActive };
+            if (existing.SiteConflict() is { } conflict)
+            {
+                throw new FormatException(conflict);
+            }
+
+            return SitePlan.Make(site, options, floating, force);
+        }
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
+        {
+            Fail($"{e.Message}\nNothing was changed");
+            return null;
+        }
     }
 
     /// <param name="first">The first floating IP, or null if the other options allow no further one.</param>
@@ -288,7 +359,7 @@ internal static class InitCommand
     }
 
     /// <param name="wanted">The floating IP, and that of the servers' segment.</param>
-    private static int Finish(string[] wanted, bool isRouted, bool alone)
+    private static int Finish(string[] wanted, bool isRouted, bool alone, SitePlan? site)
     {
         // Resources that the daemon had stored are known only now that it runs.
         var existing = ExistingCluster.Find();
@@ -307,6 +378,7 @@ internal static class InitCommand
             Console.WriteLine(Check.ServerSegments.Route($"{AddressOf(front)}", $"{AddressOf(gateway)}"));
         }
 
+        site?.Report(existing.FloatingIpCount > 1 ? $"{AddressOf(wanted[0])}" : null);
         if (!alone && existing.OtherMembers is [_, ..] others)
         {
             Console.WriteLine($"{string.Join(" and ", others)} joined already; buoy invite adds a further node");
@@ -392,7 +464,8 @@ internal static class InitCommand
         }
     }
 
-    private static void WriteMissing(string path, Func<byte[]> content, UnixFileMode mode = NodeFiles.Public)
+    /// <summary>Writes a file unless it exists, and says which it was.</summary>
+    public static void WriteMissing(string path, Func<byte[]> content, UnixFileMode mode = NodeFiles.Public)
     {
         bool there = File.Exists(path);
         if (!there)

@@ -132,6 +132,14 @@ internal sealed class CertificateLoad
             throw new ConfigurationException("'acme' needs 'domains': which hosts is the certificate for?");
         }
 
+        // This is no error, because a CA that has validated the domain in another way issues without a challenge.
+        foreach (string wildcard in _domains.Where(static d => d.StartsWith("*.", StringComparison.Ordinal)))
+        {
+            context.Advise($"config : parsing [{context.Place}] : 'domains' has the wildcard '{wildcard}', which "
+                + "HTTP-01 cannot obtain, so the whole order fails unless the CA has validated that domain before. "
+                + "List each name, or use certbot's DNS plugin.");
+        }
+
         context.Ordered.Add((new AcmeCertificate(name, _acme!, _domains) { File = path }, context.Place));
         if (!ReferencedFiles.Exists(path))
         {

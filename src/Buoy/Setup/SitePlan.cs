@@ -1,0 +1,191 @@
+using System.Net;
+using System.Text;
+using Buoy.Balancer.Loading;
+using Buoy.Linux;
+using Buoy.Replication;
+using Buoy.Shell;
+
+namespace Buoy.Setup;
+
+/// <summary>What <c>buoy init --site</c> does beyond making a node. Nothing is changed until all is checked.</summary>
+/// <param name="Pem">The certificate and its key, or null if the user gave none.</param>
+internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IReadOnlyList<SiteServer> Servers)
+{
+    /// <summary>The cluster property that makes an apply ask before it changes what clients get.</summary>
+    private const string Confirm = "apply-confirm";
+
+    private byte[] Config => Encoding.UTF8.GetBytes(Site.HaproxyCfg());
+
+    /// <summary>Throws <see cref="FormatException"/> with a message for the user, or what reading throws.</summary>
+    /// <param name="force">Whether a certificate that browsers would refuse is taken with a warning.</param>
+    public static SitePlan Make(WebSite site, SiteOptions options, UdpAddress floating, bool force)
+    {
+        RefuseLoop(site, floating);
+        byte[]? pem = options.Cert is null ? null : SiteCheck.ReadPem(options.Cert, options.Key);
+        string source = options.Key is null ? $"{options.Cert}" : $"{options.Cert} + {options.Key}";
+        var plan = new SitePlan(site, pem, IsSelfSigned: false, []);
+        plan.RefuseOtherFiles();
+        var certificate = SiteCheck.Run(site, pem, source);
+        if (certificate is not null)
+        {
+            Judge(site, certificate with { File = options.Cert! }, force);
+        }
+
+        return plan with
+        {
+            IsSelfSigned = certificate?.Chain == ChainKind.SelfSigned, Servers = SiteServer.AskAll(site),
+        };
+    }
+
+    /// <summary>The certificate comes first, so that haproxy.cfg never names a file that is missing.</summary>
+    public void Write()
+    {
+        if (Pem is not null)
+        {
+            InitCommand.WriteMissing(WebSite.Certificate, () => Pem, NodeFiles.Secret);
+        }
+
+        if (File.Exists(NodeFiles.Balancer) && !Has(NodeFiles.Balancer, Config))
+        {
+            string kept = Enumerable.Range(1, int.MaxValue).Select(KeptName).First(static name => !Path.Exists(name));
+            File.Move(NodeFiles.Balancer, kept);
+            Console.WriteLine($"kept the previous haproxy.cfg, which had no site, as {kept}");
+        }
+
+        InitCommand.WriteMissing(NodeFiles.Balancer, () => Config);
+    }
+
+    /// <summary>Has the running cluster load the site, and makes later applies ask. Returns false on failure.</summary>
+    /// <param name="needsApply">Whether a balancer or another node may still have the previous files.</param>
+    public static bool Activate(bool needsApply)
+    {
+        if (needsApply && Composition.CommandTree.Run(["apply"], Console.Out, Console.Error) != 0)
+        {
+            Console.Error.WriteLine("buoy init: the cluster has not loaded the site. Correct that, and repeat this");
+            return false;
+        }
+
+        // An operator who has turned the property off keeps that choice.
+        if (ExistingCluster.Find().HasProperty(Confirm))
+        {
+            return true;
+        }
+
+        var services = new ShellServices { IsTerminal = static () => false };
+        using var line = new StringReader($"property {Confirm}=true\n");
+        if (Crm.Run(["configure"], line, Console.Out, Console.Error, services) != 0)
+        {
+            return false;
+        }
+
+        Console.WriteLine($"set {Confirm}=true: buoy apply asks before a change that clients would notice");
+        return true;
+    }
+
+    /// <summary>Prints what does not work yet, and the command for a probe.</summary>
+    /// <param name="address">The floating IP, if the probe must name it because there are several.</param>
+    public void Report(string? address)
+    {
+        foreach (var server in Servers.Where(static s => s.Failure is not null))
+        {
+            Console.Error.WriteLine($"WARNING: the server {server.Address} {server.Failure}, so it gets no clients "
+                + $"yet. If it is mistyped, edit {NodeFiles.Balancer} and run buoy apply");
+        }
+
+        if (IsSelfSigned)
+        {
+            Console.Error.WriteLine("WARNING: the certificate is self-signed, so browsers will warn");
+        }
+
+        if (Site.Contact is not null)
+        {
+            Console.WriteLine($"Let's Encrypt must reach port 80 of the floating IP as {string.Join(", ", Site.Names)}."
+                + "\nUntil it has issued the certificate, browsers warn and a probe fails; buoy status says why.");
+        }
+
+        var texts = Servers.Where(static s => s.Failure is null).Select(static s => s.Text).Distinct().ToList();
+        string? text = texts is [var common] ? common : null;
+        string advice = text is null ? ", with words that only your page has" : "";
+        Console.WriteLine($"Once all nodes have joined, add a probe{advice}. An apply that breaks it goes back:\n\n"
+            + $"  {ProbeCommand(text ?? "WORDS", address)}\n");
+    }
+
+    private string ProbeCommand(string text, string? address)
+    {
+        string url = $"{(Site.HasTls ? "https" : "http")}://{Site.Names[0]}/";
+        string insecure = IsSelfSigned ? " --insecure" : "";
+        string target = address is null ? "" : $" --address {address}";
+        return $"buoy probe add {url} --text {Migrate.CrmText.ShellQuote(text)}{insecure}{target}";
+    }
+
+    private static string KeptName(int number) =>
+        number == 1 ? $"{NodeFiles.Balancer}.before-init" : $"{NodeFiles.Balancer}.before-init.{number}";
+
+    private static bool Has(string path, byte[] content) => File.ReadAllBytes(path).AsSpan().SequenceEqual(content);
+
+    private static void RefuseLoop(WebSite site, UdpAddress floating)
+    {
+        var own = UdpInterfaces.List().Select(static i => i.Address).Append(floating).ToList();
+        bool IsOwn(IPAddress ip) => IPAddress.IsLoopback(ip) || own.Exists(a => a == UdpAddress.Parse($"{ip}"));
+        if (site.Servers.FirstOrDefault(s => site.Ports.Contains(s.Port) && IsOwn(s.Address)) is { } server)
+        {
+            throw new FormatException($"--server is '{server}', where the balancer itself will listen. Expected "
+                + "another machine, or another port of this one");
+        }
+    }
+
+    private static void Judge(WebSite site, OfferedCertificate certificate, bool force)
+    {
+        var flaws = SiteCheck.Flaws(site, certificate);
+        if (flaws.Count > 0 && !force)
+        {
+            string chain = certificate.Chain == ChainKind.Missing
+                ? "--cert takes the whole chain, as in fullchain.pem. Append the certificate of a private authority.\n"
+                : "";
+            throw new FormatException($"{string.Join('\n', flaws)}\n{chain}--force takes the certificate as it is");
+        }
+
+        flaws.ForEach(static flaw => Console.Error.WriteLine($"WARNING: {flaw}"));
+    }
+
+    /// <summary>Whether haproxy.cfg is the untouched one of a plain init, or has no proxy, as Debian's.</summary>
+    private static bool HasPlaceholder()
+    {
+        string text = File.ReadAllText(NodeFiles.Balancer);
+        if (text == StarterFiles.HaproxyCfg || text == StarterFiles.AllActiveCfg)
+        {
+            return true;
+        }
+
+        // Debian's file need not load here, because the error pages that it names may have gone with its package.
+        HashSet<string> keywords = [];
+        var options = LoadOptions.OfThisNode() with { OnLine = (words, _) => keywords.UnionWith(words.Take(1)) };
+        _ = ConfigurationLoader.Load([NodeFiles.Balancer], options);
+        return !keywords.Overlaps(["frontend", "backend", "listen", "log-forward", "bind", "dgram-bind", "server"]);
+    }
+
+    private void RefuseOtherFiles()
+    {
+        bool hasConfig = File.Exists(NodeFiles.Balancer);
+        bool isRepeated = hasConfig && Has(NodeFiles.Balancer, Config);
+        if (hasConfig && !isRepeated && !HasPlaceholder())
+        {
+            throw new FormatException($"{NodeFiles.Balancer} exists, and is not what these options would write. To "
+                + "keep it, edit it and run buoy apply, or leave out --site and its options. To replace it, move it "
+                + "away first");
+        }
+
+        if (!Site.HasTls || !File.Exists(WebSite.Certificate))
+        {
+            return;
+        }
+
+        // After an earlier run with --acme, the file has the certificate that was ordered.
+        bool isExpected = Pem is null ? isRepeated : Has(WebSite.Certificate, Pem);
+        if (!isExpected)
+        {
+            throw new FormatException($"{WebSite.Certificate} exists with another certificate or key. To use it, give "
+                + $"only --cert {WebSite.Certificate}. To replace it, move it away first");
+        }
+    }
+}

@@ -1,0 +1,259 @@
+using System.Globalization;
+using System.Net;
+using System.Text.RegularExpressions;
+
+namespace Buoy.Setup;
+
+/// <summary>The options of <c>buoy init --site</c>, as they were typed.</summary>
+internal sealed record SiteOptions(string[] Names, string[] Servers, string? Cert, string? Key, string? Acme)
+{
+    public bool AreGiven => Names.Length > 0 || Servers.Length > 0 || (Cert ?? Key ?? Acme) is not null;
+}
+
+/// <summary>
+/// A web site and its haproxy.cfg. Names, servers and the mail address have only characters that mean nothing to that
+/// file's parser, to a shell or to HTTP, so they need no quoting.
+/// </summary>
+/// <param name="Contact">The mail address for ACME, or null if no certificate is ordered.</param>
+internal sealed partial record WebSite(
+    IReadOnlyList<string> Names, IReadOnlyList<IPEndPoint> Servers, bool HasTls, string? Contact)
+{
+    public const string Certificate = "/etc/haproxy/site.pem";
+
+    private const string Challenge = "http-request return status 200 content-type text/plain lf-string "
+        + "\"%[path,field(-1,/)].%[path,field(-1,/),map(virt@acme)]\\n\" if challenge";
+
+    public bool HasIpv6 { get; init; }
+
+    public bool IsAllActive { get; init; }
+
+    public int[] Ports => HasTls ? [80, 443] : [80];
+
+    /// <summary>Throws <see cref="FormatException"/> with a message for the user.</summary>
+    public static WebSite Parse(SiteOptions options)
+    {
+        if (options.Names.Length == 0)
+        {
+            throw new FormatException("--server, --cert, --key and --acme need --site, as in --site www.example.com");
+        }
+
+        if (options.Servers.Length == 0)
+        {
+            throw new FormatException("--site needs --server, as in --server 192.0.2.21:8080 192.0.2.22:8080");
+        }
+
+        if (options.Acme is not null && (options.Cert ?? options.Key) is not null)
+        {
+            throw new FormatException("--acme orders the certificate, so it excludes --cert and --key");
+        }
+
+        if (options is { Key: not null, Cert: null })
+        {
+            throw new FormatException("--key needs --cert, the certificate with its chain");
+        }
+
+        if (options.Acme is { } mail && !MailAddress().IsMatch(mail))
+        {
+            throw new FormatException($"--acme is '{mail}', expected a mail address, as in admin@example.com");
+        }
+
+        var names = options.Names.Select(name => ParseName(name, options)).Distinct();
+        var servers = options.Servers.Select(ParseServer).Distinct();
+        bool hasTls = (options.Cert ?? options.Acme) is not null;
+        return new([.. names], [.. servers], hasTls, options.Acme);
+    }
+
+    /// <summary>Returns haproxy.cfg. docs/web-site.md shows it, and the recipes are added to it.</summary>
+    /// <param name="certificate">The file that has the certificate and its key.</param>
+    public string HaproxyCfg(string certificate = Certificate)
+    {
+        IEnumerable<string>[] sections = [Global(), Defaults(), Acme(), Redirect(), Frontend(certificate), Backend()];
+        var texts = sections.Select(static lines => string.Concat(lines.Select(static line => line + "\n")));
+        return string.Join('\n', texts.Where(static text => text.Length > 0));
+    }
+
+    private static string ParseName(string typed, SiteOptions options)
+    {
+        bool isOrdered = options.Acme is not null;
+        if (typed.StartsWith("*.", StringComparison.Ordinal))
+        {
+            string advice = isOrdered
+                ? "--acme proves a name by HTTP-01, which cannot obtain a wildcard. List each name, or get the "
+                    + "certificate with certbot's DNS plugin and give --cert"
+                : $"expected a name that clients use, such as www{typed[1..]}";
+            throw new FormatException($"--site is '{typed}': {advice}");
+        }
+
+        string name = ToAscii(typed).ToLowerInvariant();
+        if (!HostName().IsMatch(name))
+        {
+            throw new FormatException($"--site is '{typed}', expected a host name, as in www.example.com");
+        }
+
+        if (IPAddress.IsValid(name) && (options.Cert ?? options.Acme) is not null)
+        {
+            throw new FormatException($"--site is '{typed}', expected the host name that the certificate is for");
+        }
+
+        if (isOrdered && !name.Contains('.'))
+        {
+            throw new FormatException($"--site is '{typed}', but --acme needs a public name, as in www.example.com");
+        }
+
+        return name;
+    }
+
+    /// <summary>Returns a name as it stands in DNS and in certificates, or unchanged if it has no such form.</summary>
+    private static string ToAscii(string name)
+    {
+        try
+        {
+            return new IdnMapping().GetAscii(name.ToLowerInvariant());
+        }
+        catch (ArgumentException)
+        {
+            return name;
+        }
+    }
+
+    /// <summary>A host name is refused, because a balancer that cannot look it up does not start.</summary>
+    private static IPEndPoint ParseServer(string typed)
+    {
+        // .NET also takes short and octal forms, in which a mistyped 192.168.4:80 would be another machine.
+        bool isValid = IPEndPoint.TryParse(typed, out var server) && server.Port > 0 && !typed.Contains('%');
+        if (!isValid || (typed[0] != '[' && typed != $"{server}"))
+        {
+            throw new FormatException(
+                $"--server is '{typed}', expected IP:PORT, as in 192.0.2.21:8080 or [2001:db8::21]:8080");
+        }
+
+        return server!;
+    }
+
+    private IEnumerable<string> Global()
+    {
+        yield return "# buoy init wrote this file, and it is yours to edit. After a change: buoy apply";
+        yield return "global";
+        yield return "  log /dev/log local0";
+        yield return "  stats socket /run/haproxy/admin.sock mode 660 level admin";
+        yield return "  user haproxy";
+        yield return "  group haproxy";
+        if (Contact is not null)
+        {
+            yield return "  # HAProxy counts ACME as experimental.";
+            yield return "  expose-experimental-directives";
+        }
+
+        if (IsAllActive)
+        {
+            yield return "  # Stick tables add up what all nodes count.";
+            yield return $"  {Check.NodeLimits.SumLine}";
+        }
+    }
+
+    private static string[] Defaults() =>
+    [
+        "defaults",
+        "  log global",
+        "  mode http",
+        "  option httplog",
+        "  # If a server cannot be reached, the next try goes to another one.",
+        "  option redispatch 1",
+        "  timeout connect 2s",
+        "  timeout client 1m",
+        "  timeout server 1m",
+        "  # A client has 10 s for a request's headers, and a minute between requests.",
+        "  timeout http-request 10s",
+        "  timeout http-keep-alive 1m",
+    ];
+
+    private IEnumerable<string> Acme()
+    {
+        if (Contact is null)
+        {
+            yield break;
+        }
+
+        yield return "acme letsencrypt";
+        yield return "  directory https://acme-v02.api.letsencrypt.org/directory";
+        yield return $"  contact {Contact}";
+        yield return "  map virt@acme";
+    }
+
+    private List<string> Redirect()
+    {
+        if (!HasTls)
+        {
+            return [];
+        }
+
+        List<string> lines = ["# Port 80 only redirects. Rules for the site go into frontend https.", "frontend http"];
+        lines.AddRange(Binds(80, ""));
+        if (Contact is not null)
+        {
+            lines.Add("  # Let's Encrypt asks here before it issues or renews the certificate.");
+            lines.Add("  acl challenge path_beg /.well-known/acme-challenge/");
+            lines.Add($"  {Challenge}");
+        }
+
+        lines.Add("  http-request redirect scheme https code 301");
+        return lines;
+    }
+
+    private List<string> Frontend(string certificate)
+    {
+        string scheme = HasTls ? "https" : "http";
+        return
+        [
+            $"frontend {scheme}",
+            .. Listeners(certificate),
+            "  # Servers learn the client's address and protocol. What a client claims in these headers is dropped.",
+            "  http-request del-header Forwarded",
+            "  http-request del-header X-Real-IP",
+            "  http-request del-header X-Forwarded- -m beg",
+            "  http-request set-header X-Forwarded-For %[src]",
+            $"  http-request set-header X-Forwarded-Proto {scheme}",
+            "  default_backend web",
+        ];
+    }
+
+    private string[] Listeners(string certificate)
+    {
+        if (!HasTls)
+        {
+            return Binds(80, "");
+        }
+
+        if (Contact is null)
+        {
+            return Binds(443, $" ssl crt {certificate} alpn h2,http/1.1");
+        }
+
+        string order = $"  ssl-f-use crt {certificate} acme letsencrypt domains {string.Join(',', Names)}";
+        return [.. Binds(443, " ssl alpn h2,http/1.1"), order];
+    }
+
+    /// <summary>Each family has its own socket, so that servers and logs see IPv4 clients in the usual form.</summary>
+    private string[] Binds(int port, string settings)
+    {
+        string ipv4 = $"  bind :{port}{settings}";
+        return HasIpv6 ? [ipv4, $"  bind [::]:{port} v6only{settings}"] : [ipv4];
+    }
+
+    private List<string> Backend() =>
+    [
+        "backend web",
+        "  balance roundrobin",
+        "  # Every 2 s. A server that gives no response, or a status from 500, gets no clients.",
+        "  option httpchk",
+        $"  http-check send meth GET uri / ver HTTP/1.1 hdr Host {Names[0]}",
+        "  http-check expect status 200-499",
+        .. Servers.Select(static (server, index) => $"  server web{index + 1} {server} check"),
+    ];
+
+    [GeneratedRegex(@"\A(?=.{1,253}\z)([a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?(\.(?!\z)|\z))+\z")]
+    private static partial Regex HostName();
+
+    [GeneratedRegex(@"\A[A-Za-z0-9._+-]+@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+\z")]
+    private static partial Regex MailAddress();
+}
