@@ -3,10 +3,11 @@ import json
 import os
 import select
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any
 
 from .network import Host
-from .system import WORK, Failure, now
+from .system import WORK, Failure, now, sh
 
 PATIENCE = 20
 
@@ -14,8 +15,13 @@ PATIENCE = 20
 class Chromium:
     """The DevTools pipe crosses network namespaces."""
 
-    def __init__(self, host: Host, options: Sequence[str] = ("--disable-quic",)) -> None:
+    def __init__(self, host: Host, options: Sequence[str] = ("--disable-quic",), trusted: Path | None = None) -> None:
+        """`trusted` is the certificate of an authority."""
         (home := WORK / "browser").mkdir()
+        if trusted:
+            store = f"{home}/.pki/nssdb"
+            sh(f"""mkdir -p {store}; certutil -N --empty-password -d sql:{store}
+                certutil -A -n lab -t C,, -i {trusted} -d sql:{store}""")
         self._process = host.spawn(
             "sh", "-c", f'HOME={home} TMPDIR={home} exec "$@" 3<&0 4>&1 >/dev/null 2>&1', "sh", "chromium",
             "--headless", "--remote-debugging-pipe", f"--user-data-dir={home}", "--disable-gpu", *options,

@@ -62,6 +62,21 @@ public sealed class AcmeTests : IDisposable
     }
 
     [Fact]
+    public async Task Order_OfAWildcard_FailsWithTheReason()
+    {
+        const string OnlyDns = """
+            {"status":"pending","wildcard":true,"identifier":{"value":"a.test"},"challenges":[{"type":"dns-01"}]}
+            """;
+        _ca.Overrides.Enqueue(("/host", () => MockCa.Response(200, OnlyDns)));
+        var order = new AcmeOrder(Client(), Section, _account, ["*.a.test"])
+        {
+            Placed = placed => Add(_placed, placed), Publish = token => Add(_published, token),
+        };
+        var failure = await Assert.ThrowsAsync<AcmeException>(order.Run);
+        Assert.StartsWith("*.a.test: HTTP-01 cannot obtain a wildcard", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Order_WithRelativeLocations_GivesTheChainAndItsKey()
     {
         string pem = await Order().Run();

@@ -12,8 +12,11 @@ from lab.busy.site import FLOATING, SERVER, URL, Site, tutorial_file
 from lab.stack import HAPROXY_CFG, statistics
 from lab.system import require, until
 
+RULE = "  http-request del-header Forwarded\n"
+
 
 def apply(site, old, new):
+    assert old in tutorial_file()
     site.nodes[0].write(HAPROXY_CFG, tutorial_file().replace(old, new))
     return site.nodes[0].shell("buoy apply")
 
@@ -55,7 +58,7 @@ def test_no_request_meets_the_previous_rules(has_moved):
     with site.client.entered():
         assert status_of(kept) == 200
         site.nodes[0].shell("buoy move lb2" if has_moved else "true")
-        apply(site, "  option forwardfor\n", "  http-request deny if { path /page }\n")
+        apply(site, RULE, "  http-request deny if { path /page }\n")
         assert status_of(kept) == "closed"
 
 
@@ -93,7 +96,7 @@ def test_lack_of_ports_blames_no_server():
 
 def test_maxconn_is_named_alone():
     site = Site()
-    apply(site, "  option forwardfor\n", "  maxconn 5\n")
+    apply(site, RULE, "  maxconn 5\n")
     held = []
     for _ in range(30):
         held.append(connection := site.client.socket(FLOATING))

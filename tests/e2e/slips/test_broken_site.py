@@ -1,11 +1,9 @@
 """The site of docs/web-site.md with its probe, broken for all clients in 15 ways that were listed before a try."""
 import contextlib
-import re
-import textwrap
-from pathlib import Path
 
 import pytest
 
+from lab.manual.pages import site_file
 from lab.manual.site import FLOATING
 from lab.slips import setups
 from lab.slips.authority import DOMAIN, root
@@ -13,9 +11,8 @@ from lab.slips.scene import Scene
 from lab.stack import HAPROXY_CFG
 from lab.system import now, require, until
 
-PAGE = (Path(__file__).parents[3] / "docs/web-site.md").read_text()
-SITE = textwrap.dedent(re.findall(r"^    global\n(?:    .*\n)+", PAGE, re.MULTILINE)[0])
-RULE, NODES = "option forwardfor", f"192.168.4.11, 192.168.4.12, {FLOATING}"
+SITE = site_file()
+RULE, NODES = "http-request del-header Forwarded", f"192.168.4.11, 192.168.4.12, {FLOATING}"
 EDITS = {
     "PROXY header demanded": ("site.pem", "site.pem accept-proxy"),
     "client certificate demanded": ("site.pem", "site.pem verify required ca-file /etc/ssl/certs/lab.pem"),
@@ -35,7 +32,7 @@ def runtime(*commands):
 
 
 def servers(*settings):
-    return runtime(*(";".join(f"set server web/web{n} {each.format(n)}" for n in (1, 2, 3)) for each in settings))
+    return runtime(*(";".join(f"set server web/web{n} {each.format(n)}" for n in (1, 2)) for each in settings))
 
 
 def firewall(hook, rule):

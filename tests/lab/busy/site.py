@@ -1,11 +1,11 @@
 """The pair of the tutorial for a web site, with its clients and its server on other hosts."""
 import re
-import textwrap
 
 from ..machine import Machine
+from ..manual.pages import site_file
 from ..network import Host, Switch
 from ..stack import HAPROXY_CFG, Stack
-from ..system import REPOSITORY, certificate, require
+from ..system import certificate, require
 from . import traffic
 
 ROUTER, FLOATING, SERVER = "192.168.4.1", "192.168.4.20", "192.168.4.21"
@@ -22,8 +22,7 @@ backend http2
 
 def tutorial_file() -> str:
     """With only its first server, so that one destination gets all connections."""
-    block = re.findall(r"(?m)^    global\n(?:    .*\n)+", (REPOSITORY / "docs/web-site.md").read_text())[0]
-    lines = re.sub(r"  server web[23] .*\n", "", textwrap.dedent(block))
+    lines = re.sub(r"  server web2 .*\n", "", site_file())
     return lines.replace("  default_backend web\n", MORE_RULES + "  default_backend web\n") + MORE_BACKENDS
 
 

@@ -35,7 +35,7 @@ def with_services() -> Path:
 
 
 def with_certbot() -> Path:
-    return _offering("certbot", "openssl", "")
+    return _offering("certbot python3-certbot-dns-rfc2136", "openssl", "")
 
 
 def with_rivals() -> Path:

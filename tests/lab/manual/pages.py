@@ -6,7 +6,7 @@ from ..machine import Machine
 from ..system import REPOSITORY, Failure, until
 from .site import on
 
-PAGES = "recover", "maintenance", "upgrade", "own-service", "web-site", "scale-out", "tls"
+PAGES = "recover", "maintenance", "upgrade", "own-service", "web-site", "scale-out", "tls", "recipes"
 STATUS = "buoy status"
 # A here-document, or a line with its continuations.
 COMMAND = r".*<<'END'\n(?:.*\n)*?END|(?:.*\\\n)*.+"
@@ -18,6 +18,13 @@ def blocks(heading: str) -> list[list[str]]:
     section, = re.findall(rf"(?ms)^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", text)
     return [re.findall(COMMAND, textwrap.dedent(block).strip())
             for block in re.findall(r"(?m)(?:^    .*\n)+", section)]
+
+
+def site_file() -> str:
+    """The haproxy.cfg that the web tutorial shows. A unit test holds it to what `buoy init --site` writes."""
+    page = (REPOSITORY / "docs/web-site.md").read_text()
+    block, = re.findall(r"(?m)^    # buoy init wrote.*\n(?:\n?    .*\n)+", page)
+    return textwrap.dedent(block)
 
 
 def await_status(machine: Machine, pattern: str = r"\AOK: .* a failover would work", seconds: float = 30,

@@ -4,7 +4,7 @@ import re
 
 from ..container import DEBIAN_12, packages
 from ..machine import Machine
-from ..manual.pages import await_status, blocks, follow
+from ..manual.pages import blocks, follow, site_file
 from ..manual.site import EXAMPLE, FLOATING, IDLE, INSTALL, SERVERS, UNPACK, invite, on, wait
 from ..stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, RELEASES, corosync_conf, release, statistics
 from ..system import REPOSITORY, Failure, certificate, require
@@ -76,23 +76,21 @@ def example(pair: Pair) -> None:
 
 def web_site(pair: Pair) -> None:
     first, second = pair.nodes
-    install, (init,) = blocks("Make the pair")
-    certify, lines, apply = blocks("Add the site")
+    install, = blocks("Install")
+    (init,), confirm, *_ = blocks("Add the site")
     (standby, online), = blocks("Try a failover")
     (drain,), ready = blocks("Take a server out for a deployment")
     on(pair.nodes, *install)
-    invite(first, init, second)
-    await_status(first)
     key, mark, chain = certificate("www.example.com").partition("-----BEGIN CERTIFICATE")
     first.write("/root/privkey.pem", key)
     first.write("/root/fullchain.pem", mark + chain)
-    first.write(HAPROXY_CFG, text := "".join(f"{line}\n" for line in lines))
-    follow(first, [*certify, *apply])
+    invite(first, init, second)
+    follow(first, confirm)
     if pair.client.run("curl", "-skLm5", "--noproxy", "*", "-w%{http_code} %{scheme}", FLOATING).lower() != "200 https":
         raise Failure("the tutorial's site does not respond")
-    (probe,), = blocks("Add a probe")
-    on(first, f"{probe} --insecure")
-    first.write(HAPROXY_CFG, text.replace("frontend https\n", "frontend https\n" + LAB_BINDS))
+    # The lab's page is empty, so this probe can expect no text.
+    on(first, "buoy probe add https://www.example.com/ --insecure")
+    first.write(HAPROXY_CFG, site_file().replace("frontend https\n", "frontend https\n" + LAB_BINDS))
     on(first, "buoy apply")
     on(second, drain)
     with pair.clients("deployment", steps.UNNOTICED):

@@ -1,86 +1,128 @@
-# The recipes of docs/recipes.md do what that page says. Their lines are read from it.
+# The site of docs/web-site.md and the recipes of docs/recipes.md do what those pages say. Their lines are read from
+# them. Each recipe is added to the site alone, and then all are added together.
 # shellcheck shell=bash
-page="$0/../../docs/recipes.md"
 export no_proxy='*'
 for host in 21 22 23 24; do ip address add "192.168.4.$host/32" dev lo; done
+ip address add 203.0.113.5/32 dev lo
 python3 "$0/recipes/servers.py" &
 until_true curl -s -m 30 -o /dev/null 192.168.4.24:8080
+for name in site:www shop:shop; do
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=${name#*:}.example.com" \
+    -keyout - 2>/dev/null >"${name%:*}.pem"
+done
+cat site.pem shop.pem >trusted
+echo "<h1>Back soon</h1>" >maintenance.html
+here=$0 site=https://www.example.com
 
-block() { # block HEADING: the lines of haproxy.cfg below it
-  awk -v heading="$1" '/^#/ { inside = $0 == heading } inside && sub(/^    /, "") && !/^buoy /' "$page"
-}
-recipe() { # recipe TITLE: ends the previous recipe, and runs this one
+start() { # start [TITLE...]: ends the previous balancer, and runs the site with these recipes
   [ -z "${p:-}" ] || { kill "$p"; wait "$p"; rm -f sock; }
-  echo "$1:"
-  { block "# Recipes for the balancer"; block "## $1"; } | sed "s,/etc/haproxy,$PWD," >sections
-  serve "  log stdout local0" <sections
+  python3 "$here/recipes/compose.py" "$@" |
+    sed "s,/etc/haproxy,$PWD,; s,/run/haproxy/admin.sock,$PWD/sock,; s,/dev/log,stdout,; /^  \(user\|group\) /d" >cfg
+  "$HAPROXY" -c -f cfg 2>&1 | grep -E 'WARNING|ALERT'
+  "$HAPROXY" -db -f cfg >lines 2>log & p=$!
+  until_true test -S sock
+  up 80
 }
+visit() { get --cacert trusted --connect-to ::127.0.0.1: "$@"; }
+codes() { visit -o /dev/null -w '%{http_code}\n' "$@"; }
 is_down() { api show stat | grep -q "^web,$1,.*,DOWN,"; }
 distinct() { sorted | uniq | xargs; }
 
-recipe "Health checks"
-until_true is_down web1
-get "127.0.0.1/[1-4]" | distinct
+the_site() {
+  get -o /dev/null -w '%{http_code} %{redirect_url}\n' -H 'Host: www.example.com' '127.0.0.1/a?b'
+  visit -o /dev/null -w 'HTTP/%{http_version}\n' $site
+  visit "$site/[1-20]" | distinct
+  visit --interface 127.0.0.9 -H 'X-Forwarded-For: 192.0.2.1' -H 'x-forwarded-proto: http' -H 'Forwarded: for=a' \
+    -H 'X-FORWARDED-HOST: a' -H 'X-Real-IP: 192.0.2.1' $site/forwarded
+}
+health_checks() {
+  get -o /dev/null 192.168.4.21:8080/fall-ill
+  until_true is_down web1
+  visit "$site/[1-4]" | distinct
+  get -o /dev/null 192.168.4.21:8080/recover
+  api set server web/web1 health up
+}
+two_sites() {
+  for name in www shop; do
+    visit -H "Host: ${name^^}.example.com:443" "https://$name.example.com/[1-20]" | distinct
+  done
+}
+routing() { visit "$site/{api,api/users,apiary}" | sed 's/2[12]/web/' | xargs; }
+sticky_sessions() {
+  first=$(visit -D headers -c jar $site)
+  grep -ic '^set-cookie: SERVER=.*HttpOnly; Secure' headers
+  visit -b jar "$site/[1-20]" | distinct | sed "s/$first/same/"
+  api set server "web/web${first#2}" state maint
+  visit -b jar $site | sed "s/$first/same/; s/2[12]/other/"
+  api set server "web/web${first#2}" state ready
+  api set server "web/web${first#2}" health up
+}
+is_refused() { codes --interface 127.0.0.8 "$site/[1-200]" | grep -q 429; }
+rate_limit() {
+  # The requests of one client are slow under a stall, so only the first 500 and the end are judged.
+  codes --interface 127.0.0.8 "$site/[1-500]" | distinct
+  until_true is_refused
+  codes --interface 127.0.0.9 $site
+}
+address() {
+  for client in 203.0.113.5 127.0.0.9; do
+    visit --interface $client -H 'X-Forwarded-For: 192.0.2.1, 192.0.2.2' $site/forwarded
+  done
+}
+address_in_tcp() { python3 "$here/recipes/servers.py" tcp; }
+websockets() { python3 "$here/recipes/servers.py" websocket; }
+maintenance_page() {
+  api set server web/web1 state maint
+  visit $site
+  api set server web/web2 state maint
+  visit -w '%{http_code} %{content_type}\n' $site
+}
 
-mkdir certs
-for site in www shop; do
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$site.example.com" \
-    -keyout - 2>/dev/null >"certs/$site.pem"
+recipes=("health_checks:Health checks" "two_sites:Two sites on one address" "routing:Routing by path"
+  "sticky_sessions:Sticky sessions" "rate_limit:A rate limit" "address:The client's address"
+  "address_in_tcp:The client's address in TCP" "websockets:WebSockets" "maintenance_page:A maintenance page")
+start
+the_site >alone
+for recipe in "${recipes[@]}"; do
+  start "${recipe#*:}"
+  { echo "${recipe#*:}:"; "${recipe%%:*}"; } >>alone
 done
-recipe "Two sites on one address"
-for site in www shop; do
-  get --cacert "certs/$site.pem" --connect-to ::127.0.0.1: -H "Host: ${site^^}.example.com:443" \
-    "https://$site.example.com/[1-20]" | distinct
-done
+cat alone
 
-recipe "Routing by path"
-get "127.0.0.1/{api,api/users,apiary}" | xargs
+start "${recipes[@]#*:}"
+{ the_site; for recipe in "${recipes[@]}"; do echo "${recipe#*:}:"; "${recipe%%:*}"; done; } >together
+diff alone together && echo "the same together"
+echo "behind a CDN, each client has its own limit:"
+cdn() { codes --interface 203.0.113.5 -H "X-Forwarded-For: $1" "$site/${2:-}"; }
+is_limited() { cdn 192.0.2.7 "[1-600]" | grep -q 429; }
+until_true is_limited
+cdn 192.0.2.8 api
 
-recipe "Sticky sessions"
-get -c jar 127.0.0.1
-get -b jar "127.0.0.1/[1-4]" | distinct
-get "127.0.0.1/[1-4]" | distinct
-api set server web/web1 state maint
-get -b jar 127.0.0.1
-
-recipe "The client's address"
-get --interface 127.0.0.9 -H 'X-Forwarded-For: 192.0.2.1' -H 'X-Forwarded-Proto: https' 127.0.0.1/forwarded
-
-recipe "A rate limit"
-# The requests of one client are slow under a stall, so only the first hundred and the end are judged.
-get -o /dev/null -w '%{http_code}\n' "127.0.0.1/[1-100]" | distinct
-is_refused() { get -o /dev/null -w '%{http_code}\n' "127.0.0.1/[1-20]" | grep -q 429; }
-until_true is_refused
-get --interface 127.0.0.9 127.0.0.1
-
-recipe "WebSockets"
-python3 "$0/recipes/servers.py" websocket
-
-echo "<h1>Back soon</h1>" >maintenance.html
-recipe "A maintenance page"
-api set server web/web1 state maint
-get 127.0.0.1
-api set server web/web2 state maint
-get -w '%{http_code} %{content_type}\n' 127.0.0.1
-
-echo "recipes: $(grep -c '^## ' "$page")"
+# tests/e2e/manual/test_certbot.py runs the one that needs certbot.
+grep '^## ' "$0/../../docs/recipes.md" | cut -c4- | grep -vxFf <(printf '%s\n' "${recipes[@]#*:}")
+#> 301 https://www.example.com/a?b
+#> HTTP/2
+#> 21 22
+#> x-forwarded-for=127.0.0.9 x-forwarded-proto=https
 #> Health checks:
 #> 22
 #> Two sites on one address:
 #> 21 22
 #> 23 24
 #> Routing by path:
-#> 23 23 21
+#> 23 23 web
 #> Sticky sessions:
-#> 21
-#> 21
-#> 21 22
-#> 22
-#> The client's address:
-#> 127.0.0.9 http
+#> 1
+#> same
+#> other
 #> A rate limit:
 #> 200
-#> 21
+#> 200
+#> The client's address:
+#> x-forwarded-for=192.0.2.2 x-forwarded-proto=https
+#> x-forwarded-for=127.0.0.9 x-forwarded-proto=https
+#> The client's address in TCP:
+#> 127.0.0.9 hello
 #> WebSockets:
 #> HTTP/1.1 101 Switching Protocols
 #> ping
@@ -88,4 +130,7 @@ echo "recipes: $(grep -c '^## ' "$page")"
 #> 22
 #> <h1>Back soon</h1>
 #> 503 text/html
-#> recipes: 8
+#> the same together
+#> behind a CDN, each client has its own limit:
+#> 200
+#> A wildcard certificate

@@ -1,0 +1,113 @@
+using Buoy.Balancer.Loading;
+using Buoy.Setup;
+using Buoy.Tests;
+
+namespace Buoy.LabTests;
+
+/// <summary>The file of <c>buoy init --site</c>. tests/e2e/manual/test_web_site.py runs the command.</summary>
+public sealed class WebSiteTests
+{
+    private static readonly SiteOptions Plain =
+        new(["www.example.com"], ["192.168.4.21:8080", "192.168.4.22:8080"], null, null, null);
+
+    [Fact]
+    public void File_OfTheTutorial_IsWhatInitWrites()
+    {
+        string written = WebSite.Parse(Plain with { Cert = "fullchain.pem" }).HaproxyCfg();
+        string shown = string.Join('\n', written.Split('\n').Select(static l => l.Length > 0 ? "    " + l : l));
+        string page = File.ReadAllText(Path.Combine(SharedData.Repository, "docs", "web-site.md"));
+        Assert.Contains($":\n\n{shown}\nTo change it", page);
+    }
+
+    [Theory]
+    [InlineData(null, false, false, 1)]
+    [InlineData(null, true, true, 2)]
+    [InlineData("admin@example.com", false, false, 2)]
+    [InlineData("admin@example.com", true, false, 4)]
+    public void File_OfEachKind_LoadsWithoutAWarning(string? acme, bool hasIpv6, bool isAllActive, int listeners)
+    {
+        var site = WebSite.Parse(Plain with { Acme = acme }) with { HasIpv6 = hasIpv6, IsAllActive = isAllActive };
+        var loaded = Load(site.HaproxyCfg("/nonexistent/site.pem"));
+        Assert.Empty(loaded.Diagnostics);
+        Assert.Equal(listeners, loaded.Config!.Binds.Count);
+    }
+
+    /// <summary>Release 0.8.0 started with such a file, also under <c>zero-warning</c>.</summary>
+    [Fact]
+    public void Wildcard_InAcmeDomains_WarnsAndLoads()
+    {
+        string text = WebSite.Parse(Plain with { Acme = "admin@example.com" }).HaproxyCfg("/nonexistent/site.pem");
+        var loaded = Load(text.Replace("domains www.example.com", "domains example.com,*.example.com"));
+        Assert.NotNull(loaded.Config);
+        var warning = Assert.Single(loaded.Diagnostics);
+        Assert.True(warning.Advisory);
+        Assert.Contains("the wildcard '*.example.com', which HTTP-01 cannot obtain", warning.Text);
+    }
+
+    [Fact]
+    public void Names_AsTyped_AreThoseOfDns() => Assert.Equal(["www.example.com", "xn--bcher-kva.example"],
+        WebSite.Parse(Plain with { Names = ["WWW.Example.com", "Bücher.example", "www.example.com"] }).Names);
+
+    [Theory]
+    [InlineData("https://www.example.com/", "expected a host name")]
+    [InlineData("a.example,b.example", "expected a host name")]
+    [InlineData("a.example\n  bind :81", "expected a host name")]
+    [InlineData("a.example\n", "expected a host name")]
+    [InlineData("$(id).example", "expected a host name")]
+    [InlineData("a..example", "expected a host name")]
+    [InlineData("", "expected a host name")]
+    [InlineData("*.example.com", "cannot obtain a wildcard")]
+    [InlineData("192.168.4.20", "expected the host name that the certificate is for")]
+    [InlineData("intranet", "needs a public name")]
+    public void Name_ThatIsWrong_IsRefused(string name, string why) =>
+        AssertRefused(Plain with { Names = [name], Acme = "admin@example.com" }, why);
+
+    [Theory]
+    [InlineData("192.168.4.21")]
+    [InlineData("192.168.4:8080")]
+    [InlineData("192.168.4.021:8080")]
+    [InlineData("192.168.4.21:80800")]
+    [InlineData("192.168.4.21:8080,192.168.4.22:8080")]
+    [InlineData("2001:db8::21:8080")]
+    [InlineData("web1:8080")]
+    [InlineData("")]
+    public void Server_ThatIsWrong_IsRefused(string server) =>
+        AssertRefused(Plain with { Servers = [server] }, $"--server is '{server}', expected IP:PORT");
+
+    [Fact]
+    public void Options_ThatDoNotFit_AreRefused()
+    {
+        AssertRefused(Plain with { Names = [] }, "need --site");
+        AssertRefused(Plain with { Servers = [] }, "needs --server");
+        AssertRefused(Plain with { Key = "key" }, "--key needs --cert");
+        AssertRefused(Plain with { Cert = "cert", Acme = "admin@example.com" }, "excludes --cert");
+        AssertRefused(Plain with { Acme = "admin@example.com\n  map a" }, "expected a mail address");
+    }
+
+    [Theory]
+    [InlineData("<html><TITLE lang=en>\n  Example shop\n</TITLE>", "Example shop")]
+    [InlineData("<title>Tom &amp; Jerry's $(id) \u001b[2J`x` home page</title>", "home page")]
+    [InlineData("<title>--help</title>", "help")]
+    [InlineData("<title>店</title>", null)]
+    [InlineData("{}", null)]
+    public void Text_ForAProbe_IsPlainWordsOfTheTitle(string page, string? text) =>
+        Assert.Equal(text, SiteServer.TextOf(page));
+
+    private static void AssertRefused(SiteOptions options, string why) =>
+        Assert.Contains(why, Assert.Throws<FormatException>(() => WebSite.Parse(options)).Message);
+
+    private static LoadResult Load(string text)
+    {
+        string path = Path.GetTempFileName();
+        try
+        {
+            // The package makes the account, and this machine may not have it.
+            File.WriteAllText(path, text);
+            return ConfigurationLoader.Load([path], new() { FindUser = static _ => 99, FindGroup = static _ => 99 });
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+}
