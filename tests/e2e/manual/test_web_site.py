@@ -130,7 +130,7 @@ def test_plain_site_replaces_the_first_file_of_a_pair(site):
     site.client.ip("address add fd00:4::30/64 dev eth0 nodad")
     first, second = new_machines(site)
     invite(first, f"buoy init --address {floating} --node-address 192.168.4.11", second)
-    await_status(first)
+    await_status(first, "haproxy has no bind line")
     starter = second.file(HAPROXY_CFG).read_text()
 
     output = on(second, INIT.replace(FLOATING, floating) + f" {SERVERS[1]}:8081")
