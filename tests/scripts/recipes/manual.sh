@@ -23,12 +23,13 @@ start() { # start [TITLE...]: ends the previous balancer, and runs the site with
   until_true test -S sock
   up 80
 }
-visit() { get --cacert trusted --connect-to ::127.0.0.1: "$@"; }
+visit() { get --interface "$source" --cacert trusted --connect-to ::127.0.0.1: "$@"; }
 codes() { visit -o /dev/null -w '%{http_code}\n' "$@"; }
 is_down() { api show stat | grep -q "^web,$1,.*,DOWN,"; }
 distinct() { sorted | uniq | xargs; }
 
 the_site() {
+  source=127.0.0.1
   get -o /dev/null -w '%{http_code} %{redirect_url}\n' -H 'Host: www.example.com' '127.0.0.1/a?b'
   visit -o /dev/null -w 'HTTP/%{http_version}\n' $site
   visit "$site/[1-20]" | distinct
@@ -57,11 +58,12 @@ sticky_sessions() {
   api set server "web/web${first#2}" state ready
   api set server "web/web${first#2}" health up
 }
-is_refused() { codes --interface 127.0.0.8 "$site/[1-200]" | grep -q 429; }
+is_refused() { codes "$@" | grep -q 429; }
 rate_limit() {
-  # The requests of one client are slow under a stall, so only the first 500 and the end are judged.
-  codes --interface 127.0.0.8 "$site/[1-500]" | distinct
-  until_true is_refused
+  # The requests of one client are slow under a stall, so only the first ones and the end are judged.
+  { codes "$site/[1-300].png"; codes "$site/[1-100]"; } | distinct
+  is_refused "$site/[1-150]" || is_refused "$site/[1-150]" || echo "pages are not limited"
+  until_true is_refused --interface 127.0.0.8 "$site/[1-1100].png"
   codes --interface 127.0.0.9 $site
 }
 address() {
@@ -81,20 +83,25 @@ maintenance_page() {
 recipes=("health_checks:Health checks" "two_sites:Two sites on one address" "routing:Routing by path"
   "sticky_sessions:Sticky sessions" "rate_limit:A rate limit" "address:The client's address"
   "address_in_tcp:The client's address in TCP" "websockets:WebSockets" "maintenance_page:A maintenance page")
+try() { # try NUMBER: each recipe has its own client, so that the rate limit does not add them up
+  source=127.0.1.$(($1 + 1))
+  echo "${recipes[$1]#*:}:"
+  "${recipes[$1]%%:*}"
+}
 start
 the_site >alone
-for recipe in "${recipes[@]}"; do
-  start "${recipe#*:}"
-  { echo "${recipe#*:}:"; "${recipe%%:*}"; } >>alone
+for number in "${!recipes[@]}"; do
+  start "${recipes[$number]#*:}"
+  try "$number" >>alone
 done
 cat alone
 
 start "${recipes[@]#*:}"
-{ the_site; for recipe in "${recipes[@]}"; do echo "${recipe#*:}:"; "${recipe%%:*}"; done; } >together
+{ the_site; for number in "${!recipes[@]}"; do try "$number"; done; } >together
 diff alone together && echo "the same together"
 echo "behind a CDN, each client has its own limit:"
 cdn() { codes --interface 203.0.113.5 -H "X-Forwarded-For: $1" "$site/${2:-}"; }
-is_limited() { cdn 192.0.2.7 "[1-600]" | grep -q 429; }
+is_limited() { cdn 192.0.2.7 "[1-150]" | grep -q 429; }
 until_true is_limited
 cdn 192.0.2.8 api
 
