@@ -70,6 +70,21 @@ public sealed class ReleasedTests
         Assert.Equal([], Later.SelectMany(static r => File.ReadLines(Path.Combine(r, "names.txt"))).Except(present));
     }
 
+    /// <summary>The list begins with 0.8.0. <c>BUOY_REWRITE=json:FILE</c> writes the one of a new release.</summary>
+    [Fact]
+    public void JsonFields_OfTheRelease_AreStillThere()
+    {
+        if (Environment.GetEnvironmentVariable("BUOY_REWRITE")?.Split(':', 2) is ["json", var path])
+        {
+            File.WriteAllLines(path, JsonFields.All());
+        }
+
+        string[] released = [.. Later.Select(static r => Path.Combine(r, "json.txt")).Where(File.Exists)
+            .SelectMany(File.ReadLines)];
+        Assert.NotEmpty(released);
+        Assert.Equal([], released.Except(JsonFields.All()));
+    }
+
     /// <summary>"section keyword" of those that are supported or accepted.</summary>
     private static HashSet<string> Taken(string file)
     {

@@ -15,10 +15,15 @@ for tool in $tools; do
   "$program" "$tool" --help 2>&1 | grep -oE '^ +(-[A-Za-z0-9]+(, )?)?(--[a-z0-9-]+)?' | grep -oE -- '--?[A-Za-z0-9][A-Za-z0-9-]*' \
     | sort -u | sed "s/^/option $tool /"
 done
-for command in cluster check history drain explain demo install top console metrics reload init invite join migrate \
-  witness cloud-init uninstall apply diff status drill 'kubernetes manifest' 'kubernetes run' \
-  move node server address backup restore probe; do
-  "$program" $command --help 2>&1 | grep -oE -- '(^| )--?[a-z0-9][a-z0-9-]*' | tr -d ' ' | sort -u | sed "s/^/option buoy $command /"
+options() { # options COMMAND [SUBCOMMAND]: its options, and its subcommands with theirs
+  local help sub; help="$("$program" "$@" --help 2>&1)"
+  grep -oE -- '(^| )--?[a-z0-9][a-z0-9-]*' <<<"$help" | tr -d ' ' | sort -u | sed "s/^/option buoy $* /"
+  sed -n '/^Commands:/,$s/^  \([a-z][a-z-]*\) .*/\1/p' <<<"$help" | while read -r sub; do
+    [ $# = 1 ] && echo "command buoy $1 $sub" && options "$1" "$sub"
+  done
+}
+for command in $("$program" --help | sed -n 's/^  buoy \([a-z-]*\).*/\1/p' | grep -vxE 'balancer|crm|help'); do
+  options "$command"
 done
 for level in '' assist cib cibstatus cluster configure corosync history maintenance node options ra report resource \
   sbd script site template; do
