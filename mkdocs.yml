@@ -64,11 +64,15 @@ nav:
       - docs/reference/runtime-state.md
       - docs/reference/checks.md
       - docs/reference/probes.md
+      - docs/reference/drill.md
+      - docs/reference/fencing.md
       - docs/reference/conversion.md
       - docs/reference/defects.md
       - docs/reference/maturity.md
       - SECURITY.md
+      - docs/reference/security-fixes.md
       - CHANGELOG.md
+      - docs/reference/earlier-releases.md
   - Development:
       - ARCHITECTURE.md
       - CONTRIBUTING.md

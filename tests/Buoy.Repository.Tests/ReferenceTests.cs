@@ -45,6 +45,14 @@ public sealed class ReferenceTests
     }
 
     [Fact]
+    public void JsonFields_OfTheStatus_HaveARow()
+    {
+        string chapter = File.ReadAllText(Page).Split("\n## The status as JSON\n")[1].Split("\n## ")[0];
+        var rows = Regex.Matches(chapter, @"(?m)^\| `(\w+)` \|").Select(static m => m.Groups[1].Value);
+        Assert.Equal(JsonFields.Status.Properties.Select(static p => p.Name).Order(), rows.Order());
+    }
+
+    [Fact]
     public void Reasons_OfTheStatus_HaveAMeaning() => Assert.Equal([], Reasons.Where(r => MeaningOf(r) == ""));
 
     [Theory]

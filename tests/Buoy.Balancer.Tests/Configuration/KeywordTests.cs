@@ -109,9 +109,9 @@ public sealed class KeywordTests
               count for `zero-warning` or `-dW`, so the file still starts.
             - **Refused** ones cause an alert that they are not supported yet.
 
-            A ✓ marks a keyword with [a probe](../dev/testing.md#probes), which tries what HAProxy's manual says of it
+            A ✓ marks a keyword with [a test](../dev/testing.md#probes), which tries what HAProxy's manual says of it
             on both programs. An unmarked keyword may lack a detail of that manual, so test it. For options of `bind` and
-            `server`, the mark covers frontends and backends. `buoy migrate` names a file's keywords without a probe.
+            `server`, the mark covers frontends and backends. `buoy migrate` names a file's keywords without a test.
 
             """.ReplaceLineEndings("\n"));
         var unmarked = ConformanceKeywords.All.ToHashSet();
@@ -147,7 +147,7 @@ public sealed class KeywordTests
         List("Fetches", "A few [have no value or another one](differences.md).",
             SampleRegistry.AllFetches.Select(static f => f.Name));
         List("Converters", "Lua scripts can add more.", SampleRegistry.AllConverters.Select(static c => c.Name));
-        List("Further probes", "These keywords have a probe, and no entry of their own above.", [.. unmarked]);
+        List("Further probes", "These keywords have a test, and no entry of their own above.", [.. unmarked]);
         text.Append("\n## Lines outside of proxies\n\nOnly these options of `bind` and `server` apply in the following "
             + "places. A message names any other.\n`ssl` stands for all options of TLS.\n\n| place | options |\n"
             + "| --- | --- |\n");
