@@ -50,7 +50,8 @@ COMMANDS = {
     "firewall": {
         "only the nodes let in": firewall("input", f"tcp dport 443 ip saddr != {{ {NODES} }} drop"),
         "large packets lost": firewall("output", "oif != lo tcp sport 443 meta length gt 400 drop"),
-        "servers accept and hang": firewall("output", "tcp dport 8080 meta length gt 80 drop"),
+        # A health check is shorter than any forwarded request. If it hung too, the floating IP would move.
+        "servers accept and hang": firewall("output", "tcp dport 8080 meta length gt 138 drop"),
     },
     "cluster": {
         "reload that denies responses": reload("http-response deny"),
