@@ -9,7 +9,7 @@ namespace Buoy.Setup;
 /// <param name="Text">Words that a probe can expect of the page, or null if it has no title.</param>
 internal sealed partial record SiteServer(IPEndPoint Address, string? Failure, string? Text)
 {
-    private const int TimeoutSeconds = 3, MaxPageBytes = 64 << 10, MaxTextLength = 60;
+    private const int TimeoutSeconds = WebSite.CheckSeconds, MaxPageBytes = 64 << 10, MaxTextLength = 60;
 
     /// <summary>Asks all servers at once.</summary>
     public static SiteServer[] AskAll(WebSite site)

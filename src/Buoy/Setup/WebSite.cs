@@ -20,6 +20,9 @@ internal sealed partial record WebSite(
 {
     public const string Certificate = "/etc/haproxy/site.pem";
 
+    /// <summary>Without a timeout of its own a check has 2 s, and a slow first page would leave no server up.</summary>
+    public const int CheckSeconds = 5;
+
     private const string Challenge = "http-request return status 200 content-type text/plain lf-string "
         + "\"%[path,field(-1,/)].%[path,field(-1,/),map(virt@acme)]\\n\" if challenge";
 
@@ -244,8 +247,9 @@ internal sealed partial record WebSite(
     [
         "backend web",
         "  balance roundrobin",
-        "  # Every 2 s. A server that gives no response, or a status from 500, gets no clients.",
+        "  # Every 2 s. A server that gives no response in time, or a status from 500, gets no clients.",
         "  option httpchk",
+        $"  timeout check {CheckSeconds}s",
         $"  http-check send meth GET uri / ver HTTP/1.1 hdr Host {Names[0]}",
         "  http-check expect status 200-499",
         .. Servers.Select(static (server, index) => $"  server web{index + 1} {server} check"),
