@@ -8,6 +8,7 @@ from lab.browser import Chromium
 from lab.manual import images
 from lab.manual.pages import await_status, blocks, follow, site_file
 from lab.manual.site import FLOATING, INSTALL, SERVERS, boot, invite, on, shows
+from lab.receiver import Receiver
 from lab.slips import authority
 from lab.stack import HAPROXY_CFG
 from lab.system import REPOSITORY, WORK, certificate, now, require
@@ -56,7 +57,7 @@ def page(site, url, *options):
 
 
 def test_site_in_a_browser(site):
-    """Three commands lead to a served and probed site. The nodes and the browser trust the lab's authority."""
+    """Four commands lead to a served, probed and alerting site. All trust the lab's authority."""
     ((init,), confirm, *_), ((probe,),) = blocks("Add the site"), blocks("Add a probe")
     first, second = new_machines(site)
     for node in site.nodes:
@@ -66,7 +67,8 @@ def test_site_in_a_browser(site):
 
     output = invite(first, init, second)
     assert "WARNING: the" not in output and printed_probe(output) == probe
-    on(first, probe)
+    receiver = Receiver(site.servers, SERVERS[0])
+    on(first, probe, f"buoy alert add {receiver.url}")
 
     follow(first, confirm)
     await_status(second, rf"(?s)\AOK: .*{NAME}/ passes on lb1 and lb2")
@@ -90,8 +92,10 @@ def test_site_in_a_browser(site):
     first.cut_power()
     require(10, lambda: page(site, f"https://{FLOATING}/"), "lb2 serves")
     assert chromium.load("Page.reload")[1] == "192.168.4.30 by https"
+    assert receiver.next(70)["state"] == "Warning"
     boot(first)
     await_status(first)
+    assert receiver.next(70)["state"] == "Ok"
 
 
 def test_site_with_acme(site):
