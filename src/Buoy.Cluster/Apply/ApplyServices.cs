@@ -16,6 +16,9 @@ internal sealed record ApplyServices(
 
     public required Action<string> Warn { get; init; }
 
+    /// <summary>The hub learns this only with its first message, which a node that is alone never gets.</summary>
+    public required Func<bool> IsRingEncrypted { get; init; }
+
     /// <summary>Removes from the store what nothing names any more.</summary>
     public required Action Prune { get; init; }
 

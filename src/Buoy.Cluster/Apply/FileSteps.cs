@@ -216,7 +216,7 @@ internal sealed class FileSteps(
     {
         var local = services.LocalFilesOf(setup);
         long stamp = services.Journal.NextStamp();
-        bool withKeys = request.WithKeys && services.Hub.IsEncrypted;
+        bool withKeys = request.WithKeys && services.IsRingEncrypted();
         string? applied = setup is null ? null : services.Applied(setup.Name)?.Version;
         return () =>
         {
@@ -359,7 +359,7 @@ internal sealed class FileSteps(
             StandbyFailsSince = state.StandbyError is null ? null : Journal.StampOf(state.FailsSince),
             Served = comparison.Served,
             Snapshot = HostOf(setup.Name).Revisions.Served?.Version,
-            WithKeys = services.Hub.IsEncrypted,
+            WithKeys = services.IsRingEncrypted(),
         };
     }
 }

@@ -33,7 +33,7 @@ internal sealed class LoadSurvey(
 {
     private readonly FileStore _store = services.Store;
     private readonly LocalFiles _local = services.LocalFilesOf(setup);
-    private readonly bool _withKeys = services.Hub.IsEncrypted;
+    private readonly bool _withKeys = services.IsRingEncrypted();
     private string? _before = list.Current?.Version;
 
     /// <summary>

@@ -9,11 +9,7 @@ public sealed class JoinFiles(string state)
     private readonly FileStore _store = new(Path.Combine(state, "files"));
 
     /// <summary>Reads a version on the member that has packed it. Throws <see cref="IOException"/>.</summary>
-    public byte[] Read(string version)
-    {
-        var set = FileSet.Read(_store.Load(version));
-        return (set with { Items = [.. set.Items.Select(WithKey)] }).ToBytes();
-    }
+    public byte[] Read(string version) => _store.Load(version);
 
     /// <summary>Installs a version's files, without removing any. Throws <see cref="IOException"/>.</summary>
     /// <param name="directory">The directory of haproxy.cfg. Outside it, only missing files are written.</param>
@@ -36,12 +32,4 @@ public sealed class JoinFiles(string state)
             log($"{left.Path} is not as on the other node; copy it yourself");
         }
     }
-
-    /// <summary>
-    /// The daemon packs no private key unless it knows that the ring is encrypted, and a node that has always been
-    /// alone does not know that yet. A join has its own encryption, so the key is taken from its file.
-    /// </summary>
-    private static FileItem WithKey(FileItem item) =>
-        item is { IsSecret: true, Content: null } && FilePlan.HasContent(item.Path, item)
-            ? item with { Content = File.ReadAllBytes(item.Path) } : item;
 }

@@ -71,6 +71,7 @@ internal sealed class SharingHost : IDisposable
             LocalFilesOf = LocalFilesOf,
             Warn = Warn,
             Prune = Prune,
+            IsRingEncrypted = () => engine.IsEncrypted,
         };
         _rollout = new FileRollout(_services, executor)
         {
