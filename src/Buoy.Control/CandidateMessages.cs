@@ -102,7 +102,11 @@ public sealed record UrlExplanation(
 /// <param name="File">Null for a certificate that the balancer has generated.</param>
 /// <param name="Fault">Why a client would refuse it, if its names or dates say so.</param>
 public sealed record ExplainedCertificate(
-    string? File, IReadOnlyList<string> Names, DateTimeOffset NotAfter, string? Fault);
+    string? File, IReadOnlyList<string> Names, DateTimeOffset NotAfter, string? Fault)
+{
+    /// <summary>ACME renews it, so the live balancer may have a later one than the file.</summary>
+    public bool Acme { get; init; }
+}
 
 /// <param name="Kind">frontend, rule or backend.</param>
 /// <param name="Text">The section's name, or the rule's line.</param>

@@ -16,7 +16,7 @@ internal static class CandidateConfig
     public static BalancerConfig Of(BalancerConfig config)
     {
         var binds = config.Binds.Select(Isolated).ToList();
-        var servers = config.Servers.Select(AlwaysUp).ToList();
+        var servers = config.Servers.Select(server => AlwaysUp(server, config.Global.Chroot)).ToList();
         return config with
         {
             Global = config.Global with
@@ -88,9 +88,11 @@ internal static class CandidateConfig
         return bind with { UnixPath = Abstract(bind.UnixPath) };
     }
 
-    private static ServerConfig AlwaysUp(ServerConfig server) => server with
+    private static ServerConfig AlwaysUp(ServerConfig server, string? root) => server with
     {
-        UnixPath = Abstract(server.UnixPath), SocketPair = null, Namespace = null, Source = null, Socks4 = null,
+        // A listener's path is bound before the chroot, and a server's is opened after it.
+        UnixPath = Abstract(server.UnixPath is ['/', ..] path ? root?.TrimEnd('/') + path : server.UnixPath),
+        SocketPair = null, Namespace = null, Source = null, Socks4 = null,
         Check = false, Agent = null, Track = null, InitialState = null, Resolvers = null, SlowStart = null,
         Observe = default,
     };

@@ -75,11 +75,13 @@ public static class CandidateProgram
     /// </summary>
     private static void RequireForLua(BalancerConfig config, string? problem)
     {
-        if (problem is not null && config.Extensions.Any(static extension => extension is LuaRuntime))
+        if (problem is not null && HasLua(config))
         {
             throw new IOException($"its Lua scripts cannot be kept from this machine's files ({problem})");
         }
     }
+
+    private static bool HasLua(BalancerConfig config) => config.Extensions.Any(static e => e is LuaRuntime);
 
     private static void TrySet(string path, string value)
     {
@@ -128,9 +130,16 @@ public static class CandidateProgram
             throw new IOException(problem);
         }
 
+        var ordered = config.Acme.Select(static certificate => certificate.Name).ToHashSet();
         foreach (var (file, certificate) in config.Certificates.Certificates)
         {
-            trace.Write(TraceKind.Certificate, Convert.ToHexString(certificate.Facts.Sha1), file);
+            string digest = Convert.ToHexString(certificate.Facts.Sha1);
+            trace.Write(TraceKind.Certificate, digest, file, ordered.Contains(file) ? "acme" : "");
+        }
+
+        if (HasLua(config))
+        {
+            trace.Write(TraceKind.Scripts);
         }
 
         DropPrivileges(config);
@@ -144,6 +153,13 @@ public static class CandidateProgram
     private static void Listen(BalancerConfig config, DataPlane plane, CandidateTrace trace)
     {
         var binds = config.Binds.Where(bind => bind.EndPoint is not null && !config.Proxies[bind.Proxy].Disabled);
+        var shared = binds.GroupBy(static bind => bind.EndPoint, static bind => bind.Proxy)
+            .FirstOrDefault(static proxies => proxies.Distinct().Count() > 1);
+        if (shared is not null)
+        {
+            throw new IOException($"two frontends listen on {shared.Key}, so it is not known which a client reaches");
+        }
+
         List<string> addresses = [];
         foreach (var bind in binds)
         {

@@ -37,7 +37,8 @@ internal sealed class RecentRequests
         {
             if (!innerBinds.TryGetValue(entry.Bind, out bool isInner))
             {
-                isInner = _config.Servers.Any(server => FrontendChains.Reaches(server, _config.Binds[entry.Bind]));
+                var bind = _config.Binds[entry.Bind];
+                isInner = bind.UnixPath is not null || _config.Servers.Any(s => FrontendChains.Reaches(s, bind));
                 innerBinds[entry.Bind] = isInner;
             }
 

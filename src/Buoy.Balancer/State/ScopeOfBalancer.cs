@@ -21,5 +21,13 @@ internal static class ScopeOfBalancer
             get => (BalancerState?)scope.Running;
             set => scope.Running = value;
         }
+
+        /// <summary>Returns the state for a fetch whose value a candidate cannot know, and traces that.</summary>
+        public BalancerState? ReadLiveState()
+        {
+            var state = (BalancerState?)scope.Running;
+            state?.Trace?.Caveat(Trials.Caveat.State);
+            return state;
+        }
     }
 }

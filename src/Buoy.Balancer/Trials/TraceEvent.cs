@@ -6,8 +6,11 @@ public enum TraceKind
     /// <summary>Before it is ready: the address and port, and "proxy" if it expects a PROXY header.</summary>
     Listener,
 
-    /// <summary>Before it is ready: the SHA-1 of a certificate, and its file.</summary>
+    /// <summary>Before it is ready: the SHA-1 of a certificate, its file, and "acme" if that may be outdated.</summary>
     Certificate,
+
+    /// <summary>Before it is ready: it has Lua scripts, whose tasks may change maps and servers.</summary>
+    Scripts,
 
     /// <summary>A connection is accepted: the frontend, and "inspects" if its rules wait for the first bytes.</summary>
     Frontend,
@@ -45,6 +48,9 @@ public enum RuleEffect
 public static class Caveat
 {
     public const string Lua = "Lua", Agent = "an SPOE agent", Random = "a random number", Dns = "DNS";
+
+    /// <summary>The servers' health, counters, stick tables, or the node's own addresses.</summary>
+    public const string State = "the live state";
 }
 
 /// <summary>One line of a candidate's trace.</summary>

@@ -110,12 +110,12 @@ internal sealed class TrialFindings(List<FileResponse> staged)
         }
         else if (undecided > 0)
         {
-            lack = "the rules need more time or data than a replay of the recent requests gives them";
+            lack = "the recent requests need more than a replay has, such as time, data or a client's certificate";
         }
 
         if (Requests == 0)
         {
-            return probes == 0 ? $"The change was not tried: {lack}, and there is no probe."
+            return probes == 0 ? $"The change was not tried: {lack}, and no probe has a result."
                 : $"A trial of {Count(probes, "probe")} shows no difference, but {lack}.";
         }
 

@@ -16,6 +16,8 @@ internal sealed class CandidateClient : IDisposable
 {
     private readonly TraceReader _trace;
     private readonly Dictionary<string, string> _certificateFiles = [];
+    private readonly HashSet<string> _acmeFiles = [];
+    private readonly bool _hasScripts;
     private TlsClientContext? _tls;
 
     public CandidateClient(TraceReader trace)
@@ -30,7 +32,10 @@ internal sealed class CandidateClient : IDisposable
             else if (kind == TraceKind.Certificate)
             {
                 _certificateFiles.TryAdd(fields[0], ByteText.ToSystem(fields[1]));
+                _acmeFiles.UnionWith(fields[2] == "" ? [] : [ByteText.ToSystem(fields[1])]);
             }
+
+            _hasScripts |= kind == TraceKind.Scripts;
         }
     }
 
@@ -70,6 +75,18 @@ internal sealed class CandidateClient : IDisposable
     /// </summary>
     public ProbeResult? Send(Probe probe, IPAddress source)
     {
+        if (_hasScripts)
+        {
+            return null;
+        }
+
+        // The probe's own files may be among those that the apply changes.
+        probe = probe with
+        {
+            Ca = probe.Ca is null ? null : _trace.PathOf(probe.Ca),
+            Cert = probe.Cert is null ? null : _trace.PathOf(probe.Cert),
+            IsInsecure = probe.IsInsecure || _acmeFiles.Count > 0,
+        };
         _ = _trace.Read();
         var clock = Stopwatch.StartNew();
         try
@@ -212,7 +229,9 @@ internal sealed class CandidateClient : IDisposable
             return null;
         }
 
-        return new(_certificateFiles.GetValueOrDefault(Convert.ToHexString(certificate.Sha1)),
-            [.. certificate.HostNames.Distinct()], certificate.NotAfter, FaultOf(certificate, sni));
+        string? file = _certificateFiles.GetValueOrDefault(Convert.ToHexString(certificate.Sha1));
+        bool isAcme = file is not null && _acmeFiles.Contains(file);
+        string? fault = isAcme ? null : FaultOf(certificate, sni);
+        return new(file, [.. certificate.HostNames.Distinct()], certificate.NotAfter, fault) { Acme = isAcme };
     }
 }

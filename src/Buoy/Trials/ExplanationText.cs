@@ -33,13 +33,23 @@ internal static class ExplanationText
 
         foreach (string caveat in explanation.Caveats)
         {
-            string why = caveat == Caveat.Random ? "the next request may go another way" : "reaches no service here";
+            string why = caveat switch
+            {
+                Caveat.Random => "the next request may go another way",
+                Caveat.State => "here all servers are up, all tables empty and all addresses local",
+                _ => "reaches no service here",
+            };
             yield return ("note", $"{caveat} took part, and {why}");
         }
     }
 
     private static string Describe(ExplainedCertificate certificate)
     {
+        if (certificate.Acme)
+        {
+            return $"{certificate.File}, or the later one from ACME";
+        }
+
         int more = certificate.Names.Count - MaxNames;
         string names = string.Join(", ", certificate.Names.Take(MaxNames)) + (more > 0 ? $" and {more} more" : "");
         string text = $"{certificate.File ?? "generated"}, for {names}, until {certificate.NotAfter:yyyy-MM-dd}";

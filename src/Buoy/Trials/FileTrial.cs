@@ -41,27 +41,39 @@ internal static class FileTrial
         var first = AskBoth(served, next, plan);
         var differing = plan.Where(planned => DifferenceIn(first, planned) is not null).ToList();
         var second = AskBoth(served, next, differing);
-        var decided = plan.FindAll(planned => ResultComparison.AreKnown(first[planned].Before, first[planned].After));
+        var decided = plan.FindAll(planned =>
+            ResultComparison.IsEvidence(first[planned].Before, first[planned].After));
         var differences = from planned in differing
                           let difference = DifferenceIn(first, planned)!
-                          where !IsContradicted(difference, second[planned])
+                          where !IsContradicted(difference, first[planned].Before, second[planned])
                           group planned by difference;
         var counted = decided.Union(differing).ToList();
+        var slow = plan.Where(planned => first[planned].After.End == ReplayEnd.Unknown).Select(static p => p.Probe);
         return new()
         {
             Requests = counted.Sum(static planned => planned.Count),
             Weight = counted.Sum(static planned => planned.Request.Weight),
             Undecided = plan.Except(counted).Sum(static planned => planned.Count),
-            Probes = plan.Select(static planned => planned.Probe).OfType<string>().Distinct().Count(),
+            Probes = counted.Select(static planned => planned.Probe).OfType<string>().Distinct().Count(),
             IsSampleOff = isOff,
             Differences = [.. differences.Select(static same => Describe(same.Key, same))],
-            BrokenProbes = BrokenProbes(served, next, probes),
+            BrokenProbes = BrokenProbes(served, next, probes.Where(origin => !slow.Contains(origin.Probe.Url))),
         };
     }
 
-    private static bool IsContradicted(Difference difference, (ReplayResult Before, ReplayResult After) again) =>
-        ResultComparison.AreKnown(again.Before, again.After)
-        && ResultComparison.Of(again.Before, again.After) != difference;
+    private static bool IsContradicted(
+        Difference difference, ReplayResult before, (ReplayResult Before, ReplayResult After) again)
+    {
+        if (!ResultComparison.AreKnown(again.Before, again.After))
+        {
+            return false;
+        }
+
+        // With a unique id in its target, a request differs even from itself.
+        bool isUnsteady = difference.Kind is DifferenceKind.Path or DifferenceKind.Redirect
+            && (before.Path != again.Before.Path || before.Location != again.Before.Location);
+        return isUnsteady || ResultComparison.Of(again.Before, again.After) != difference;
+    }
 
     private static Difference? DifferenceIn(
         Dictionary<PlannedRequest, (ReplayResult Before, ReplayResult After)> results, PlannedRequest planned) =>

@@ -12,7 +12,7 @@ internal static class ResultComparison
     /// <summary>Returns null if they do not differ, or if a client that failed before would now be served.</summary>
     public static Difference? Of(ReplayResult before, ReplayResult after)
     {
-        if (before.Certificate is { Fault: null } && after.Certificate is { Fault: { } fault } certificate)
+        if (before.Certificate is { Fault: null, Acme: false } && after.Certificate is { Fault: { } fault } certificate)
         {
             string cause = certificate.File is null ? "" : $"from {certificate.File}";
             return new(DifferenceKind.Handshake, $"get a certificate that {fault}", cause);
@@ -30,6 +30,17 @@ internal static class ResultComparison
 
     public static bool AreKnown(ReplayResult before, ReplayResult after) =>
         before.End != ReplayEnd.Unknown && after.End != ReplayEnd.Unknown;
+
+    /// <summary>
+    /// A replay that the served files turn away before any rule says nothing of them. It may lack the client's
+    /// certificate or protocol.
+    /// </summary>
+    public static bool IsEvidence(ReplayResult before, ReplayResult after)
+    {
+        bool isTurnedAway = before.End is ReplayEnd.NoListener or ReplayEnd.NoHandshake or ReplayEnd.Closed
+            && before.LastRule(RuleEffect.Ends) is null;
+        return AreKnown(before, after) && !isTurnedAway;
+    }
 
     private static (DifferenceKind, string)? EffectOf(ReplayResult before, ReplayResult after)
     {

@@ -25,15 +25,20 @@ internal sealed class TraceReader(SafeFileHandle trace, string? tree)
         return [.. Encoding.ASCII.GetString(bytes, 0, length).Split('\n').SkipLast(1).Select(TraceEvent.Parse)];
     }
 
+    /// <summary>Returns where the candidate's version of a file lies.</summary>
+    public string PathOf(string file)
+    {
+        string staged = tree + Path.GetFullPath(file);
+        return File.Exists(staged) ? staged : file;
+    }
+
     public ActedRule RuleOf(TraceEvent rule)
     {
         string file = ByteText.ToSystem(rule.Fields[0]);
         int line = int.Parse(rule.Fields[1], CultureInfo.InvariantCulture);
         if (!_files.TryGetValue(file, out string[]? lines))
         {
-            string staged = tree + Path.GetFullPath(file);
-            string? path = Array.Find([staged, file], File.Exists);
-            lines = path is null ? [] : File.ReadAllText(path).Split('\n');
+            lines = File.Exists(PathOf(file)) ? File.ReadAllText(PathOf(file)).Split('\n') : [];
             _files[file] = lines;
         }
 

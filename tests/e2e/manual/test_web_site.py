@@ -127,6 +127,11 @@ def test_site_with_acme(site):
     on(first, "buoy move lb2")
     assert is_issued()
 
+    # The certificate's file lacks a new name until the next start, and that is no reason to ask.
+    on(second, f"sed -i 's/domains {NAME}/&,shop.example.com/' {HAPROXY_CFG}", "buoy apply")
+    require(60, lambda: "DNS:shop.example.com" in page(site, f"https://{FLOATING}/", "-w%{certs}"), "it is reissued")
+    assert "loses" not in on(second, f"echo '# a comment' >>{HAPROXY_CFG}", "buoy apply")
+
 
 def test_plain_site_replaces_the_first_file_of_a_pair(site):
     """The floating IP is IPv6, and the pair was made without a site."""

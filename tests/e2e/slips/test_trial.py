@@ -11,9 +11,9 @@ import pytest
 
 from lab.daily import ADDRESS, CLIENT, Site
 from lab.network import Host
-from lab.slips.authority import DAY, issue, root
+from lab.slips.authority import DAY, NEW_KEY, issue, root
 from lab.stack import HAPROXY_CFG, Stack, release, runtime, statistics
-from lab.system import LOGS, REPOSITORY, WORK, certificate, require, until
+from lab.system import LOGS, REPOSITORY, WORK, certificate, require, sh, until
 from lab.trial import CA, CONFIG, MAIN_PEM, SHOP, SHOP_PEM, WWW, Servers, TwoSites, Visit, fetch
 
 CONFIRM, RULES = "crm configure property apply-confirm=true", "  http-request track-sc0 src\n"
@@ -222,6 +222,47 @@ def test_a_broken_probe_refuses_before_the_load(site):
     site.passive.write(HAPROXY_CFG, denied)
     site.passive.shell("buoy apply --force")
     require(10, lambda: site.failed, "the forced change is live")
+
+
+def test_what_a_candidate_cannot_know_refuses_nothing(site):
+    """Each of these changes is valid, and serves the probe."""
+    flag = f"backend flag\n  server maint {CLIENT}:8099 check init-state down\n"
+    task = "core.register_task(function() core.set_map('virt@open', 'state', 'yes') end)"
+    site.active.write("/etc/haproxy/open.lua", task)
+    for files in (
+        edit(RULES, "  http-request return status 503 if { srv_is_up(flag/maint) }\n", r"\Z", flag),
+        edit(RULES, "  http-request deny unless { str(state),map(virt@open) -m found }\n",
+             "global\n", "global\n  lua-load /etc/haproxy/open.lua\n"),
+        edit(f"{ADDRESS}:443", f"{ADDRESS}:443 interface eth0",
+             r"\Z", f"frontend other\n  bind {ADDRESS}:443 interface tunl9\n  http-request deny\n"),
+    ):
+        site.active.shell("ip link add tunl9 type bridge || true")
+        site.put(site.files | files)
+        assert "with these files" not in site.active.shell("buoy apply --dry-run")
+
+    # A probe's CA may change together with the certificate.
+    def renew():
+        pem = sh(f"openssl req -x509 {NEW_KEY} -subj /CN={WWW} -addext subjectAltName=DNS:{WWW} -keyout -")
+        site.passive.write(MAIN_PEM, pem)
+        return site.passive.shell("buoy apply")
+
+    site.put(site.files)
+    site.active.shell(f"buoy probe remove https://{WWW}/")
+    renew()
+    site.active.shell(f"buoy probe add https://{WWW}/ --ca {MAIN_PEM}")
+    require(30, lambda: "passes on lb1 and lb2" in site.active.attempt("buoy status")[1], "the probe is reported")
+    assert "1 probe shows no difference" in renew()
+
+
+def test_equal_rules_differ_in_nothing_and_claim_nothing(site):
+    unique = edit("redirect scheme https", "redirect location /%[uuid]")[HAPROXY_CFG]
+    closed = unique.replace(" ssl crt", f" verify required ca-file {CA} ssl crt").replace(":80\n", ":80 proto h2\n")
+    for text, result in (unique, "shows no difference"), (closed, "not tried: the recent requests need more"):
+        site.active.write(HAPROXY_CFG, text)
+        site.active.shell("buoy apply --force")
+        site.active.write(HAPROXY_CFG, text + "# the same\n")
+        output = site.active.shell("buoy apply --dry-run")
+        assert result in output, output
 
 
 def test_all_active_nodes_are_tried():

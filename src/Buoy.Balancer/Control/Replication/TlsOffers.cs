@@ -16,7 +16,7 @@ internal static class TlsOffers
 
         try
         {
-            File.WriteAllBytes(path, Of(config));
+            File.WriteAllBytes(path, TlsOffer.Write(OffersOf(config).ConvertAll(offer => WithOrdered(offer, config))));
         }
         catch (IOException)
         {
@@ -25,18 +25,31 @@ internal static class TlsOffers
         }
     }
 
+    public static byte[] Of(BalancerConfig config) => TlsOffer.Write(OffersOf(config));
+
+    /// <summary>The file of an ACME certificate may be older than the one that a new balancer will get.</summary>
+    private static TlsOffer WithOrdered(TlsOffer offer, BalancerConfig config)
+    {
+        var ordered = config.Acme.SelectMany(static c => c.Hosts, static (c, host) => (c.Name, Host: host))
+            .ToLookup(static order => order.Name, static order => order.Host.ToLowerInvariant());
+        return offer with
+        {
+            Certificates = [.. offer.Certificates.Select(c => c with { Names = [.. c.Names.Union(ordered[c.File])] })],
+        };
+    }
+
     /// <summary>A listener that generates certificates has one for each name, and is left out.</summary>
-    public static byte[] Of(BalancerConfig config)
+    private static List<TlsOffer> OffersOf(BalancerConfig config)
     {
         var managed = config.Acme.Select(static c => c.Name).ToHashSet();
-        return TlsOffer.Write(
+        return
         [
             .. from bind in config.Binds
                where !config.Proxies[bind.Proxy].Disabled && bind.Tls?.Entrance is { Generator: null }
                group (bind.EndPoint ?? bind.Quic?.EndPoint)?.Port ?? 0 by bind.Tls!.Entrance! into ports
                select new TlsOffer([.. ports],
                    [.. ports.Key.Served().Select(s => Describe(s.Path, s.Use, managed.Contains(s.Path)))]),
-        ]);
+        ];
     }
 
     private static OfferedCertificate Describe(string file, CertificateUse use, bool isManaged)

@@ -99,7 +99,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
                 return Assign(c, backend.DispatchServer, payload, length);
             }
 
-            _shard.Trace?.Write(Trials.TraceKind.NoServer);
+            _shard.Trace?.FindNoServer(backend);
             c->BackendCounters[(int)Counter.ConnectErrors]++;
             if (!c->ListenerContext->IsForProbes)
             {

@@ -5,7 +5,7 @@ using Buoy.Http;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>The three places at which a candidate's stream differs from a live one.</summary>
+/// <summary>The places at which a candidate's stream differs from a live one.</summary>
 internal static unsafe class CandidateStreams
 {
     /// <summary>A candidate has one client at a time, so more connections than these come from a loop.</summary>
@@ -34,6 +34,17 @@ internal static unsafe class CandidateStreams
         var backend = shard.Config.Proxies[index];
         var servers = backend.Servers.Select(static server => server.UnixPath ?? $"{server.Host}:{server.Port}");
         trace.Write(TraceKind.Backend, backend.Name, string.Join(',', servers.Distinct().Order()));
+    }
+
+    /// <summary>A state file may enable a server that the configuration disables.</summary>
+    public static void FindNoServer(this CandidateTrace trace, ProxyConfig backend)
+    {
+        if (backend.Servers.Count > 0)
+        {
+            trace.Caveat(Caveat.State);
+        }
+
+        trace.Write(TraceKind.NoServer);
     }
 
     /// <summary>

@@ -19,16 +19,17 @@ internal static unsafe class KernelFetches
         new("fc_err_name", "", SampleType.Str, SampleSource.ClientAddress,
             static (c, _, ref s) => s.SetCopy(c, ConnectionErrors.Name(c.ClientError))),
         new("src_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => IsLocal(c.Source, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) => IsLocal(c, c.Source, ref s)),
         new("fc_src_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => IsLocal(c.ConnectionSource, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) => IsLocal(c, c.ConnectionSource, ref s)),
         new("dst_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => c.LoadDestination() && IsLocal(c.Destination, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) =>
+                c.LoadDestination() && IsLocal(c, c.Destination, ref s)),
         new("fc_dst_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) =>
             {
                 var destination = c.LoadConnectionDestination();
-                return SampleScope.Family(destination) != 0 && IsLocal(destination, ref s);
+                return SampleScope.Family(destination) != 0 && IsLocal(c, destination, ref s);
             }),
         new("fc_rcvd_proxy", "", SampleType.Bool, SampleSource.ClientAddress, ReceivedProxy),
         new("fc_pp_authority", "", SampleType.Str, SampleSource.ClientAddress,
@@ -90,8 +91,10 @@ internal static unsafe class KernelFetches
     /// Tests whether an address is local by connecting a UDP socket from it to itself. A bind alone is no proof,
     /// because ip_nonlocal_bind allows any address.
     /// </summary>
-    private static bool IsLocal(in SocketAddressBytes address, ref Sample sample)
+    private static bool IsLocal(SampleScope scope, in SocketAddressBytes address, ref Sample sample)
     {
+        // In a candidate each client's address is local.
+        scope.Running?.Trace?.Caveat(Trials.Caveat.State);
         bool local = true;
         int family = SampleScope.Family(address);
         if (family is AF_INET or AF_INET6)

@@ -38,7 +38,7 @@ internal static class RateFetches
     /// <param name="kind">0 = frontend, 1 = backend, 2 = server.</param>
     private static bool Rate(SampleScope scope, int index, int kind, Counter counter, ref Sample sample)
     {
-        if (scope.State is not { } state || index < 0)
+        if (scope.ReadLiveState() is not { } state || index < 0)
         {
             return false;
         }
@@ -64,7 +64,7 @@ internal static class RateFetches
     private static bool BackendFree(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int index = Index(scope, arguments);
-        if (scope.State is not { } state || index < 0)
+        if (scope.ReadLiveState() is not { } state || index < 0)
         {
             return false;
         }
@@ -104,7 +104,7 @@ internal static class RateFetches
     private static bool ServerFree(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int server = Index(scope, arguments);
-        if (scope.State is not { } state || server < 0)
+        if (scope.ReadLiveState() is not { } state || server < 0)
         {
             return false;
         }
@@ -116,7 +116,7 @@ internal static class RateFetches
     private static bool UserWeight(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int server = Index(scope, arguments);
-        if (scope.State is not { } state || server < 0)
+        if (scope.ReadLiveState() is not { } state || server < 0)
         {
             return false;
         }

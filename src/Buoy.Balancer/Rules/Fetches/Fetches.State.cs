@@ -70,7 +70,7 @@ internal static unsafe class StateFetches
 
     private static bool Current(SampleScope scope, int proxy, bool backend, ref Sample sample)
     {
-        if (scope.State is not { } state || proxy < 0)
+        if (scope.ReadLiveState() is not { } state || proxy < 0)
         {
             return false;
         }
@@ -84,7 +84,7 @@ internal static unsafe class StateFetches
 
     private static bool Usable(SampleScope scope, int proxy, ref Sample sample)
     {
-        if (scope.State is not { } state || proxy < 0)
+        if (scope.ReadLiveState() is not { } state || proxy < 0)
         {
             return false;
         }
@@ -139,7 +139,7 @@ internal static unsafe class StateFetches
 
     private static bool Queued(SampleScope scope, int proxy, ref Sample sample)
     {
-        if (scope.State is not { } state || proxy < 0)
+        if (scope.ReadLiveState() is not { } state || proxy < 0)
         {
             return false;
         }
@@ -155,7 +155,7 @@ internal static unsafe class StateFetches
     private static bool AverageQueue(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int proxy = Proxy(scope, arguments);
-        if (scope.State is not { } state || proxy < 0)
+        if (scope.ReadLiveState() is not { } state || proxy < 0)
         {
             return false;
         }
@@ -172,7 +172,7 @@ internal static unsafe class StateFetches
     private static bool Slots(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int proxy = Proxy(scope, arguments);
-        if (scope.State is not { } state || proxy < 0)
+        if (scope.ReadLiveState() is not { } state || proxy < 0)
         {
             return false;
         }
@@ -204,7 +204,7 @@ internal static unsafe class StateFetches
     private static bool ServerCounter(SampleScope scope, SampleArguments arguments, Counter counter, ref Sample sample)
     {
         int server = arguments[0]?.Index ?? -1;
-        if (scope.State is not { } state || server < 0)
+        if (scope.ReadLiveState() is not { } state || server < 0)
         {
             return false;
         }
@@ -216,7 +216,7 @@ internal static unsafe class StateFetches
     private static bool IsUp(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int server = arguments[0]?.Index ?? -1;
-        if (scope.State is not { } state || server < 0)
+        if (scope.ReadLiveState() is not { } state || server < 0)
         {
             return false;
         }
@@ -228,7 +228,7 @@ internal static unsafe class StateFetches
     private static bool Weight(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int server = arguments[0]?.Index ?? -1;
-        if (scope.State is not { } state || server < 0)
+        if (scope.ReadLiveState() is not { } state || server < 0)
         {
             return false;
         }
@@ -295,7 +295,7 @@ internal static unsafe class StateFetches
 
     private static bool ListenerConnections(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
-        if (scope.State is not { } state || scope.Bind < 0)
+        if (scope.ReadLiveState() is not { } state || scope.Bind < 0)
         {
             return false;
         }
@@ -319,7 +319,7 @@ internal static unsafe class StateFetches
 
     private static bool UsableOfName(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
-        if (scope.State is not { } state)
+        if (scope.ReadLiveState() is not { } state)
         {
             return false;
         }
@@ -338,7 +338,7 @@ internal static unsafe class StateFetches
 
     private static bool OfName(SampleScope scope, ref Sample sample, bool up)
     {
-        if (scope.State is not { } state)
+        if (scope.ReadLiveState() is not { } state)
         {
             return false;
         }

@@ -95,7 +95,8 @@ internal static class StickFetches
     }
 
     /// <summary>The table an argument names.</summary>
-    public static StickTable? Table(SampleScope scope, SampleArgument argument) => scope.State?.Tables[argument.Index];
+    public static StickTable? Table(SampleScope scope, SampleArgument argument) =>
+        scope.ReadLiveState()?.Tables[argument.Index];
 
     private static bool OfTracked(
         SampleScope scope, long number, StickKeyword keyword, SampleArguments arguments, int tableAt, ref Sample sample)
@@ -104,6 +105,12 @@ internal static class StickFetches
         if (counter.Entry is not { } entry || counter.Table is not { } tracked)
         {
             return false;
+        }
+
+        // A candidate's rates are those of a new client. Its marks are not, since an operator or a peer may set them.
+        if (keyword.Type is StickData.Gpt0 or StickData.Gpt or StickData.Gpc0 or StickData.Gpc1 or StickData.Gpc)
+        {
+            _ = scope.ReadLiveState();
         }
 
         int index = keyword.Indexed ? (int)Math.Clamp(arguments.Integer(0, 0), 0, int.MaxValue) : 0;
