@@ -99,6 +99,9 @@ public sealed record RevisionReport(string Resource, IReadOnlyList<Revision> Rev
 
     /// <summary>The status warns of each for as long as an earlier certificate is served in its place.</summary>
     public IReadOnlyList<CertificateRenewal> LostRenewals { get; init; } = [];
+
+    /// <summary>When the last apply began, if its trial has refused it. Such files never become a revision.</summary>
+    public DateTimeOffset? RefusedAt { get; init; }
 }
 
 /// <param name="WayBack">The number of the revision that served before the failure.</param>

@@ -53,6 +53,10 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
     public IReadOnlyList<CertificateRenewal> LostRenewals =>
         services.Journal.Read(SharingJson.Default.ListCertificateRenewal, ClusterJournal.Renewals, name) ?? [];
 
+    /// <inheritdoc cref="RevisionReport.RefusedAt"/>
+    public DateTimeOffset? RefusedAt => services.Applied(name)?.Run is { Failure.IsBeforeLoad: true } run
+        ? DateTimeOffset.UnixEpoch.AddTicks(run.Id / TimeSpan.NanosecondsPerTick) : null;
+
     public RevisionSuspicion? Suspicion
     {
         get

@@ -67,6 +67,9 @@ internal sealed record ApplyFailure(
 {
     /// <summary>No probe has failed, but a backend has lost its last server under <c>apply-confirm</c>.</summary>
     public bool HasLostBackend { get; init; }
+
+    /// <summary>The trial has shown it, so no balancer has loaded the files.</summary>
+    public bool IsBeforeLoad { get; init; }
 }
 
 /// <summary>What a node has made of <see cref="AppliedFiles"/>.</summary>

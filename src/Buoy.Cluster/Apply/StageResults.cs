@@ -122,7 +122,10 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
 
         var failure = new ApplyFailure(
             [.. ApplyTexts.Failures(broken), ApplyTexts.RefusedBeforeLoad],
-            [.. broken.Select(static b => b.Probe.Url).Distinct()], Warnings: []);
+            [.. broken.Select(static b => b.Probe.Url).Distinct()], Warnings: [])
+        {
+            IsBeforeLoad = true,
+        };
         bool isCertificateFault = broken.Exists(static b => b.Result.IsCertificateFault);
         return new AppliedFiles(version, run.WayBackPrevious, facts.Nodes)
         {

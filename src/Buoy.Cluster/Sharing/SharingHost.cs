@@ -291,6 +291,7 @@ internal sealed class SharingHost : IDisposable
     {
         Suspicion = HostOf(name).Suspicion,
         LostRenewals = HostOf(name).LostRenewals,
+        RefusedAt = HostOf(name).RefusedAt,
         StoredCopies =
         [
             .. from node in Nodes

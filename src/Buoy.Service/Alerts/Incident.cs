@@ -19,7 +19,14 @@ public sealed record Incident(string Key, DateTimeOffset At, string Text)
             select new Incident($"revision {revision.Id}", revision.At,
                 $"An apply went back: revision {revision.Number} of {report.Resource} ({revision.Origin(offset)}). "
                 + "See buoy revisions");
-        return [.. crashes.Concat(applies).OrderBy(static incident => incident.At)];
+        var refusals =
+            from report in revisions
+            where report.RefusedAt is not null
+            let at = report.RefusedAt!.Value
+            select new Incident($"refusal {at.ToUnixTimeMilliseconds()}", at,
+                $"An apply went back: the new files of {report.Resource} would have broken a probe at "
+                + $"{TimeOf(at, offset)}, and were not loaded. The daemon's log has the reason");
+        return [.. crashes.Concat(applies).Concat(refusals).OrderBy(static incident => incident.At)];
     }
 
     /// <summary>
@@ -28,16 +35,17 @@ public sealed record Incident(string Key, DateTimeOffset At, string Text)
     /// </summary>
     private static bool IsAfterCrash(FailoverRecord record)
     {
-        bool isUnplanned = record.Cause.Contains(" was lost", StringComparison.Ordinal)
+        bool isFailedCheck = record.Cause.Split(' ') is ["the", "check", _, "fails", ..];
+        bool isUnplanned = isFailedCheck || record.Cause.Contains(" was lost", StringComparison.Ordinal)
             || record.Cause.Contains(" monitor on ", StringComparison.Ordinal);
         bool hasStarted = record.Steps.Any(static s => s.What.Contains(" start done on ", StringComparison.Ordinal));
         return isUnplanned && (hasStarted || record.OutageMs is not null);
     }
 
-    private static Incident OfFailover(FailoverRecord record, TimeSpan offset)
-    {
-        string time = record.At.ToOffset(offset).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
-        return new($"failover {record.At.ToUnixTimeMilliseconds()}", record.At,
-            $"A failure at {time}: {record.Cause}. See buoy history");
-    }
+    private static Incident OfFailover(FailoverRecord record, TimeSpan offset) =>
+        new($"failover {record.At.ToUnixTimeMilliseconds()}", record.At,
+            $"A failure at {TimeOf(record.At, offset)}: {record.Cause}. See buoy history");
+
+    private static string TimeOf(DateTimeOffset at, TimeSpan offset) =>
+        at.ToOffset(offset).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 }

@@ -38,6 +38,11 @@ internal static class AlertCommand
         // A bare number would be seconds, which is hardly what was meant.
         bool hasUnit = time is [.., >= 'a' and <= 'z'];
         long seconds = (CibTime.Milliseconds(time) ?? 0) / 1000;
+        if (time is [.. var number, 'd'] && byte.TryParse(number, out byte days))
+        {
+            seconds = days * TimeSpan.SecondsPerDay;
+        }
+
         if (!hasUnit || seconds is <= 0 or > AlertTargets.MaxMuteSeconds)
         {
             throw Refusal($"the time is '{time}', expected one such as 30m or 2h, up to 7d, or off");
@@ -132,8 +137,15 @@ internal static class AlertCommand
 
     private static List<AlertRecipient> Ask(DailyTask task, string action, params (string, string)[] arguments)
     {
-        string json = task.Daemon.Call(AlertRequest.Command, null, [("action", action), .. arguments]);
-        return JsonSerializer.Deserialize(json, AlertJson.Default.ListAlertRecipient) ?? [];
+        try
+        {
+            string json = task.Daemon.Call(AlertRequest.Command, null, [("action", action), .. arguments]);
+            return JsonSerializer.Deserialize(json, AlertJson.Default.ListAlertRecipient) ?? [];
+        }
+        catch (CibException e) when (e.Status is ControlStatus.Usage or ControlStatus.NotSupported)
+        {
+            throw Refusal("the daemon still runs an earlier release; restart it first");
+        }
     }
 
     private static (string Kind, string Target) Choose(string? url, string? program, string? heartbeat)
@@ -218,7 +230,7 @@ internal static class AlertCommand
     private static void Remove(DailyTask task, string name)
     {
         var meant = Ask(task, AlertRequest.List)
-            .FindAll(r => name == r.Id || name == r.Target || name == MailScheme + r.Target);
+            .FindAll(r => name == r.Id || name == $"{r}" || name == r.Target || name == MailScheme + r.Target);
         if (meant.Count == 0)
         {
             throw Refusal("there is no such recipient; see buoy alert list");

@@ -59,9 +59,11 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
     /// <param name="needsApply">Whether a balancer or another node may still have the previous files.</param>
     public static bool Activate(bool needsApply)
     {
-        if (needsApply && Composition.CommandTree.Run(["apply"], Console.Out, Console.Error) != 0)
+        // The operator has asked for another site, so its differences need no question.
+        if (needsApply && Composition.CommandTree.Run(["apply", "--yes"], Console.Out, Console.Error) != 0)
         {
-            Console.Error.WriteLine("buoy init: the cluster has not loaded the site. Correct that, and repeat this");
+            Console.Error.WriteLine("buoy init: the cluster has not loaded the site. Correct that, remove any probe of "
+                + "the previous site, and repeat this");
             return false;
         }
 

@@ -60,6 +60,8 @@ public sealed class AlertTextTests
     [Theory]
     [InlineData("lb1 was lost", "haproxy start done on lb2", true)]
     [InlineData("haproxy monitor on lb1: not running", "haproxy start done on lb1", true)]
+    [InlineData("the check alive fails on lb1", "address start done on lb2", true)]
+    [InlineData("the check alive passes on lb1", "address start done on lb1", false)]
     [InlineData("lb2 was lost", "scheduled", false)]
     [InlineData("lb1 left", "haproxy start done on lb2", false)]
     [InlineData("lb1 asked to stop", "haproxy start done on lb2", false)]

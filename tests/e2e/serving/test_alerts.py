@@ -13,6 +13,7 @@ from lab.stack import HAPROXY_CFG, Stack, release, statistics
 from lab.system import PROGRAM, now, require
 
 LAST_WITHOUT_ALERTS = "bc45cb08"
+STALLED = PAGE.replace("  http-request return", "  http-request pause 20s\n  http-request return")
 # A problem is sent after 30 s, and the status is read every 5 s.
 QUIET = 40
 SENDMAIL = '#!/bin/sh\n{ echo "$*"; cat; } >>/root/mails\n'
@@ -67,11 +68,16 @@ def test_incidents_are_told_and_planned_work_is_not():
     assert message["state"] == "Ok" and "lb1 was lost" in "".join(message["incidents"])
 
     first.shell(f"buoy probe add http://{ADDRESS}/")
-    first.write(HAPROXY_CFG, PAGE.replace("200", "503"))
-    assert first.attempt("buoy apply", 90)[0]
-    message = receiver.next()
-    assert message["state"] == "Ok" and [text[:18] for text in message["incidents"]] == ["An apply went back"]
+    require(30, lambda: "passes on lb1 and lb2" in first.attempt("buoy status")[1], "the probe is reported")
+    # The trial refuses the first file, and only the load shows the second one's fault.
+    for text, said in (PAGE.replace("200", "503"), "were not loaded"), (STALLED, "revision"):
+        first.write(HAPROXY_CFG, text)
+        assert first.attempt("buoy apply", 90)[0]
+        message = receiver.next()
+        assert message["state"] == "Ok" and [line[:18] for line in message["incidents"]] == ["An apply went back"]
+        assert said in message["incidents"][0]
 
+    second.shell("buoy alert mute 7d")
     second.shell("buoy alert mute 2h")
     first.shell("buoy node standby lb2")
     time.sleep(QUIET)

@@ -4,6 +4,6 @@
   ansible.builtin.shell: |
     set -e
     revisions=$(buoy revisions --json)
-    [ "$revisions" = "[]" ] || buoy apply
+    [ "$revisions" = "[]" ] || buoy apply {{ buoy_apply_options | default("") }}
   changed_when: true
   run_once: true

@@ -10,3 +10,6 @@ argument_specs:
         description: Directory with authkey, corosync.conf, haproxy.cfg and cluster.crm. They may be in a vault.
         type: path
         required: true
+      buoy_apply_options:
+        description: Options of buoy apply, such as --yes in a cluster with apply-confirm.
+        type: str
