@@ -41,6 +41,10 @@ internal sealed class ApplyQueue(uint self)
                 {
                     Finish(pending, new($"{packed.Response.Node}: {error}"), effects);
                 }
+                else if (pending.HasOutdatedConsent)
+                {
+                    Finish(pending, new(ApplyTexts.ChangedSinceQuestion), effects);
+                }
 
                 break;
             case FilesStaged staged when Find(staged.Id) is { Step: ApplyStep.Staging } pending:

@@ -15,6 +15,9 @@ internal static class ApplyTexts
     public const string RefusedBeforeLoad = "a trial has shown that, so the new files were not loaded";
     public const string NeedsYes = "the cluster has apply-confirm, so this change needs --yes";
 
+    public const string ChangedSinceQuestion = "the files have changed meanwhile, by an edit or by another apply\n"
+        + "an apply keeps the edits that it replaces in /var/lib/buoy/files/replaced\n" + Unchanged;
+
     public static IEnumerable<string> Failures(IEnumerable<BrokenProbe> probes) =>
         from broken in probes
         group broken.Node by (broken.Probe, broken.Result.Got) into same
@@ -53,7 +56,8 @@ internal static class ApplyTexts
         {
             lines.AddRange(AfterWayBack(failure, trial));
             lines.Add("a forced change leaves the status CRITICAL until the probe is changed too; see buoy probe list");
-            lines.Add(HowToInsist(run, "--force", hasKeptCopy, usesStoredCopies));
+            string options = run.Baseline is { GuardsBackends: true } ? "--force --yes" : "--force";
+            lines.Add(HowToInsist(run, options, hasKeptCopy, usesStoredCopies));
         }
         else if (failure.HasLostBackend)
         {

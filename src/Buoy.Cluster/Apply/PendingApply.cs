@@ -63,6 +63,9 @@ internal sealed class PendingApply(long id, ApplyRequest request)
     /// <summary>The operator has seen this very change and its trial, and has said yes.</summary>
     public bool HasConsent(ApplyFacts facts) => request.Consent == Question(facts);
 
+    /// <summary>The operator has agreed to other files than those that were packed now.</summary>
+    public bool HasOutdatedConsent => request.Consent?.Split(' ')[0] is { } content && content != Packed.Content;
+
     public FileRequest PackRequest => new(request.Resource)
     {
         WithKeys = true,

@@ -36,6 +36,8 @@ internal sealed class TrialFindings(List<FileResponse> staged)
 
     private int Requests => _reports.Sum(static r => r.Requests);
 
+    private int Undecided => _reports.Sum(static r => r.Undecided);
+
     /// <summary>Returns the probes that pass now, and would fail with the new files.</summary>
     public List<BrokenProbe> Broken(TrialBaseline baseline) =>
         [.. BrokenProbes.Where(broken => baseline.IsBroken(broken.Node, broken.Probe, broken.Result))];
@@ -79,6 +81,11 @@ internal sealed class TrialFindings(List<FileResponse> staged)
             lines.Add($"The trial shows {Count(all.Count - MaxDifferences, "more difference")}.");
         }
 
+        if (Undecided > 0)
+        {
+            lines.Add($"These shares leave out {Count(Undecided, "request")} of the sample without a result.");
+        }
+
         if (Requests is > 0 and < MinRequests)
         {
             lines.Add($"The sample has only {Count(Requests, "request")}, so the shares are rough.");
@@ -102,13 +109,12 @@ internal sealed class TrialFindings(List<FileResponse> staged)
     private string NoDifference()
     {
         int probes = _reports.Max(static r => r.Probes);
-        int undecided = _reports.Sum(static r => r.Undecided);
         string lack = "the sample has no recent request";
         if (_reports.TrueForAll(static r => r.IsSampleOff))
         {
             lack = "the sample of recent requests is off";
         }
-        else if (undecided > 0)
+        else if (Undecided > 0)
         {
             lack = "the recent requests need more than a replay has, such as time, data or a client's certificate";
         }
@@ -125,7 +131,7 @@ internal sealed class TrialFindings(List<FileResponse> staged)
             return $"A trial of {tried} shows no difference, but that sample is too small to tell.";
         }
 
-        string rest = undecided == 0 ? "" : $"; {undecided} more had no result";
+        string rest = Undecided == 0 ? "" : $"; {Undecided} more had no result";
         return $"A trial of {tried} shows no difference{rest}.";
     }
 }

@@ -82,6 +82,6 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
 
         File.AppendAllText(Target, Text);
         Console.WriteLine($"added the section 'listen {ApiListener.Name}' to {Target}");
-        return !IsRunning || CommandTree.Run(["apply"], Console.Out, Console.Error) == 0;
+        return !IsRunning || CommandTree.Run(["apply", "--yes"], Console.Out, Console.Error) == 0;
     }
 }

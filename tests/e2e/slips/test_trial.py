@@ -196,6 +196,9 @@ def test_a_change_is_shown_and_asked(site):
         code, output = site.passive.attempt(command, text=reply)
         assert code == 1 and "nothing was changed" in output, output
     assert "Apply this change? [y/N]" in output and not site.failed
+    edits_meanwhile = f"(until grep -qs y/N said; do sleep 0.1; done; echo '#' >>{HAPROXY_CFG}; echo y) |"
+    output = site.passive.attempt(f"{edits_meanwhile} script -qfec 'buoy apply' said")[1]
+    assert "the files have changed meanwhile" in output and not site.failed, output
     assert site.passive.shell(at_terminal, text="y\n").count("in place of backend api") == 1
     require(10, lambda: site.failed, "the change is live")
 
