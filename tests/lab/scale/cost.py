@@ -90,8 +90,8 @@ def measure_rest(sides: list[Side], rounds: int, seconds: float = 6) -> None:
                 found.setdefault((f"the active node at rest, {what}", side.name), []).append(value)
     for (row, name), values in found.items():
         print(f"{row}, {name}: {statistics.median(values):.2f}")
-        for table in ["rest"] + ["cost"] * ("%" in row) if name in (RIVAL, PROTECTED) else []:
-            record(table, row, RIVAL if name == RIVAL else PLAIN, values)
+        if name in (RIVAL, PROTECTED):
+            record("rest", row, RIVAL if name == RIVAL else PLAIN, values)
 
 
 def report(title: str, sides: dict[str, Side]) -> None:
@@ -112,8 +112,8 @@ def report(title: str, sides: dict[str, Side]) -> None:
             record("pair", row, column, values)
         for column, shown in ((RIVAL, rival), (PLAIN, side)) if HEADLINES.get(traffic.per_second) == name else ():
             record("cost", f"{row}, % of a core", column, shown.percents)
-            for table in ("rest", "cost") if traffic.watches else ():
-                record(table, "both nodes after that load, MB", column, [megabytes(shown.cluster.nodes)])
+            if traffic.watches:
+                record("rest", "both nodes after that load, MB", column, [megabytes(shown.cluster.nodes)])
 
 
 def measure(options: argparse.Namespace) -> None:
