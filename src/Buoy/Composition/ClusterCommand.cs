@@ -186,7 +186,7 @@ internal static class ClusterCommand
                     Splice = splice,
                     Balancers = balancers,
                     Log = line => LogAgent(logger, loop, line),
-                    Relay = (resource, texts) => log.WriteEach(LogLevel.Information,
+                    Relay = (resource, texts) => log.Relay(
                         $"{lines.Prefix(LogLevel.Information, RingLog.AgentEvent)}{resource} balancer: ", texts),
                 }),
                 new ClusterScheduler());

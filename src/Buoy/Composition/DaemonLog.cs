@@ -64,10 +64,17 @@ internal sealed class DaemonLog : IDisposable
     }
 
     /// <summary>Writes a line to every target.</summary>
-    public void Write(LogLevel level, string line) => WriteEach(level, line, [""]);
+    public void Write(LogLevel level, string line) => WriteEach(level, level, line, [""]);
+
+    /// <summary>
+    /// Writes the lines that a balancer has printed, as information. They pass the priorities like warnings, because
+    /// a priority that quiets the cluster must not drop the access log.
+    /// </summary>
+    public void Relay(string prefix, IReadOnlyList<string> texts) =>
+        WriteEach(LogLevel.Information, LogLevel.Warning, prefix, texts);
 
     /// <summary>Writes a line for each text. The file and standard error get all of them in one write.</summary>
-    public void WriteEach(LogLevel level, string prefix, IReadOnlyList<string> texts)
+    private void WriteEach(LogLevel level, LogLevel filterLevel, string prefix, IReadOnlyList<string> texts)
     {
         string lines = prefix + string.Join('\n' + prefix, texts);
 
@@ -77,14 +84,7 @@ internal sealed class DaemonLog : IDisposable
             WriteError(lines);
         }
 
-        int severity = level switch
-        {
-            LogLevel.Critical => 2,
-            LogLevel.Error => 3,
-            LogLevel.Warning => 4,
-            LogLevel.Information => 6,
-            _ => 7,
-        };
+        int severity = SeverityOf(filterLevel);
         if (Passes(severity, _settings.LogfilePriority) && _disk?.Run(() => WriteFile(lines), OnFileFailed) == false)
         {
             Interlocked.Add(ref _dropped, texts.Count);
@@ -94,9 +94,18 @@ internal sealed class DaemonLog : IDisposable
         {
             // Syslog adds its own timestamp to each line.
             string untimed = prefix[Math.Max(0, prefix.IndexOf("buoy cluster [", StringComparison.Ordinal))..];
-            _ = _syslog.WriteEach((_facility * 8) + severity, untimed, texts);
+            _ = _syslog.WriteEach((_facility * 8) + SeverityOf(level), untimed, texts);
         }
     }
+
+    private static int SeverityOf(LogLevel level) => level switch
+    {
+        LogLevel.Critical => 2,
+        LogLevel.Error => 3,
+        LogLevel.Warning => 4,
+        LogLevel.Information => 6,
+        _ => 7,
+    };
 
     private void WriteFile(string line)
     {

@@ -9,7 +9,7 @@ import pytest
 
 from lab.busy import traffic
 from lab.busy.site import FLOATING, SERVER, URL, Site, tutorial_file
-from lab.stack import HAPROXY_CFG, statistics
+from lab.stack import COROSYNC_CONF, HAPROXY_CFG, statistics
 from lab.system import require, until
 
 RULE = "  http-request del-header Forwarded\n"
@@ -109,6 +109,12 @@ def test_maxconn_is_named_alone():
 
 def test_access_log_on_standard_output_is_whole_and_no_warning():
     site = Site()
+    # A priority that quiets the cluster drops no access log. The daemon reads it at its start.
+    site.nodes[0].shell(f"sed -i '/^logging/a logfile_priority: notice' {COROSYNC_CONF}; grep notice {COROSYNC_CONF}")
+    site.nodes[0].shut_down()
+    site.nodes[0].power_on()
+    require(90, lambda: site.nodes[0].attempt("buoy status")[0] == 0, "lb1 is back")
+    site.nodes[0].shell("buoy move lb1")
     apply(site, "log /dev/log local0", "log stdout format raw local0")
     clients = traffic.clients(site.client, "kept", 500, URL + "/counted")
     time.sleep(3)
