@@ -230,6 +230,8 @@ def test_a_broken_probe_refuses_before_the_load(site):
 def test_what_a_candidate_cannot_know_refuses_nothing(site):
     """Each of these changes is valid, and serves the probe."""
     flag = f"backend flag\n  server maint {CLIENT}:8099 check init-state down\n"
+    chain = ("frontend inner\n  bind 127.0.0.1:81\n  http-request deny unless { src 127.0.0.2 }\n"
+             "  http-request return status 200\nbackend chain\n  option httpchk\n  server a 127.0.0.1:81 ")
     task = "core.register_task(function() core.set_map('virt@open', 'state', 'yes') end)"
     site.active.write("/etc/haproxy/open.lua", task)
     for files in (
@@ -238,6 +240,8 @@ def test_what_a_candidate_cannot_know_refuses_nothing(site):
              "global\n", "global\n  lua-load /etc/haproxy/open.lua\n"),
         edit(f"{ADDRESS}:443", f"{ADDRESS}:443 interface eth0",
              r"\Z", f"frontend other\n  bind {ADDRESS}:443 interface tunl9\n  http-request deny\n"),
+        edit(RULES, "  use_backend chain\n", r"\Z", chain + "source 127.0.0.2\n"),
+        edit(RULES, "  use_backend chain\n", r"\Z", chain + f"check\n  server b {CLIENT}:8080 backup\n"),
     ):
         site.active.shell("ip link add tunl9 type bridge || true")
         site.put(site.files | files)

@@ -76,6 +76,8 @@ internal static unsafe class CandidateStreams
             return true;
         }
 
+        // The live balancer may choose another server by its health, or connect from a source address.
+        trace.Caveat(Caveat.State);
         return false;
     }
 
