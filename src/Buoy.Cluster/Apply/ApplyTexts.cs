@@ -21,7 +21,7 @@ internal static class ApplyTexts
     public static IEnumerable<string> Failures(IEnumerable<BrokenProbe> probes) =>
         from broken in probes
         group broken.Node by (broken.Probe, broken.Result.Got) into same
-        select same.Key.Probe.DescribeFailure(Names(same), same.Key.Got);
+        select same.Key.Probe.DescribeFailure(Names(same.Order(StringComparer.Ordinal)), same.Key.Got);
 
     public static string Names(IEnumerable<string> nodes) => string.Join(" and ", nodes);
 
@@ -35,6 +35,10 @@ internal static class ApplyTexts
 
     public static string Overtaken(Revision loaded) => $"a {loaded.How} on {loaded.Node} has loaded other files before "
         + "the probes could judge these; buoy status says whether the nodes differ";
+
+    public static string UndoLeavesApply(Revision current, Revision beforeApply) =>
+        $"this undo takes back only revision {current.Number}, which a {current.How} on {current.Node} has loaded. "
+        + $"To take the last apply back as well: buoy apply --revision {beforeApply.Number}";
 
     public static string NoWayBack(ApplyFailure failure) => Lines(
         [.. failure.Reasons,

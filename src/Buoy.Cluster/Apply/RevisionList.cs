@@ -48,6 +48,24 @@ internal sealed class RevisionList
         }
     }
 
+    /// <summary>
+    /// The revision that served before the last apply, if a reload, a restart or a failover has loaded other files
+    /// since. An undo then leaves that apply in effect.
+    /// </summary>
+    public Revision? BeforeOvertakenApply
+    {
+        get
+        {
+            int apply = _all.FindLastIndex(static r => IsApplied(r) && !IsRollback(r) && !r.WentBack);
+            if (apply <= 0 || IsApplied(Current!))
+            {
+                return null;
+            }
+
+            return _all[..apply].FindLast(static r => !r.WentBack);
+        }
+    }
+
     public static string NotKept(Revision revision) => $"the files of revision {revision.Number} were not kept: they "
         + "were too large, or had been edited before the daemon could read them. buoy revisions lists the others";
 

@@ -27,7 +27,8 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
     public bool NeedsNoCommit => IsIdle && IsRepeated && facts.Offline.Count == 0 && facts.OpenRun is null;
 
     public IEnumerable<string> Warnings => _staged.SelectMany(static r => r.Warnings ?? [])
-        .Select(warning => HasUndo ? warning : warning.Replace(UndoAdvice, ""));
+        .Select(warning => HasUndo ? warning : warning.Replace(UndoAdvice, ""))
+        .Concat(WarningsOfUndo());
 
     /// <summary>After a refused apply the operator means the edit, and not the good change before it.</summary>
     public string? RefusalOfUndo
@@ -131,6 +132,16 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
         {
             Run = run with { Failure = failure, Renewals = isCertificateFault ? null : run.Renewals },
         };
+    }
+
+    /// <summary>The operator may not know of a reload that a cron job or a hook has run since the apply.</summary>
+    private IEnumerable<string> WarningsOfUndo()
+    {
+        bool followsLoad = _request.IsUndo && facts.Revisions.HasLoadAfter(facts.Stamp);
+        if (followsLoad && facts.Revisions.BeforeOvertakenApply is { } earlier)
+        {
+            yield return ApplyTexts.UndoLeavesApply(facts.Revisions.Current!, earlier);
+        }
     }
 
     /// <summary>Applying the newer file from its own node would spread the fault.</summary>
