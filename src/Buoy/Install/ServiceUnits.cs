@@ -92,6 +92,8 @@ internal static class ServiceUnits
             # 100: this node was fenced. Somebody must look at it first.
             RestartPreventExitStatus=100
             OOMScoreAdjust=-900
+            # The kernel kills the candidate of an apply first when memory runs out. That must not stop the node.
+            OOMPolicy=continue
             # The daemon raises its own limit to the second number. Agents get the first.
             LimitNOFILE=1024:524288
             LimitMEMLOCK=infinity
