@@ -118,7 +118,8 @@ internal static class RestoreCommand
         task.Finish(settles: MachineSetup.HasSystemd);
         if (ControlClient.Absence() is null && ServiceFailure(task.ReadOverview()) is { } failure)
         {
-            throw Refusal(failure);
+            // The exit status stays 0, because scripts start the user's own service after the restore.
+            Warn(failure);
         }
     }
 
@@ -150,17 +151,19 @@ internal static class RestoreCommand
             return null;
         }
 
-        return $"the files are restored, but the service fails on {node}: {reason}. buoy status says what to do";
+        return $"the files are in place, but the service fails on {node}: {reason}. buoy status says what to do";
     }
 
     /// <summary>
     /// Returns the node-local files that stay as this machine has them, because another node made the backup. A backup
-    /// from an earlier release does not name its node, so <c>--force</c> decides in that case.
+    /// from an earlier release does not name its node, so <c>--force</c> decides in that case. On a machine that is a
+    /// node already, <c>--force</c> asks for the whole backup.
     /// </summary>
     private static List<BackupItem> KeptFiles(Backup backup, bool force)
     {
         bool isOwnBackup = backup.Origin?.IsThisMachine() ?? force;
-        return isOwnBackup ? [] : backup.NodeLocal.DifferingHere();
+        bool replacesNode = force && NodeDescription.StoredCib() is not null;
+        return isOwnBackup || replacesNode ? [] : backup.NodeLocal.DifferingHere();
     }
 
     private static List<string> OwnFileWarnings(Backup backup, List<BackupItem> kept)

@@ -104,7 +104,7 @@ public sealed class BackupTests : IDisposable
     [InlineData("true", "0", true)]
     [InlineData("true", "1", false)]
     [InlineData("false", "0", false)]
-    public void Restore_Fails_IfTheServiceDoesOnThisNodeWithQuorum(string quorum, string check, bool fails)
+    public void Restore_Warns_IfTheServiceFailsOnThisNodeWithQuorum(string quorum, string check, bool fails)
     {
         string cib = $"""
             <cib have-quorum="{quorum}"><configuration><crm_config/><nodes><node id="1" uname="a"/></nodes><resources>
@@ -124,7 +124,7 @@ public sealed class BackupTests : IDisposable
     [Theory]
     [InlineData("", true)]
     [InlineData("""<primitive id="web" class="systemd" type="nginx"/>""", false)]
-    public void Restore_OfAStandby_DoesNotFail_IfItsServiceMayStartLater(string resource, bool fails)
+    public void Restore_OfAStandby_DoesNotWarn_IfItsServiceMayStartLater(string resource, bool fails)
     {
         string cib = $"""
             <cib have-quorum="true"><configuration><crm_config/><nodes><node id="1" uname="a"/></nodes><resources>
@@ -143,7 +143,7 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
-    public void Restore_Fails_IfTheUnitOfTheActiveNodeDoesNotRun()
+    public void Restore_Warns_IfTheUnitOfTheActiveNodeDoesNotRun()
     {
         var cib = CibDocument.Parse("""
             <cib have-quorum="true"><configuration><crm_config/><nodes><node id="1" uname="a"/></nodes><resources>

@@ -126,7 +126,7 @@ def test_restore_says_that_the_service_fails():
     # Without systemd, only a second run meets a daemon.
     require(60, lambda: "alive fails" in first.attempt("buoy status")[1], "the check has failed")
     status, said = first.attempt(RESTORE)
-    assert status == 2 and "the service fails on lb1: the check alive fails" in said, said
+    assert status == 0 and "the service fails on lb1: the check alive fails" in said, said
     for node in first, second:
         node.shell("touch /run/works")
     site.await_ok()
@@ -203,6 +203,9 @@ def test_restore_over_stopped_nodes():
     first, second = site.nodes
     first.write("/etc/haproxy/certs/a.pem", certificate("a"))
     first.write(HAPROXY_CFG, PAGE + "  bind :443 ssl crt /etc/haproxy/certs\n")
+    for node in site.nodes:
+        node.write("/opt/alert", SCRIPT, 0o755)
+    first.shell("crm configure alert one /opt/alert")
     first.shell(f"""set -e; buoy apply; buoy backup {BACKUP}; d=$(mktemp -d); tar -xzf {BACKUP} -C $d
         chmod 700 $d/etc/haproxy; tar -czf {BACKUP} -C $d .
         echo >>$d/var/lib/buoy/cib/cib.xml; tar -czf edited -C $d .""")
@@ -211,9 +214,11 @@ def test_restore_over_stopped_nodes():
     first.write("/etc/haproxy/certs/0.pem", certificate("mistake"))
     first.shell(f"sed -i s/former/mistake/ {HAPROXY_CFG}; buoy apply && buoy address remove --force {ADDRESS}")
     for node in site.nodes:
-        node.shell("systemctl stop buoy")
+        node.shell("systemctl stop buoy; echo mistake >>/opt/alert")
     for node in site.nodes:
-        node.shell(f"buoy restore --force - <{BACKUP} && systemctl start buoy")
+        said = node.shell(f"buoy restore --force - <{BACKUP} && systemctl start buoy")
+        assert node.file("/opt/alert").read_text() == SCRIPT
+        assert ("/opt/alert is now that of lb1" in said) == (node is second)
         site.await_page("former")
         assert node.shell(f"stat -c %a / /etc/haproxy {HAPROXY_CFG}; ls /etc/haproxy/certs").split() == [
             "755", "755", "640", "a.pem"]

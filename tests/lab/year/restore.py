@@ -70,12 +70,9 @@ def restore_both(pair: Pair) -> None:
     for node in [pair.replace(dead, dead.number) for dead in old]:
         set_up(pair, node)
         shutil.copy(old[0].file(BACKUP), node.file(BACKUP))
+        on(node, restore)
         if pair.runner is Runner.SYSTEMD:
-            # The service does not run yet, and a node with quorum says so.
-            on(node, f"{restore} >said 2>&1 || {{ [ $? = 2 ] && grep 'restored, but the service fails' said; }}",
-               f"systemctl enable --now {pair.service}")
-        else:
-            on(node, restore)
+            on(node, f"systemctl enable --now {pair.service}")
     pair.check("restore")
     if (restored := on(pair.nodes[0], SHOW)) != configuration:
         raise Failure(f"the restored configuration is\n{restored}\nin place of\n{configuration}")
