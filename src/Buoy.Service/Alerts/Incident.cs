@@ -25,7 +25,7 @@ public sealed record Incident(string Key, DateTimeOffset At, string Text)
             let at = report.RefusedAt!.Value
             select new Incident($"refusal {at.ToUnixTimeMilliseconds()}", at,
                 $"An apply went back: the new files of {report.Resource} would have broken a probe at "
-                + $"{TimeOf(at, offset)}, and were not loaded. The daemon's log has the reason");
+                + $"{TimeOf(at, offset)}, and were not loaded. The log of the applying node has the reason");
         return [.. crashes.Concat(applies).Concat(refusals).OrderBy(static incident => incident.At)];
     }
 
