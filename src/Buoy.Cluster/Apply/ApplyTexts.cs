@@ -38,7 +38,7 @@ internal static class ApplyTexts
 
     public static string UndoLeavesApply(Revision current, Revision beforeApply) =>
         $"this undo takes back only revision {current.Number}, which a {current.How} on {current.Node} has loaded. "
-        + $"To take the last apply back as well: buoy apply --revision {beforeApply.Number}";
+        + $"To go back to before the last apply: buoy apply --revision {beforeApply.Number}";
 
     public static string NoWayBack(ApplyFailure failure) => Lines(
         [.. failure.Reasons,

@@ -62,7 +62,9 @@ internal sealed class RevisionList
                 return null;
             }
 
-            return _all[..apply].FindLast(static r => !r.WentBack);
+            // Before an undo or a return lie the very files that the operator has left.
+            bool isForward = _all[apply].How == RevisionCause.Apply;
+            return isForward ? _all[..apply].FindLast(static r => r is { WentBack: false, Version: not null }) : null;
         }
     }
 

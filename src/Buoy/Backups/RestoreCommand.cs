@@ -20,7 +20,8 @@ internal static class RestoreCommand
     public static Command Create()
     {
         var file = new Argument<string>("file") { Description = "an archive of buoy backup, or - for standard input" };
-        var force = Force("also on a machine that is a node already, has another address, or lacks a package");
+        var force = Force("also on a machine that has another address or lacks a package, and on a node, whose "
+            + "scripts and local-files it replaces");
         var command = Describe("restore", "Makes a new machine a node again, and starts it. Run it on each node after "
             + $"all were lost. If one still runs, use buoy invite there. {ExitCodes}", "restore buoy-backup.tar.gz");
         command.Add(file);

@@ -52,6 +52,19 @@ public sealed class RevisionTests : IDisposable
     }
 
     [Theory]
+    [InlineData(RevisionCause.Reload, RevisionCause.Reload, 1)]
+    [InlineData(RevisionCause.Reload, RevisionCause.Apply, null)]
+    [InlineData(RevisionCause.Apply, RevisionCause.Failover, 2)]
+    [InlineData(RevisionCause.Undo, RevisionCause.Reload, null)]
+    [InlineData(RevisionCause.Return, RevisionCause.Reload, null)]
+    public void WayBack_BehindALoad_IsNamedOnlyForAnApply(string third, string fourth, int? expected)
+    {
+        string[] causes = [RevisionCause.Restart, RevisionCause.Apply, third, fourth];
+        var list = new RevisionList(causes.Select((how, i) => Load(i + 1, $"{i}") with { How = how }));
+        Assert.Equal(expected, list.BeforeOvertakenApply?.Number);
+    }
+
+    [Theory]
     [InlineData("a", null)]
     [InlineData("a b", 1)]
     [InlineData("a b a", 2)]

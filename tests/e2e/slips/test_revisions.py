@@ -179,7 +179,7 @@ def test_undo_takes_only_the_last_load_back(scene):
     active.shell("buoy apply")
     scene.write(HAPROXY_CFG, DENY)
     each(lambda node: node.shell("buoy reload"), scene.nodes)
-    warning = "takes back only revision 3, which a reload on .* as well: buoy apply --revision 1"
+    warning = "takes back only revision 3, which a reload on .* the last apply: buoy apply --revision 1"
     assert re.search(warning, passive.shell("buoy apply --undo 2>&1"))
     assert scene.is_served_within(10) and all_have(scene, PEM, renewed)
 
