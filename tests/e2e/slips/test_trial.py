@@ -458,8 +458,11 @@ def test_shapes_show_no_false_difference(part):
         haproxy.kill()
         haproxy.wait()
         renamed = re.sub(r"(?m)^(\s*(?:use_backend|default_backend|backend|listen) )(?=\w)", r"\1new_", text)
+        # A replay has none of a TCP client's data, so a rule that waits for it gives no result.
+        needs_data = "reject unless { req.payload" in text
+        verdict = "The change was not tried" if needs_data else r"A trial of \d+ recent requests? shows no difference"
         for other in text + "# the same\n", re.sub(r"nbsrv\(", "nbsrv(new_", renamed):
             node.write(HAPROXY_CFG, other)
             output = node.shell("buoy apply --dry-run")
-            assert re.search(r"^A trial of \d+ recent requests? shows no difference", output, re.M), output
+            assert re.search(f"^{verdict}", output, re.M), output
     assert compared >= 150
