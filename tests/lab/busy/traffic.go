@@ -26,10 +26,11 @@ import (
 )
 
 const (
-	patience  = 120 * time.Second
-	roundTrip = 10 * time.Millisecond
-	sources   = 20000
-	noPort    = 24 // IP_BIND_ADDRESS_NO_PORT
+	patience   = 120 * time.Second
+	roundTrip  = 10 * time.Millisecond
+	sources    = 20000
+	maxWaiting = 5000
+	noPort     = 24 // IP_BIND_ADDRESS_NO_PORT
 )
 
 var (
@@ -183,12 +184,18 @@ func start(work func()) {
 	}()
 }
 
-// Requests begin at a fixed rate, however slow the responses are.
+// Requests begin at a fixed rate, until maxWaiting of them are open. Behind a full link they would otherwise pile up
+// beyond the balancer's maxconn, which follows the machine's limit on files, and the kernel would reset them.
 func atRate(perSecond int, work func()) {
+	waiting := make(chan struct{}, maxWaiting)
 	start(func() {
 		for began, n := time.Now(), 0; !stopped.Load(); n++ {
 			time.Sleep(time.Until(began.Add(time.Duration(n) * time.Second / time.Duration(perSecond))))
-			start(work)
+			waiting <- struct{}{}
+			start(func() {
+				work()
+				<-waiting
+			})
 		}
 	})
 }
