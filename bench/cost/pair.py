@@ -107,8 +107,8 @@ def writes(setup: Setup) -> list[Row]:
     disks: dict[Machine, StateDisk] = {}
     clusters = pairs(setup.programs, mount, has_rival=False)
     clients = [cluster.request(load.Traffic(TCP, 20, keeps_alive=True, watches=300)) for cluster in clusters.values()]
-    # The clients connect in 15 s. What the start has written must not count.
-    time.sleep(20)
+    # The clients connect in 15 s. What the start writes must not count, nor the later mark on its revision.
+    time.sleep(60)
     sh(f"sync -f {' '.join(str(disk.directory) for disk in disks.values())}")
     before, _, after = pass_period(6), pass_period(WRITEBACK), pass_period(WRITEBACK)
     has_lists = all(any(os.scandir(disk.directory / "clients")) for disk in disks.values())
