@@ -460,7 +460,9 @@ def test_shapes_show_no_false_difference(part):
         renamed = re.sub(r"(?m)^(\s*(?:use_backend|default_backend|backend|listen) )(?=\w)", r"\1new_", text)
         # A replay has none of a TCP client's data, so a rule that waits for it gives no result.
         needs_data = "reject unless { req.payload" in text
-        verdict = "The change was not tried" if needs_data else r"A trial of \d+ recent requests? shows no difference"
+        verdict = r"A trial of \d+ recent requests? shows no difference"
+        if needs_data:
+            verdict = "The change was not tried: the recent requests need more"
         for other in text + "# the same\n", re.sub(r"nbsrv\(", "nbsrv(new_", renamed):
             node.write(HAPROXY_CFG, other)
             output = node.shell("buoy apply --dry-run")
