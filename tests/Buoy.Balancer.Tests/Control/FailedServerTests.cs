@@ -68,8 +68,9 @@ public sealed class FailedServerTests : IDisposable
         next.Plane.Operations.GainAddress(slot, IPAddress.Parse("127.0.0.1"), "DNS", 0);
         Assert.True(slot.Counts);
 
-        // The posted look runs when the thread starts, before any check can end.
-        var state = new TaskCompletionSource<OperationalState>();
+        // The posted look runs when the thread starts, before any check can end. The test must not go on in that
+        // thread, because Dispose waits for its end.
+        var state = new TaskCompletionSource<OperationalState>(TaskCreationOptions.RunContinuationsAsynchronously);
         next.Plane.Post(() => state.SetResult(slot.Health.State));
         next.Start();
         Assert.Equal(OperationalState.Stopped, await state.Task);

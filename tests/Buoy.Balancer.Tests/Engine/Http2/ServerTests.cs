@@ -110,7 +110,7 @@ public sealed class ServerTests
     public async Task Server_ThatBreaksARule_IsTold_AndItsClientGetsNoneOfIt(string name)
     {
         var one = ProtocolCase.All("answers.txt").Single(c => c.Name == name);
-        var said = new TaskCompletionSource<List<string>>();
+        var said = new TaskCompletionSource<List<string>>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var server = new Backend(s =>
         {
             _ = Harness.ReadExactly(s, 24);
