@@ -12,6 +12,8 @@ LOAD = {"new clients": ("new", 600, "/"), "kept clients that POST": ("posting", 
         "a server that closes": ("posting", 10, "/closing")}
 # HAProxy leaves none under this load.
 MAX_TIME_WAIT, MAX_GROWTH = 100, 1.5
+# New clients a second. Their number is capped while they wait, so a slow balancer would fail no request.
+MIN_RATES = {"before the link fills": 570, "behind the full link": 100}
 
 
 class Run:
@@ -32,6 +34,9 @@ class Run:
 
     def requests(self):
         return sum(sum(clients.counts().values()) for clients in self.clients.values())
+
+    def new_clients_served(self):
+        return self.clients["new clients"].counts().get("served", 0)
 
     def cost_at(self, second):
         """Of the active node, over the ten seconds before."""
@@ -54,18 +59,23 @@ def test_endurance(record_property):
     run.go_on_until(90)
     commands.append(first.attempt("buoy move lb2"))
     run.go_on_until(100)
+    served_before = run.new_clients_served()
     site.limit_links(100)
     run.clients["downloads"] = traffic.clients(site.client, "downloading", 300, URL + "/download")
     run.go_on_until(150, watches_status=False)
+    rates = {"before the link fills": served_before / 100,
+             "behind the full link": (run.new_clients_served() - served_before) / 50}
     for clients in run.clients.values():
         clients.stop()
     results = {name: clients.result() for name, clients in run.clients.items()}
     served = {name: counts.pop("served", 0) for name, counts in results.items()}
     record_property("figures", f"{sum(served.values())} requests, {run.time_wait} ports in TIME_WAIT; "
-                    + ", ".join(f"{early[what]:.0f} and then {late[what]:.0f} {what}" for what in early))
+                    + ", ".join(f"{early[what]:.0f} and then {late[what]:.0f} {what}" for what in early)
+                    + "; new clients a second: " + ", ".join(f"{rate:.0f} {when}" for when, rate in rates.items()))
 
     faults = {
         "failed requests": {name: errors for name, errors in results.items() if errors or not served[name]},
+        "too few new clients": {when: rate for when, rate in rates.items() if rate < MIN_RATES[when]},
         "failed commands": [output for status, output in commands if status],
         "POSTs that ran twice": site.servers.counts(),
         "further moves": site.moves() - run.first_moves - 1,
