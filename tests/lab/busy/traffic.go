@@ -1,7 +1,7 @@
 // Servers and clients for lasting load. Only the kinds "kept" and "http2" repeat requests, as Go does.
 //
 //	traffic serve PEM
-//	traffic KIND NUMBER URL
+//	traffic KIND NUMBER URL MAX-WAITING
 //
 // For each line of its input it prints its counts as JSON. At the end of its input, clients finish their requests.
 package main
@@ -26,11 +26,10 @@ import (
 )
 
 const (
-	patience   = 120 * time.Second
-	roundTrip  = 10 * time.Millisecond
-	sources    = 20000
-	maxWaiting = 5000
-	noPort     = 24 // IP_BIND_ADDRESS_NO_PORT
+	patience  = 120 * time.Second
+	roundTrip = 10 * time.Millisecond
+	sources   = 20000
+	noPort    = 24 // IP_BIND_ADDRESS_NO_PORT
 )
 
 var (
@@ -184,9 +183,8 @@ func start(work func()) {
 	}()
 }
 
-// Requests begin at a fixed rate, until maxWaiting of them are open. Behind a full link they would otherwise pile up
-// beyond the balancer's maxconn, which follows the machine's limit on files, and the kernel would reset them.
-func atRate(perSecond int, work func()) {
+// Requests begin at a fixed rate, until maxWaiting of them are open.
+func atRate(perSecond, maxWaiting int, work func()) {
 	waiting := make(chan struct{}, maxWaiting)
 	start(func() {
 		for began, n := time.Now(), 0; !stopped.Load(); n++ {
@@ -209,14 +207,14 @@ func sideBySide(clients int, work func()) {
 	})
 }
 
-func load(kind string, number int, target *url.URL) {
+func load(kind string, number, maxWaiting int, target *url.URL) {
 	switch kind {
 	case "new":
-		atRate(number, func() { visit(target) })
+		atRate(number, maxWaiting, func() { visit(target) })
 	case "kept", "http2":
 		client := http.Client{Timeout: patience, Transport: &http.Transport{
 			TLSClientConfig: insecure, ForceAttemptHTTP2: kind == "http2", MaxIdleConnsPerHost: 100}}
-		atRate(number, func() { note(judge(client.Get(target.String()))) })
+		atRate(number, maxWaiting, func() { note(judge(client.Get(target.String()))) })
 	case "posting":
 		sideBySide(number, func() { keepPosting(target) })
 	case "downloading":
@@ -236,7 +234,8 @@ func main() {
 	} else {
 		number, _ := strconv.Atoi(os.Args[2])
 		target, _ := url.Parse(os.Args[3])
-		load(os.Args[1], number, target)
+		maxWaiting, _ := strconv.Atoi(os.Args[4])
+		load(os.Args[1], number, maxWaiting, target)
 	}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		report()

@@ -9,6 +9,8 @@ from ..system import CACHE, WORK, certificate, run
 # Clients have addresses of this network. Their host must be the balancer's router.
 SOURCES = "10.20.0.0/16"
 KEEPING, CLOSING, HTTP2 = 8080, 8081, 8443
+# Behind a full link, more would pile up beyond maxconn, which follows the limit on files. HAProxy then fails some too.
+MAX_WAITING = 5000
 
 
 @functools.cache
@@ -31,6 +33,10 @@ class Traffic:
         print(file=self.process.stdin, flush=True)
         return dict(json.loads(self.process.stdout.readline()))
 
+    def cpu_seconds(self) -> float:
+        threads = Path(f"/proc/{self.process.pid}").glob("task/*/schedstat")
+        return sum(int(thread.read_text().split()[0]) for thread in threads) / 1e9
+
     def stop(self) -> None:
         """No further request begins."""
         assert self.process.stdin
@@ -46,7 +52,7 @@ def servers(host: Host) -> Traffic:
     return Traffic(host, "serve", WORK / "server.pem")
 
 
-def clients(host: Host, kind: str, number: int, url: str) -> Traffic:
+def clients(host: Host, kind: str, number: int, url: str, max_waiting: int = MAX_WAITING) -> Traffic:
     """The number is a rate for the kinds new, kept and http2. For posting and downloading it counts clients."""
     host.ip(f"route replace local {SOURCES} dev lo")
-    return Traffic(host, kind, str(number), url)
+    return Traffic(host, kind, str(number), url, str(max_waiting))
