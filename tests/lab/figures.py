@@ -1,5 +1,5 @@
 """
-Runs benchmarks and writes their tables into docs/dev/figures.md. All of them take about 70 minutes, and need root and a
+Runs benchmarks and writes their tables into docs/dev/figures.md. All of them take about 75 minutes, and need root and a
 machine that does nothing else.
 """
 import argparse
