@@ -2,7 +2,7 @@
 import time
 
 from lab.busy import traffic
-from lab.busy.site import URL, Site, ports_in_time_wait
+from lab.busy.site import URL, Site, ports_in_time_wait, tutorial_file
 from lab.scale.site import cpu_seconds, megabytes, processes
 from lab.stack import HAPROXY_CFG
 from lab.system import now
@@ -16,11 +16,13 @@ FEW_WAITING = 50
 MAX_TIME_WAIT, MAX_GROWTH = 100, 1.5
 # New clients a second. Their number is capped while they wait, so a slow balancer would fail no request.
 MIN_RATES = {"from 55 to 65 s": 200, "behind the full link": 100}
+# The nodes' logs then tell when a request failed, and its termination state.
+LOG_FAILED_REQUESTS = "  log global\n  log stdout format raw local0 err\n  option log-separate-errors\n"
 
 
 class Run:
     def __init__(self):
-        self.site = Site()
+        self.site = Site(config=tutorial_file().replace("  log global\n", LOG_FAILED_REQUESTS))
         self.first_moves = self.site.moves()
         self.clients = {name: traffic.clients(self.site.client, kind, number, URL + path)
                         for name, (kind, number, path) in OTHER_LOAD.items()}

@@ -29,19 +29,20 @@ def tutorial_file() -> str:
 class Site:
     """lb1 serves when it is made."""
 
-    def __init__(self, stack: Stack | None = None) -> None:
+    def __init__(self, stack: Stack | None = None, config: str = "") -> None:
         stack = stack or Stack()
         self.switch, self.client, self.server = Switch(), Host("client"), Host("server")
         self.switch.plug(self.client, "eth0", f"{ROUTER}/24")
         self.switch.plug(self.server, "eth0", f"{SERVER}/24")
-        self.servers = traffic.servers(self.server)
+        # In one share with the clients, the server would starve, and its handshakes would outlast `timeout connect`.
+        self.servers = traffic.servers(self.server, own_cpu_share=True)
         self.nodes = [Machine(f"lb{number}", number, self._wire, stack.layers()) for number in (1, 2)]
         for node in self.nodes:
             node.power_on()
             node.shell("groupadd -fr haclient; id haproxy || useradd -r haproxy")
         self._join(stack)
         self.nodes[0].write("/etc/haproxy/site.pem", certificate("www.example.com"), 0o600)
-        self.nodes[0].write(HAPROXY_CFG, tutorial_file())
+        self.nodes[0].write(HAPROXY_CFG, config or tutorial_file())
         self.nodes[0].shell("buoy apply && buoy probe add https://www.example.com/ --insecure && buoy status --wait", 99)
 
     def _wire(self, node: Machine) -> None:

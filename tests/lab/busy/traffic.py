@@ -23,8 +23,8 @@ def program() -> Path:
 class Traffic:
     """The servers, or one kind of client."""
 
-    def __init__(self, host: Host, *arguments: str | Path) -> None:
-        self.process = host.spawn(program(), *arguments)
+    def __init__(self, host: Host, *arguments: str | Path, own_cpu_share: bool = False) -> None:
+        self.process = host.spawn(program(), *arguments, own_cpu_share=own_cpu_share)
         self.counts()
 
     def counts(self) -> dict[str, int]:
@@ -47,9 +47,9 @@ class Traffic:
         return dict(json.loads(self.process.stdout.readline()))
 
 
-def servers(host: Host) -> Traffic:
+def servers(host: Host, own_cpu_share: bool = False) -> Traffic:
     (WORK / "server.pem").write_text(certificate("server"))
-    return Traffic(host, "serve", WORK / "server.pem")
+    return Traffic(host, "serve", WORK / "server.pem", own_cpu_share=own_cpu_share)
 
 
 def clients(host: Host, kind: str, number: int, url: str, max_waiting: int = MAX_WAITING) -> Traffic:
