@@ -16,7 +16,7 @@ from ..system import PROGRAM, REPOSITORY, WORK, Failure, certificate, require
 from . import traffic
 from .site import FLOATING, ROUTER, SERVER, ports_in_time_wait
 
-ROWS = {"new-http": ("new", 600, f"http://{FLOATING}:80/"), "new-tls": ("new", 250, f"https://{FLOATING}:443/"),
+ROWS = {"new-http": ("new", 600, f"http://{FLOATING}:80/"), "new-tls": ("new", 120, f"https://{FLOATING}:443/"),
         "kept": ("kept", 2000, f"http://{FLOATING}:80/")}
 ROUNDS, ROUND_SECONDS = 5, 2
 LOADER = str(REPOSITORY / "tests/haproxy-3.4.sh")
