@@ -17,8 +17,10 @@ from . import traffic
 from .site import FLOATING, ROUTER, SERVER, ports_in_time_wait
 
 ROWS = {"new-http": ("new", 600, f"http://{FLOATING}:80/"), "new-tls": ("new", 120, f"https://{FLOATING}:443/"),
-        "kept": ("kept", 2000, f"http://{FLOATING}:80/")}
+        "kept": ("kept", 1000, f"http://{FLOATING}:80/")}
 ROUNDS, ROUND_SECONDS = 5, 2
+# After a stall, each waiting request would open a connection. That costs so much that the load never catches up.
+MAX_WAITING = 100
 LOADER = str(REPOSITORY / "tests/haproxy-3.4.sh")
 CONFIG = f"""global
   nbthread 1
@@ -67,7 +69,7 @@ def measure(row: str, options: argparse.Namespace) -> None:
     builds = {"Buoy": PROGRAM} | ({"before": options.before.resolve()} if options.before else {})
     sides = {name: Side(["env", f"NEWEST_PROGRAM={program}", LOADER, "balancer"]) for name, program in builds.items()}
     sides |= {name: Side([LOADER]) for name in ("HAProxy", "noise")}
-    loads = [(side, traffic.clients(side.client, *ROWS[row])) for side in sides.values()]
+    loads = [(side, traffic.clients(side.client, *ROWS[row], MAX_WAITING)) for side in sides.values()]
     time.sleep(options.seconds - ROUNDS * ROUND_SECONDS)
     for _ in range(ROUNDS):
         before = [(side.cpu_seconds(), sum(clients.counts().values())) for side, clients in loads]
