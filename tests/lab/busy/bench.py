@@ -12,7 +12,7 @@ from pathlib import Path
 from ..figures import record
 from ..network import Host, Switch
 from ..sandbox import Sandbox
-from ..system import PROGRAM, REPOSITORY, WORK, Failure, certificate, require
+from ..system import PROGRAM, REPOSITORY, WORK, Failure, certificate, now, require
 from . import traffic
 from .site import FLOATING, ROUTER, SERVER, ports_in_time_wait
 
@@ -57,6 +57,7 @@ class Side:
         self.process = self.host.spawn(*command, "-db", "-f", WORK / "site.cfg")
         require(30, lambda: ":443" in self.host.run("ss", "-Hltn"), "the balancer listens")
         self.micros: list[float] = []
+        self.rates: list[float] = []
 
     def cpu_seconds(self) -> float:
         threads = Path(f"/proc/{self.process.pid}").glob("task/*/schedstat")
@@ -73,20 +74,24 @@ def measure(row: str, options: argparse.Namespace) -> None:
     time.sleep(options.seconds - ROUNDS * ROUND_SECONDS)
     for _ in range(ROUNDS):
         before = [(side.cpu_seconds(), sum(clients.counts().values())) for side, clients in loads]
+        began = now()
         time.sleep(ROUND_SECONDS)
         for (side, clients), (cpu, requests) in zip(loads, before):
-            side.micros.append(1e6 * (side.cpu_seconds() - cpu) / (sum(clients.counts().values()) - requests))
+            ended = sum(clients.counts().values()) - requests
+            side.micros.append(1e6 * (side.cpu_seconds() - cpu) / ended)
+            side.rates.append(ended / (now() - began))
     for name, (side, clients) in zip(sides, loads):
         ratios = [ours / theirs for ours, theirs in zip(side.micros, sides["HAProxy"].micros)]
         failed = sum(count for outcome, count in clients.counts().items() if outcome != "served")
         waiting = ports_in_time_wait(side.host)
         print(f"| {row} | {name} | {statistics.median(ratios):.2f} | {statistics.median(side.micros):.0f} | {waiting} "
-              f"| {failed} |", flush=True)
+              f"| {failed} | {statistics.median(side.rates):.0f} |", flush=True)
         if name in ("Buoy", "noise"):
             record("site-lasting", f"`{row}`", "CPU time" if name == "Buoy" else name, ratios)
         if name == "Buoy":
             record("site-lasting", f"`{row}`", "ports in TIME_WAIT", [float(waiting)])
             record("site-lasting", f"`{row}`", "failed requests", [float(failed)])
+            record("site-lasting", f"`{row}`", "requests a second", side.rates)
 
 
 def main() -> None:
@@ -97,7 +102,8 @@ def main() -> None:
     options = parser.parse_args()
     if os.geteuid() or options.seconds < ROUNDS * ROUND_SECONDS or not set(options.rows) <= set(ROWS):
         parser.error(f"it needs root, at least {ROUNDS * ROUND_SECONDS} seconds, and rows of: {', '.join(ROWS)}")
-    print("| row | balancer | CPU ratio | CPU µs | ports in TIME_WAIT | failed requests |\n" + "| --- " * 6 + "|")
+    print("| row | balancer | CPU ratio | CPU µs | ports in TIME_WAIT | failed requests | requests a second |")
+    print("| --- " * 7 + "|")
     for row in options.rows or ROWS:
         try:
             Sandbox(lambda: measure(row, options), options.seconds + 900).result()
