@@ -1,5 +1,6 @@
 # The site of docs/web-site.md and the recipes of docs/recipes.md do what those pages say. Their lines are read from
 # them. Each recipe is added to the site alone, and then all are added together.
+# RealTime: over a thousand requests must fall into the window of the rate limit.
 # shellcheck shell=bash
 export no_proxy='*'
 for host in 21 22 23 24; do ip address add "192.168.4.$host/32" dev lo; done
