@@ -32,6 +32,16 @@ public static unsafe partial class LocalTime
 
     public static DateTimeOffset Now => At(DateTimeOffset.UtcNow);
 
+    /// <summary>
+    /// Keeps the time zone for a process that loses sight of its file. Without TZ, libc reads /etc/localtime again for
+    /// each mktime(3), as in Lua's <c>os.time</c>, and falls back to UTC for the whole process.
+    /// </summary>
+    public static void KeepZone()
+    {
+        _ = setenv("TZ", ":/etc/localtime", overwrite: 0);
+        tzset();
+    }
+
     /// <summary>The same moment with the offset that local clocks have then.</summary>
     public static DateTimeOffset At(DateTimeOffset moment)
     {
@@ -64,6 +74,12 @@ public static unsafe partial class LocalTime
         _ = localtime_r(&seconds, &result);
         return result;
     }
+
+    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int setenv(string name, string value, int overwrite);
+
+    [LibraryImport("libc")]
+    private static partial void tzset();
 
     [LibraryImport("libc")]
     private static partial nint localtime_r(long* time, BrokenDown* result);

@@ -25,23 +25,7 @@ public static partial class SystemRequirements
             ProcessControl.Close((int)fd);
         }
 
-        return MissingLibrary("libssl.so.3", "libssl.so.1.1");
-    }
-
-    /// <summary>
-    /// Returns a message if OpenSSL cannot be loaded, or else null. .NET loads it for keys and digests, and aborts the
-    /// process without it.
-    /// </summary>
-    /// <param name="names">The library's possible file names, of which one is enough.</param>
-    public static string? MissingLibrary(params string[] names)
-    {
-        if (Array.Exists(names, static n => NativeLibrary.TryLoad(n, out _)))
-        {
-            return null;
-        }
-
-        return $"{names[0]} cannot be loaded: OpenSSL 3 is needed, package libssl3 (Debian, Ubuntu) or openssl-libs "
-            + $"(Fedora, RHEL)";
+        return PlatformCryptography.Problem;
     }
 
     [LibraryImport("libc", SetLastError = true)]

@@ -4,7 +4,7 @@ using Buoy.Linux;
 namespace Buoy.Tls;
 
 /// <summary>
-/// Loads OpenSSL and reports whether it is available. It is loaded when a configuration asks for TLS, not before.
+/// Loads OpenSSL and reports whether it is available. A configuration without TLS runs without it.
 /// </summary>
 public static class TlsLibrary
 {

@@ -34,6 +34,6 @@ public sealed unsafe class SystemTests
     public void Missing_Here_Nothing() => Assert.Null(SystemRequirements.Missing());
 
     [Fact]
-    public void MissingLibrary_OfOneThatIsNotThere_NamesThePackage() =>
-        Assert.Contains("package libssl3", SystemRequirements.MissingLibrary("libnone.so.3"));
+    public void Load_OfALibraryThatIsNotThere_NamesThePackage() =>
+        Assert.Contains("package libssl3", PlatformCryptography.Load("libnone.so.3"));
 }

@@ -315,7 +315,7 @@ public static class BalancerProgram
 
         int nowhere = role is { Detach: true } ? ProcessControl.OpenNull() : -1;
         Daemon.BeforeChroot();
-        ProcSelf.Keep();
+        LateResources.Load(hidesFiles: config.Global.Chroot is not null);
         void StopOlder()
         {
             if (role is not null)
@@ -455,16 +455,11 @@ public static class BalancerProgram
     /// </summary>
     private static bool DropPrivileges(GlobalConfig global, Messages messages, Action stopOlder)
     {
-        _ = LocalTime.Now; // loads the time zone files before the chroot
-        _ = Environment.ProcessPath;
         string step = $"Cannot chroot({global.Chroot}).";
         try
         {
             if (global.Chroot is not null)
             {
-                // A test build loads its assemblies on demand, and would not find this one after the chroot.
-                GC.KeepAlive(typeof(Buoy.Splice.SpliceMessage));
-                _ = Pcre2Pattern.Load(); // the runtime API may add the first regular expression
                 ProcessControl.ChangeRoot(global.Chroot);
             }
 

@@ -180,9 +180,7 @@ public static class CandidateProgram
 
     private static void DropPrivileges(BalancerConfig config)
     {
-        _ = LocalTime.Now;
-        _ = Environment.ProcessPath;
-        ProcSelf.Keep();
+        LateResources.Load(hidesFiles: true);
         RequireForLua(config, Attempt(Isolation.HideFiles));
         _ = NoNewPrivileges.Set();
 

@@ -85,11 +85,8 @@ public sealed class HeaderValidator(int limit)
     /// <summary>Whether the request asks for another protocol, such as WebSocket (RFC 8441).</summary>
     public bool IsUpgrade { get; private set; }
 
-    /// <summary>
-    /// The Sec-WebSocket-Accept value that a server must return for the key generated here, or null if none was
-    /// generated.
-    /// </summary>
-    public byte[]? WebSocketAccept { get; private set; }
+    /// <summary>The Sec-WebSocket-Key that was generated here, or null if the request needs none.</summary>
+    public byte[]? GeneratedKey { get; private set; }
 
     /// <summary>Whether the request is a plain CONNECT to a host (RFC 9113, 8.5).</summary>
     private bool IsTunnel => IsConnect && !IsUpgrade;
@@ -107,7 +104,7 @@ public sealed class HeaderValidator(int limit)
         _regular = false;
         _hasKey = false;
         _hasHost = false;
-        WebSocketAccept = null;
+        GeneratedKey = null;
         _seen = Pseudo.None;
         _kind = kind;
         Length = -1;
@@ -413,9 +410,8 @@ public sealed class HeaderValidator(int limit)
             Field("upgrade"u8, _pseudo.AsSpan(_protocol));
             if (!_hasKey && System.Text.Ascii.EqualsIgnoreCase(_pseudo.AsSpan(_protocol), "websocket"u8))
             {
-                byte[] key = WebSocketKey.From(seed);
-                Field("sec-websocket-key"u8, key);
-                WebSocketAccept = WebSocketKey.AcceptOf(key);
+                GeneratedKey = WebSocketKey.From(seed);
+                Field("sec-websocket-key"u8, GeneratedKey);
             }
         }
 

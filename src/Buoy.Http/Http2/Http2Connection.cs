@@ -112,6 +112,8 @@ public sealed class Http2Connection
     /// <summary>Whether the server accepts WebSockets and other upgrades (RFC 8441, 3).</summary>
     public bool TakesUpgrades => _peer.TakesUpgrades;
 
+    internal Http2Limits Limits => _limits;
+
     /// <summary>The number of streams that the peer may have open at once.</summary>
     public int MaxStreams => _limits.Streams;
 
@@ -448,7 +450,7 @@ public sealed class Http2Connection
         stream.IsSecure = head.IsSecure;
         stream.IsConnect = head.IsConnect;
         stream.IsUpgrade = head.IsUpgrade;
-        stream.WebSocketAccept = head.WebSocketAccept;
+        stream.WebSocketAccept = WebSocketKey.AcceptOf(head.GeneratedKey, _limits);
         Streams.Add(stream);
         return new Http2Event(Http2EventKind.Request, stream, text, ended);
     }

@@ -22,6 +22,9 @@ public sealed record Http2Limits
     /// <summary>Whether the peer is told that it may ask for WebSockets (RFC 8441).</summary>
     public bool WebSockets { get; init; } = true;
 
+    /// <summary>Whether SHA-1 can be computed, which a WebSocket between HTTP/1.1 and HTTP/2 needs.</summary>
+    public bool HasSha1 { get; init; } = true;
+
     /// <summary>The size in bytes above which a request's headers are refused as too long.</summary>
     public int Head { get; init; } = 16384;
 

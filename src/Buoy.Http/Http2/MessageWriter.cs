@@ -261,8 +261,7 @@ public struct MessageWriter
         if (stream.IsUpgrade)
         {
             at += HpackEncoder.Write(scratch.AsSpan(at), ":protocol"u8, stream.Upgrade);
-            stream.WebSocketAccept = head.Find("sec-websocket-key"u8) is [_, ..] key
-                ? WebSocketKey.AcceptOf(key) : null;
+            stream.WebSocketAccept = WebSocketKey.AcceptOf(head.Find("sec-websocket-key"u8), connection.Limits);
         }
 
         if (!host.IsEmpty)

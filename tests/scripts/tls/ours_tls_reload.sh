@@ -1,4 +1,4 @@
-# A reload ends no client's TLS session: the next worker has the former one's ticket keys. A balancer without TLS loads no OpenSSL.
+# A reload ends no client's TLS session: the next worker has the former one's ticket keys.
 # RealTime: the new worker waits only 1 s for the ticket keys of the previous one.
 . "$0/tls_lib.sh"
 certificate one ec /CN=one
@@ -10,15 +10,7 @@ hello -tls1_2 -sess_out session
 worker=$(pgrep -P $p); kill -USR2 $p
 until_true grep -q "Former worker ($worker) exited" log
 hello -tls1_2 -sess_in session; grep -oE '^(New|Reused)' seen
-worker=$(pgrep -P $p); grep -q libssl "/proc/$worker/maps" && echo "OpenSSL is there"
-kill $p; wait $p
-listen 8002 > plain.cfg
-"$HAPROXY" -db -f plain.cfg 2>log & p=$!
-up 8002
-grep -q libssl "/proc/$p/maps" || echo "OpenSSL is not there"
 kill $p; wait $p
 #> CN=one ECDSA
 #> CN=one
 #> Reused
-#> OpenSSL is there
-#> OpenSSL is not there

@@ -11,23 +11,8 @@ namespace Buoy.Balancer.Control.Cli;
 /// </summary>
 internal static class CliCertificates
 {
-    /// <summary>
-    /// The error reply if OpenSSL is not available, otherwise null. A process that has entered its chroot without
-    /// OpenSSL cannot load it later.
-    /// </summary>
-    public static CliReply? WithoutOpenSsl
-    {
-        get
-        {
-            if (TlsLibrary.Problem is null)
-            {
-                return null;
-            }
-
-            return CliReply.Error("This process has started without TLS, and cannot load OpenSSL. "
-                + "Reload it with a configuration that uses TLS.");
-        }
-    }
+    /// <summary>The error reply if OpenSSL is not available, otherwise null.</summary>
+    public static CliReply? WithoutOpenSsl => TlsLibrary.Problem is { } missing ? CliReply.Error(missing) : null;
 
     private static readonly string[] Endings = [".key", ".issuer", ".ocsp", ".sctl"];
 

@@ -58,6 +58,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         return usual with
         {
             WebSockets = !global.Tuning.HidesWebSockets,
+            HasSha1 = Linux.PlatformCryptography.Problem is null,
             Streams = global.Tuning.Http2Streams is int streams and > 0 ? streams : usual.Streams,
             StreamWindow = global.Tuning.Http2Window is int window and > 0 ? window : usual.StreamWindow,
         };

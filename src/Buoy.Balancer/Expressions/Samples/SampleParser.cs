@@ -141,6 +141,12 @@ internal static class SampleParser
             return false;
         }
 
+        if (converter.NeedsOpenSsl && Linux.PlatformCryptography.Problem is { } missing)
+        {
+            error = $"converter '{name}' cannot run here: {missing}";
+            return false;
+        }
+
         if (converter.Check?.Invoke(arguments, context) is { } wrong)
         {
             error = $"invalid args in converter '{name}' : {wrong}";

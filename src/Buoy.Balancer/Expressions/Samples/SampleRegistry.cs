@@ -43,6 +43,9 @@ internal sealed record ConverterEntry(
     ArgumentCheck? Check = null)
 {
     public ArgumentSignature Arguments { get; } = ArgumentSignature.Parse(Signature);
+
+    /// <summary>Whether it uses System.Security.Cryptography, so that a machine without OpenSSL refuses it.</summary>
+    public bool NeedsOpenSsl { get; init; }
 }
 
 /// <summary>

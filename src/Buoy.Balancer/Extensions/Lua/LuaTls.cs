@@ -32,7 +32,7 @@ internal sealed class LuaTls
 
         if (config.Global.Chroot is not null && TlsLibrary.Problem is null)
         {
-            // Create the context at once: after the chroot, neither OpenSSL nor the CA file can be loaded.
+            // Create the context at once: after the chroot, the CA file cannot be read.
             _ = _verified.Value;
         }
     }

@@ -19,6 +19,9 @@ internal static unsafe class CryptoConverters
             "none"];
 
     public static IEnumerable<ConverterEntry> Entries() =>
+        All().Select(static entry => entry with { NeedsOpenSsl = true });
+
+    private static ConverterEntry[] All() =>
     [
         new("jwt_verify", "string,string", SampleType.Bin, SampleType.Sint, Verify, CheckVerify),
         new("aes_gcm_dec", "integer,string,string,string", SampleType.Bin, SampleType.Bin, Decrypt, CheckDecrypt),

@@ -24,10 +24,13 @@ internal static class HashConverters
         new("xxh32", "[integer]", SampleType.Bin, SampleType.Sint, Xx32),
         new("xxh64", "[integer]", SampleType.Bin, SampleType.Sint, Xx64),
         new("xxh3", "[integer]", SampleType.Bin, SampleType.Sint, Xx3),
-        new("sha1", "", SampleType.Bin, SampleType.Bin, Digests, (a, _) => Keep(a, SHA1.HashData)),
-        new("sha2", "[integer]", SampleType.Bin, SampleType.Bin, Digests, CheckSha2),
-        new("digest", "string", SampleType.Bin, SampleType.Bin, Digests, CheckDigest),
-        new("hmac", "string,string", SampleType.Bin, SampleType.Bin, Hmac, CheckHmac),
+        new("sha1", "", SampleType.Bin, SampleType.Bin, Digests, (a, _) => Keep(a, SHA1.HashData))
+        {
+            NeedsOpenSsl = true,
+        },
+        new("sha2", "[integer]", SampleType.Bin, SampleType.Bin, Digests, CheckSha2) { NeedsOpenSsl = true },
+        new("digest", "string", SampleType.Bin, SampleType.Bin, Digests, CheckDigest) { NeedsOpenSsl = true },
+        new("hmac", "string,string", SampleType.Bin, SampleType.Bin, Hmac, CheckHmac) { NeedsOpenSsl = true },
         new("secure_memcmp", "string", SampleType.Bin, SampleType.Bool, SecureCompare, ValueOrVariable.CheckName),
         new("strcmp", "string", SampleType.Str, SampleType.Sint, Compare, ValueOrVariable.CheckName),
     ];
