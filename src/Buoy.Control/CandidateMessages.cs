@@ -67,6 +67,9 @@ public sealed record BrokenProbe(string Node, Probe Probe, ProbeResult Result);
 /// <param name="Problem">Why no candidate could tell anything. Null if they have.</param>
 public sealed record CandidateReport(string? Problem = null)
 {
+    /// <summary>The problem is a crash, so the balancer may crash in the same way.</summary>
+    public bool HasCrashed { get; init; }
+
     public UrlExplanation? Explanation { get; init; }
 
     /// <summary>The number of requests in the sample for which both candidates had a result.</summary>

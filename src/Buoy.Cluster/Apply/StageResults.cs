@@ -19,7 +19,7 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
 
     /// <summary>The operator must say yes before these files are loaded.</summary>
     public bool MustAsk => pending.NeedsConsent && !pending.HasConsent(facts)
-        && (Trial.HasDifferences || _staged.Exists(static r => r.BreaksCertificate));
+        && (Trial.HasDifferences || Trial.HasCrashed || _staged.Exists(static r => r.BreaksCertificate));
 
     public bool IsIdle => _staged.TrueForAll(static r => r.IsCurrent);
 

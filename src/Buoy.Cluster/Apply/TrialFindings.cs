@@ -16,6 +16,8 @@ internal sealed class TrialFindings(List<FileResponse> staged)
 
     public bool HasDifferences => Differences.Any();
 
+    public bool HasCrashed => staged.Exists(static r => r.Trial is { HasCrashed: true });
+
     public IEnumerable<BrokenProbe> BrokenProbes =>
         _reports.SelectMany(static r => r.BrokenProbes ?? []).DistinctBy(static broken => (broken.Node, broken.Probe));
 

@@ -24,6 +24,7 @@ internal sealed class Candidate : IDisposable
     private readonly Thread _thread;
     private CandidateClient? _client;
     private PidFd? _process;
+    private ProcessExitStatus? _end;
     private volatile string? _problem;
 
     /// <param name="tree">Its files stand in for those on the disk.</param>
@@ -180,6 +181,8 @@ internal sealed class Candidate : IDisposable
         byte[] text = new byte[MaxErrorBytes];
         string errors = Encoding.UTF8.GetString(text, 0, RandomAccess.Read(_errors, text, 0));
         var lines = errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        throw new IOException($"a candidate has failed: {string.Join("; ", lines.Take(3).DefaultIfEmpty("it died"))}");
+        string message = $"a candidate has failed: {string.Join("; ", lines.Take(3).DefaultIfEmpty("it died"))}";
+        _end ??= _process.TryReap();
+        throw _end is { Signalled: true } ? new TrialCrashException(message) : new IOException(message);
     }
 }

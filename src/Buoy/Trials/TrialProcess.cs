@@ -25,7 +25,7 @@ internal static class TrialProcess
         }
         catch (Exception e) when (e is IOException or LinuxException or JsonException)
         {
-            return new($"no candidate can run here: {e.Message}");
+            return new($"no candidate can run here: {e.Message}") { HasCrashed = e is TrialCrashException };
         }
     }
 
@@ -39,7 +39,7 @@ internal static class TrialProcess
         }
         catch (Exception e) when (e is IOException or LinuxException or UnauthorizedAccessException)
         {
-            report = new(PrintableText.Of(e.Message));
+            report = new(PrintableText.Of(e.Message)) { HasCrashed = e is TrialCrashException };
         }
 
         JsonSerializer.Serialize(Console.OpenStandardOutput(), report, CandidateJson.Default.CandidateReport);
@@ -61,7 +61,8 @@ internal static class TrialProcess
 
         using var process = SpawnedProcess.Start(
             command[0], command[1..], environment, fd, fd, stdin: (int)input.DangerousGetHandle());
-        if (!process.WaitForEnd(LimitMs) && process.Signal(ProcessControl.SigKill))
+        bool isInTime = process.WaitForEnd(LimitMs);
+        if (!isInTime && process.Signal(ProcessControl.SigKill))
         {
             process.WaitForEnd(LimitMs);
         }
@@ -74,6 +75,8 @@ internal static class TrialProcess
             return text;
         }
 
-        throw new IOException(text == "" ? "the trial was killed" : PrintableText.Of(text.Split('\n')[0]));
+        string message = text == "" ? "the trial was killed" : PrintableText.Of(text.Split('\n')[0]);
+        bool hasCrashed = isInTime && end is { Signalled: true };
+        throw hasCrashed ? new TrialCrashException(message) : new IOException(message);
     }
 }
