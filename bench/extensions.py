@@ -13,6 +13,7 @@ import tempfile
 import time
 
 from lab import figures
+from lab.system import DEPLOYED
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 WORKERS = 8
@@ -58,7 +59,7 @@ def load(pid: int, clients: int, requests: int) -> float:
 
 
 def measure(program: list[str], clients: int, requests: int) -> float:
-    balancer = start(8000, *program, "-db", "-f", "haproxy.cfg")
+    balancer = start(8000, DEPLOYED, *program, "-db", "-f", "haproxy.cfg")
     before = load(balancer.pid, clients, 500)
     used = load(balancer.pid, clients, requests) - before
     balancer.kill()

@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 
 from lab import figures
-from lab.system import PROGRAM, REPOSITORY, certificate, require
+from lab.system import DEPLOYED, PROGRAM, REPOSITORY, certificate, require
 
 # By name: the path, the connections, and the requests on each, 100 at once.
 WORKLOADS = {"own": ("/own", 1, 30000), "small": ("/small", 1, 15000), "bulk": ("/bulk", 10, 8),
@@ -29,7 +29,7 @@ http-reuse always\nserver s 127.0.0.1:8000\n"""
 
 
 def start(port: int, program: list[str], file: str) -> subprocess.Popen[bytes]:
-    process = subprocess.Popen([*program, "-q", "-db", "-f", file])
+    process = subprocess.Popen([DEPLOYED, *program, "-q", "-db", "-f", file])
     require(20, lambda: socket.socket().connect_ex(("127.0.0.1", port)) == 0, f"{program} starts", 0.02)
     return process
 

@@ -23,7 +23,7 @@ from lab.figures import cell, record
 from lab.machine import Machine
 from lab.sandbox import Sandbox
 from lab.scale.site import Cluster, Site
-from lab.system import ORIGINALS, PROGRAM, REPOSITORY, WORK, Failure, require, sh
+from lab.system import DEPLOYED, ORIGINALS, PROGRAM, REPOSITORY, WORK, Failure, require, sh
 
 HAPROXY, RIVAL, OURS = str(REPOSITORY / "tests/haproxy-3.4.sh"), "HAProxy", "Buoy"
 MAP, CERTIFICATES, SERVERS = "1,000,000 map entries", "2000 certificates", "10,000 servers"
@@ -89,7 +89,7 @@ def megabytes(pid: int, field: str) -> float:
 
 
 def start(command: list[str], config: Path, scrapes: bool) -> dict[str, float]:
-    process = subprocess.Popen([*command, "-db", "-f", config])
+    process = subprocess.Popen([DEPLOYED, *command, "-db", "-f", config])
     try:
         require(60, lambda: get("/up"), "the balancer serves", 0.05)
         # What a program puts off until its first tick belongs to the start.

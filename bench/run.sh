@@ -24,7 +24,7 @@
 set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export BUOY_PROGRAM="${BUOY_PROGRAM:-$root/out/buoy}" BUOY_LAB="${BUOY_LAB:-$root/out/lab/buoy-lab}"
-export PYTHONPATH="$root/tests"
+export BUOY_DEPLOYED="$root/tests/deployed.sh" PYTHONPATH="$root/tests"
 newest=()
 ! "$root/tests/haproxy-3.4.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/haproxy-3.4.sh")
 case "${1:-}" in
@@ -64,8 +64,8 @@ if [ "$*" = site ]; then "$BUOY_LAB" bench site "${newest[@]}"; set -- site --la
 [ -r "$BUOY_BENCH" ] || { echo "buoy bench: cannot read $BUOY_BENCH" >&2; exit 1; }
 [ $# -gt 0 ] || set -- -w crr,echo,bulk -r 5 -s 2
 splice='option splice-request;option splice-response'
-peer="$root/tests/haproxy-3.4.sh -db -f {cfg}"
+peer="$BUOY_DEPLOYED $root/tests/haproxy-3.4.sh -db -f {cfg}"
 echo "== noise: haproxy against itself"
 bash "$BUOY_BENCH" "$@" --defaults "$splice" "$peer" "$peer"
 echo "== haproxy (A) against buoy (B)"
-bash "$BUOY_BENCH" "$@" --defaults "$splice" "$peer" "$root/out/buoy balancer -db -f {cfg}"
+bash "$BUOY_BENCH" "$@" --defaults "$splice" "$peer" "$BUOY_DEPLOYED $root/out/buoy balancer -db -f {cfg}"

@@ -13,6 +13,7 @@ import tempfile
 import time
 
 from lab import figures
+from lab.system import DEPLOYED
 
 CLIENTS = 32
 MODULE = "/usr/lib/nginx/modules/ngx_stream_module.so"
@@ -73,7 +74,7 @@ def main() -> None:
     options = parser.parse_args()
     if not os.path.exists(MODULE):
         raise SystemExit("buoy bench: install nginx-light and libnginx-mod-stream")
-    commands = ([os.path.abspath(os.environ["BUOY_PROGRAM"]), "balancer", "-db", "-f", "haproxy.cfg"],
+    commands = ([DEPLOYED, os.path.abspath(os.environ["BUOY_PROGRAM"]), "balancer", "-db", "-f", "haproxy.cfg"],
                 ["nginx", "-p", ".", "-e", "stderr", "-c", "nginx.conf"])
     subprocess.check_call(["ip", "link", "set", "lo", "up"])
     with tempfile.TemporaryDirectory() as directory:

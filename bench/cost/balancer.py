@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import large
-from lab.system import Failure, require, sh
+from lab.system import DEPLOYED, Failure, require, sh
 
 from .results import RIVAL, Row, Setup, Values
 
@@ -37,7 +37,7 @@ def by_turns(setup: Setup, rounds: int, measure: Callable[[list[str]], dict[str,
 def running(setup: Setup, command: list[str], config: str, port: int = 80) -> Iterator[int]:
     """Gives the process ID of a balancer that listens on the port."""
     (file := setup.directory / f"{port}.cfg").write_text(config)
-    with subprocess.Popen([*command, "-db", "-f", file], cwd=setup.directory) as process:
+    with subprocess.Popen([DEPLOYED, *command, "-db", "-f", file], cwd=setup.directory) as process:
         try:
             require(60, lambda: sh(f"ss -Hltn sport = :{port}"), "the balancer listens", 0.05)
             yield process.pid

@@ -19,6 +19,10 @@ internal static class LabTools
     public static string Measured => Environment.GetEnvironmentVariable("BUOY_PROGRAM")
         ?? throw new LabException("BUOY_PROGRAM is not set: start benchmarks with ./buoy bench");
 
+    /// <summary>The script that runs a measured balancer in an empty chroot, and without privileges.</summary>
+    public static string Deployed => Environment.GetEnvironmentVariable("BUOY_DEPLOYED")
+        ?? throw new LabException("BUOY_DEPLOYED is not set: start benchmarks with ./buoy bench");
+
     private static int Main(string[] args) => args switch
     {
         ["engine", ..] => LabEngine.Run(args[1..]),

@@ -44,7 +44,7 @@ ask_openssl() {
 }
 clients=(curl nghttp grpcio sslscan gnutls openssl) side=0 status=0
 for program in "${1:-$tests/../out/buoy balancer}" "${2:-$tests/newest.sh}"; do
-  $program -db -f haproxy.cfg >log 2>&1 & p=$!
+  "$tests/deployed.sh" $program -db -f haproxy.cfg >log 2>&1 & p=$!
   up 8001; for client in "${clients[@]}"; do "ask_$client" > "$client.$side" 2>/dev/null; done
   kill $p; wait $p; side=1
 done

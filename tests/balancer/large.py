@@ -74,7 +74,8 @@ def ask(command):
 
 
 def measure(command, file):
-    process = subprocess.Popen([*command, "-db", "-f", file], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    process = subprocess.Popen([f"{ROOT}/tests/deployed.sh", *command, "-db", "-f", file],
+                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         end = time.time() + 120
         while socket.socket().connect_ex(("127.0.0.1", PORT)) and process.poll() is None and time.time() < end:

@@ -22,7 +22,8 @@ from accepted import Cell, reason_for
 
 RESULTS = []
 
-PROGRAMS = {"haproxy": [os.environ["HAPROXY"]], "buoy": [os.environ["BUOY"], "balancer"]}
+DEPLOYED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../deployed.sh")
+PROGRAMS = {"haproxy": [DEPLOYED, os.environ["HAPROXY"]], "buoy": [DEPLOYED, os.environ["BUOY"], "balancer"]}
 threading.excepthook = lambda a: None if issubclass(a.exc_type, (OSError, ValueError)) else threading.__excepthook__(a)
 
 
@@ -36,7 +37,7 @@ def put(name, text):
 
 def keywords(kind):
     return [
-        line for line in sh(f"{PROGRAMS['haproxy'][0]} -dK{kind} -q -c -f /dev/null").splitlines() if line[:1] != "#"
+        line for line in sh(f"{os.environ['HAPROXY']} -dK{kind} -q -c -f /dev/null").splitlines() if line[:1] != "#"
     ]
 
 

@@ -43,7 +43,7 @@ GET http://SHOW:HIDE@host/?access_token=HIDE {"client_secret": "HIDE"} eyJHIDE.H
 HIDE
 -----END EC PRIVATE KEY-----
 X
-ln -s "$HAPROXY" buoy; touch r.tar.gz
+ln -s "$PROGRAM" buoy; touch r.tar.gz
 mount --bind etc /etc && mount -t tmpfs none /run || exit
 ./buoy crm_report -f 2000-01-01 --no-search -l a.log -p own r >/dev/null; tar xf r.tar.gz
 ./buoy crm_report -f 2000-01-01 --no-search --as-directory d >/dev/null

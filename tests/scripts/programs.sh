@@ -4,7 +4,7 @@
 ask() { echo 'show proc' | socat -t 30 - ./m.sock >processes; test -s processes; }
 show() { until_true ask; awk 'NR > 1 && NF { print $1 == "#" ? $0 : $2 " " $3 }' processes; }
 # Only HAProxy needs this line. Buoy's releases start without it.
-case $HAPROXY in *newest.sh) allow=expose-deprecated-directives ;; esac
+case $PROGRAM in *newest.sh) allow=expose-deprecated-directives ;; esac
 { listen 8001 "  setenv WORD word\n$allow"; cat <<'X'; } > haproxy.cfg
 program next
   command sh -c 'echo $0 $1 $(id -u):$(id -g) $WORD $HAPROXY_MASTER_CLI; exec sleep 555' next "two words"

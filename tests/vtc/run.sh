@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs programs of this folder under varnishtest (Debian's package varnish).
 #   tests/vtc/run.sh [-o] [-v] [FILE.vtc …]     all of them without FILE; -o: with HAProxy 3.2; -v: always the log
-# The program is BUOY_PROGRAM, else out/buoy, else the one that `dotnet build` made.
+# The program is BUOY_PROGRAM, else out/buoy. It runs as deployed, unless UNCONFINED gives a reason.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 root="$(cd "$here/../.." && pwd)"
@@ -19,10 +19,12 @@ if [ -n "$original" ]; then
   HAPROXY_PROGRAM="$root/tests/newest.sh"
 else
   program="${BUOY_PROGRAM:-$root/out/buoy}"
-  [ -x "$program" ] || program="$root/src/Buoy/bin/Release/net10.0/buoy"
   ln -s "$program" "$TMPDIR/haproxy"
   HAPROXY_PROGRAM="$TMPDIR/haproxy"
 fi
+printf '#!/usr/bin/env bash\nexec %q %q "$@"\n' "$root/tests/deployed.sh" "$HAPROXY_PROGRAM" >"$TMPDIR/haproxy.sh"
+chmod +x "$TMPDIR/haproxy.sh"
+HAPROXY_PROGRAM="$TMPDIR/haproxy.sh"
 export HAPROXY_PROGRAM HAPROXY_ARGS="${HAPROXY_ARGS--dM}"
 # The driver ends programs by SIGINT: it must not be inherited as ignored.
 env --default-signal=INT,TERM varnishtest -k -j 2 -t 100 ${verbose:+"$verbose"} "$@"

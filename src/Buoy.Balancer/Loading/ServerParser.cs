@@ -416,7 +416,7 @@ internal static class ServerParser
             case "proto":
                 return a switch
                 {
-                    "h1" or "h2" or "fcgi" or "none" => server with { Protocol = a },
+                    _ when MuxProtocols.All.Contains(a) => server with { Protocol = a },
                     "spop" => server with { Protocol = "none" },
                     "" => throw new ConfigurationException("'proto' : missing value."),
                     "qmux" => throw new ConfigurationException($"'proto {a}' is not supported yet"),

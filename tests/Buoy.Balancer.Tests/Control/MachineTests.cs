@@ -21,19 +21,39 @@ public sealed class MachineTests
     [Fact]
     public void CheckOverTls_WithoutOpenSsl_SaysWhatToInstall()
     {
-        string library = File.ReadLines("/proc/self/maps").Select(l => l.Split(' ')[^1]).FirstOrDefault(
-            p => p.EndsWith("/libssl.so.3", StringComparison.Ordinal))
-            ?? new[] { "/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/usr/lib64", "/usr/lib" }.Select(
-                f => f + "/libssl.so.3")
-                .FirstOrDefault(File.Exists) ?? "";
-        Assert.SkipUnless(library.Length > 0, "OpenSSL 3 is not installed");
-        string hide = $"mount --bind /dev/null {library}";
+        string hide = HideOpenSsl();
         string file = $"{Timeouts}{Frontend}backend b\n  server s 127.0.0.1:1 check{{0}}\n";
         string said = Check(string.Format(file, " check-ssl verify none"), "unshare", "-m", hide);
         Assert.Contains(
             "'server b/s' : TLS needs OpenSSL 3, and libssl.so.3 cannot be loaded", said, StringComparison.Ordinal);
         Assert.Contains("package libssl3", said, StringComparison.Ordinal);
         Assert.Equal("Configuration file is valid", Check(string.Format(file, ""), "unshare", "-m", hide).Trim());
+    }
+
+    [Theory]
+    [InlineData("sha1")]
+    [InlineData("sha2")]
+    [InlineData("digest(sha3-256)")]
+    [InlineData("hmac(sha256,YQ==)")]
+    [InlineData("jwt_verify(HS256,secret)")]
+    [InlineData("aes_gcm_enc(128,YQ==,YQ==,txn.a)")]
+    public void Converter_WithoutOpenSsl_IsRefusedWithWhatToInstall(string converter)
+    {
+        string said = Check($"{Timeouts}{Frontend}  tcp-request content set-var(txn.a) src,{converter}\nbackend b\n",
+            "unshare", "-m", HideOpenSsl());
+        Assert.Matches(@"cfg:8\].* cannot run here: .*package libssl3", said);
+    }
+
+    /// <summary>The command that takes the library away, in a mount namespace.</summary>
+    internal static string HideOpenSsl()
+    {
+        string library = File.ReadLines("/proc/self/maps").Select(l => l.Split(' ')[^1]).FirstOrDefault(
+            p => p.EndsWith("/libssl.so.3", StringComparison.Ordinal))
+            ?? new[] { "/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/usr/lib64", "/usr/lib" }.Select(
+                f => f + "/libssl.so.3")
+                .FirstOrDefault(File.Exists) ?? "";
+        Assert.SkipUnless(library.Length > 0, "OpenSSL 3 is not installed");
+        return $"mount --bind /dev/null {library}";
     }
 
     /// <summary>What <c>-c</c> says in a new namespace, after a preparation there.</summary>

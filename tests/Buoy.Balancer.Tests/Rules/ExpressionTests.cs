@@ -21,7 +21,7 @@ public sealed unsafe class ExpressionTests
     public void Expressions_InTheOriginal_GiveWhatTheFileSays(string name)
     {
         var file = ExpressionFile.Open(name);
-        var results = new OriginalEvaluator().Evaluate(file.Cases, file.Request);
+        var results = new ProcessEvaluator(NewestOriginal.Require()).Evaluate(file.Cases, file.Request);
         if (name == "released")
         {
             Assert.All(file.Cases.Zip(results),
@@ -45,6 +45,15 @@ public sealed unsafe class ExpressionTests
         var file = ExpressionFile.Open(name);
         using var ours = new OwnEvaluator(file.Request);
         Compare(file.Cases, [.. file.Cases.Select(ours.Evaluate).Select(AsOlderPcre2)]);
+    }
+
+    [Theory]
+    [MemberData(nameof(Files))]
+    public void Expressions_InTheDeployedProgram_GiveWhatTheFileSays(string name)
+    {
+        var file = ExpressionFile.Open(name);
+        List<ExpressionCase> valid = [.. file.Cases.Where(static c => !c.Result.StartsWith('!'))];
+        Compare(valid, new ProcessEvaluator(Vtc.VtcRuns.Ours(), "balancer").EvaluateValid(valid, file.Request));
     }
 
     /// <summary>PCRE2 10.42 points at the name of an unknown class, and 10.46 points behind the class.</summary>
@@ -113,7 +122,7 @@ internal sealed unsafe class OwnEvaluator : IDisposable
         if (!c.IsAcl)
         {
             return expression.Evaluate(_scope, SampleType.Str, out var sample)
-                ? OriginalEvaluator.Printable(sample.Bytes) : "NONE";
+                ? ProcessEvaluator.Printable(sample.Bytes) : "NONE";
         }
 
         var subject = new PatternSubject(keyword, expression.Type, converted ? null : implied?.Method);

@@ -21,11 +21,11 @@ public sealed class Http2ServerTests
 
     [Theory, MemberData(nameof(Scenarios))]
     [Long(Tier.Compare)]
-    public void Ours(string scenario) => Play(scenario, VtcRuns.Ours(), "balancer");
+    public void Ours(string scenario) => Play(scenario, Deployed.Script, VtcRuns.Ours(), "balancer");
 
     [Theory, MemberData(nameof(Scenarios))]
     [Long(Tier.Reference)]
-    public void HAProxy(string scenario) => Play(scenario, NewestOriginal.Require());
+    public void HAProxy(string scenario) => Play(scenario, Deployed.Script, NewestOriginal.Require());
 
     /// <summary><c>BUOY_TRAFFIC=FROM-TO</c> names other seeds.</summary>
     [Fact]
@@ -33,7 +33,8 @@ public sealed class Http2ServerTests
     public void GeneratedTraffic_IsTreatedAsByHAProxy()
     {
         string seeds = Environment.GetEnvironmentVariable("BUOY_TRAFFIC") ?? "1-200";
-        var (said, errors) = Run("differential.py", [seeds, NewestOriginal.Require(), $"{VtcRuns.Ours()} balancer"]);
+        var (said, errors) = Run("differential.py",
+            [seeds, $"{Deployed.Script} {NewestOriginal.Require()}", $"{Deployed.Script} {VtcRuns.Ours()} balancer"]);
         Assert.True(said.StartsWith("0 of ", StringComparison.Ordinal), said + errors);
     }
 

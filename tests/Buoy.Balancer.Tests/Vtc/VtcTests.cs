@@ -41,7 +41,7 @@ internal static class VtcRuns
     /// <summary>Seconds that one program may take. varnishtest waits half of it for a message.</summary>
     private const int Limit = 100;
 
-    /// <summary>BUOY_PROGRAM; else the native program, where no source is newer; else what the build made.</summary>
+    /// <summary>BUOY_PROGRAM, or else the native program if no source is newer. Only that runs in a chroot.</summary>
     internal static string Ours()
     {
         if (Environment.GetEnvironmentVariable("BUOY_PROGRAM") is { Length: > 0 } named)
@@ -53,14 +53,9 @@ internal static class VtcRuns
         var sources = Directory.EnumerateFiles(
             Path.Combine(SharedData.Repository, "src"), "*.cs", SearchOption.AllDirectories)
             .Where(f => !f.Contains("/obj/", StringComparison.Ordinal));
-        if (File.Exists(native) && sources.Max(File.GetLastWriteTimeUtc) <= File.GetLastWriteTimeUtc(native))
-        {
-            return native;
-        }
-
-        string built = Path.Combine(SharedData.Repository, "src", "Buoy", "bin", "Release", "net10.0", "buoy");
-        Assert.SkipUnless(File.Exists(built), "the program is not built: ./buoy build, dotnet build, or BUOY_PROGRAM");
-        return built;
+        bool isBuilt = File.Exists(native) && sources.Max(File.GetLastWriteTimeUtc) <= File.GetLastWriteTimeUtc(native);
+        Assert.SkipUnless(isBuilt, "the program is not built: ./buoy build, or BUOY_PROGRAM");
+        return native;
     }
 
     /// <summary>The program's log where it did not pass; a program that skipped itself did not pass either.</summary>
@@ -71,7 +66,7 @@ internal static class VtcRuns
         File.CreateSymbolicLink(link, balancer);
         try
         {
-            string log = Log(driver, link, folder, program);
+            string log = Log(driver, AsDeployed(link, program), folder, program);
             if (log.Contains($"#    top  TEST {program} passed", StringComparison.Ordinal))
             {
                 return "";
@@ -85,6 +80,20 @@ internal static class VtcRuns
         {
             Directory.Delete(folder, recursive: true);
         }
+    }
+
+    /// <summary>varnishtest takes no command, so this writes a program that runs it.</summary>
+    private static string AsDeployed(string balancer, string program)
+    {
+        if (File.ReadAllText(program).Contains("\n# Unconfined: ", StringComparison.Ordinal))
+        {
+            return balancer;
+        }
+
+        string wrapper = balancer + ".sh";
+        File.WriteAllText(wrapper, $"#!/bin/sh\nexec '{Deployed.Script}' '{balancer}' \"$@\"\n");
+        File.SetUnixFileMode(wrapper, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        return wrapper;
     }
 
     private static string Log(string driver, string balancer, string folder, string program)

@@ -52,7 +52,7 @@ internal sealed class BenchSide : IDisposable
 
             string[] words = command.Replace("{cfg}", config, StringComparison.Ordinal).Split(' ',
                 StringSplitOptions.RemoveEmptyEntries);
-            _proxy = Start([.. _enter, "taskset", "-c", setting.ProxyCpus, .. words], null, name);
+            _proxy = Start([.. _enter, "taskset", "-c", setting.ProxyCpus, LabTools.Deployed, .. words], null, name);
             _proxy.BeginOutputReadLine();
             _proxy.BeginErrorReadLine();
             if (setting.Site is var (row, rate, connections))

@@ -62,7 +62,7 @@ internal static class SpliceBench
                 string file = Path.Combine(folder, $"{number}.cfg");
                 File.WriteAllText(file, Config($"{world.Network.Server(number)}:6443"));
                 return world.StartInHost(LabNetwork.Servers[number - 1],
-                    other.Replace("{cfg}", file, StringComparison.Ordinal).Split(' '));
+                    [LabTools.Deployed, .. other.Replace("{cfg}", file, StringComparison.Ordinal).Split(' ')]);
             }
 
             (string Name, string To, Func<int> Pid)[] ways =

@@ -68,8 +68,8 @@ def dh_parameters():
     # Some systems' OpenSSL has no DHE, so the client and Buoy run on HAProxy's libraries.
     newest = os.environ["HAPROXY"]
     openssl = f"NEWEST_PROGRAM=/usr/bin/openssl {newest}"
-    if PROGRAM[0] != newest:
-        PROGRAM[:1] = ["env", f"NEWEST_PROGRAM={PROGRAM[0]}", newest]
+    if PROGRAM[1] != newest:
+        PROGRAM[1:2] = ["env", f"NEWEST_PROGRAM={PROGRAM[1]}", newest]
     certificate(key="rsa:2048")
     make = "openssl genpkey -genparam -algorithm DH -pkeyopt group:ffdhe"
     must(f"{make}3072 >dh; {make}2048 | cat localhost.pem - >own.pem")

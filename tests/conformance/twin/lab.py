@@ -4,6 +4,7 @@ import contextlib
 import csv
 import json
 import os
+import re
 import resource
 import signal
 import socket
@@ -19,8 +20,15 @@ from .kinds import lacks_target
 
 # A second file gives the twin a socket to ask, and brings the first checks forward.
 EXTRA = "global\n stats socket /twin/ask level admin\n max-spread-checks 200\n no strict-limits\n"
+DEPLOYED = " chroot /twin/empty\n uid 65534\n gid 65534\n"
 COLUMNS = "status weight act bck check_status check_code mode algo cookie".split()
 COLUMNS += "stot dreq dresp ereq econ eresp hrsp_2xx hrsp_3xx hrsp_4xx hrsp_5xx".split()
+
+
+def can_be_confined(config: Config) -> bool:
+    """False if the file sets its own root or user, or needs files or privileges while it serves."""
+    own = r"^\s*(chroot|user|uid|group|gid)\s+\S+\s*$|external-check|usesrc|^\s*(server|log)\s.*(\s/|unix@)"
+    return not re.search(own, config.text, re.MULTILINE)
 
 
 class Inputs(NamedTuple):
@@ -175,7 +183,8 @@ def inside(inputs: Inputs, text: str, program: str) -> Record:
     sandbox.make_root(shared)
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     sandbox.write("/twin/haproxy.cfg", text)
-    sandbox.write("/twin/extra.cfg", EXTRA)
+    os.makedirs("/twin/empty", exist_ok=True)
+    sandbox.write("/twin/extra.cfg", EXTRA + (DEPLOYED if can_be_confined(config) else ""))
     result: Record = {"file": text, "stubs": sandbox.make_files(config, beside, keys)}
 
     # Both programs take their role and their log tag from this name.

@@ -12,7 +12,7 @@ from pathlib import Path
 from ..figures import record
 from ..network import Host, Switch
 from ..sandbox import Sandbox
-from ..system import PROGRAM, REPOSITORY, WORK, Failure, certificate, now, require
+from ..system import DEPLOYED, PROGRAM, REPOSITORY, WORK, Failure, certificate, now, require
 from . import traffic
 from .site import FLOATING, ROUTER, SERVER, ports_in_time_wait
 
@@ -54,7 +54,7 @@ class Side:
         self.host.ip(f"route add default via {ROUTER}")
         self.client.rules("input", "udp dport 514 drop")
         self.servers = traffic.servers(server)
-        self.process = self.host.spawn(*command, "-db", "-f", WORK / "site.cfg")
+        self.process = self.host.spawn(DEPLOYED, *command, "-db", "-f", WORK / "site.cfg")
         require(30, lambda: ":443" in self.host.run("ss", "-Hltn"), "the balancer listens")
         self.micros: list[float] = []
         self.rates: list[float] = []

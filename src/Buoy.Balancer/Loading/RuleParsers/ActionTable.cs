@@ -117,6 +117,9 @@ internal static class ActionTable
             ["expect-proxy"] = (Tcp, StreamActionParser.ExpectProxy),
         };
 
+    public static IEnumerable<(string Name, string[] Rulesets)> Entries =>
+        Table.Select(static entry => (entry.Key.TrimEnd('('), entry.Value.Rulesets));
+
     /// <summary>Returns the parser of an action, or null if Buoy has no such action in that ruleset.</summary>
     public static Func<ActionReader, RuleAction?>? Find(string ruleset, string name)
     {

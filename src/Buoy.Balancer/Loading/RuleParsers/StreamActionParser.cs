@@ -1,4 +1,5 @@
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
 
@@ -9,7 +10,6 @@ namespace Buoy.Balancer.Loading.RuleParsers;
 /// </summary>
 internal static class StreamActionParser
 {
-    private static readonly string[] Protocols = ["h1", "h2", "fcgi", "none"];
 
     public static RuleAction? NormalizeUri(ActionReader r)
     {
@@ -104,7 +104,7 @@ internal static class StreamActionParser
             }
 
             protocol = r.Take();
-            if (!Protocols.Contains(protocol))
+            if (!MuxProtocols.All.Contains(protocol))
             {
                 return r.Fail("'tcp-request switch-mode': 'proto' expects a valid MUX protocol, if specified (got "
                     + $"'{protocol}')");

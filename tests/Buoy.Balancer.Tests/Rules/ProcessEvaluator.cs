@@ -10,12 +10,11 @@ using Buoy.Tests;
 namespace Buoy.Balancer.Tests.Rules;
 
 /// <summary>
-/// Asks the installed HAProxy what expressions and ACLs make of a request: one process, one request for all.
+/// Asks a balancer's process what expressions and ACLs make of a request: one process, one request for all.
 /// </summary>
-internal sealed partial class OriginalEvaluator
+internal sealed partial class ProcessEvaluator(params string[] command)
 {
     private const int Chunk = 40;
-    private readonly string _program = NewestOriginal.Require();
 
     /// <summary>One result per case, as <see cref="ExpressionCase"/> writes them.</summary>
     public IReadOnlyList<string> Evaluate(IReadOnlyList<ExpressionCase> cases, string request)
@@ -29,6 +28,15 @@ internal sealed partial class OriginalEvaluator
 
         var good = Enumerable.Range(0, cases.Count).Where(i => results[i] is null).ToList();
         Run(cases, good, scratch, request, results);
+        return results;
+    }
+
+    /// <summary>The same for cases that the balancer is known to accept.</summary>
+    public IReadOnlyList<string> EvaluateValid(IReadOnlyList<ExpressionCase> cases, string request)
+    {
+        using var scratch = new Scratch();
+        string[] results = new string[cases.Count];
+        Run(cases, [.. Enumerable.Range(0, cases.Count)], scratch, request, results);
         return results;
     }
 
@@ -54,7 +62,8 @@ internal sealed partial class OriginalEvaluator
         }
 
         File.WriteAllLines(scratch["check"], lines, Encoding.Latin1);
-        using var process = Process.Start(new ProcessStartInfo(_program, ["-c", "-f", scratch["check"]])
+        string[] arguments = [.. command[1..], "-c", "-f", scratch["check"]];
+        using var process = Process.Start(new ProcessStartInfo(command[0], arguments)
         {
             RedirectStandardError = true, RedirectStandardOutput = true, StandardErrorEncoding = Encoding.Latin1,
         })!;
@@ -118,10 +127,7 @@ internal sealed partial class OriginalEvaluator
 
         lines.Add("  http-request return status 200 if METH_GET or METH_POST or TRUE");
         File.WriteAllLines(scratch["run"], lines, Encoding.Latin1);
-        using var process = Process.Start(new ProcessStartInfo(_program, ["-db", "-f", scratch["run"]])
-        {
-            RedirectStandardError = true, RedirectStandardOutput = true,
-        })!;
+        using var process = Process.Start(Deployed.Command([.. command, "-db", "-f", scratch["run"]]))!;
         var said = process.StandardError.ReadToEndAsync();
         try
         {
@@ -134,7 +140,7 @@ internal sealed partial class OriginalEvaluator
 
             if (!answer.StartsWith("HTTP/1.1 200", StringComparison.Ordinal))
             {
-                throw new InvalidOperationException($"the original answers: {answer[..Math.Min(200, answer.Length)]}");
+                throw new InvalidOperationException($"the balancer answers: {answer[..Math.Min(200, answer.Length)]}");
             }
         }
         finally
@@ -160,7 +166,7 @@ internal sealed partial class OriginalEvaluator
                 return ended() is { } why ? throw new InvalidOperationException(why) : false;
             }
         }, TimeSpan.FromSeconds(30));
-        Assert.True(connected, "the original does not listen");
+        Assert.True(connected, "the balancer does not listen");
         socket.Send(Encoding.Latin1.GetBytes(request));
         var all = new MemoryStream();
         byte[] buffer = new byte[65536];

@@ -1,0 +1,14 @@
+using System.Diagnostics;
+
+namespace Buoy.Tests;
+
+/// <summary>Starts a balancer through tests/deployed.sh: in an empty chroot, and without privileges.</summary>
+internal static class Deployed
+{
+    public static string Script => Path.Combine(SharedData.Repository, "tests", "deployed.sh");
+
+    public static ProcessStartInfo Command(IEnumerable<string> words) => new(Script, words)
+    {
+        RedirectStandardOutput = true, RedirectStandardError = true,
+    };
+}
