@@ -153,7 +153,7 @@ public sealed partial class ControlPlane : IDisposable
     }
 
     /// <summary>A candidate opens no socket of its own, and runs no checks, peers, ACME or OCSP.</summary>
-    private bool IsCandidate => State.Trace is not null;
+    internal bool IsCandidate => State.Trace is not null;
 
     /// <summary>Orders certificates through ACME.</summary>
     internal Balancer.Acme.AcmeService Acme { get; }

@@ -22,6 +22,7 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
     /// </summary>
     private readonly List<Func<LuaState, string?>> _perThread = [];
     private readonly List<Func<LuaState, string?>> _paths = [];
+    private readonly List<byte[]> _scripts = [];
 
     public LuaSettings Settings { get; } = new();
 
@@ -59,6 +60,7 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
     public string? Load(string path, byte[] code, string[] arguments, bool isPerThread)
     {
         LuaLibrary.ExportEnvironment();
+        _scripts.Add(code);
         if (isPerThread)
         {
             _perThread.Add(Run);
@@ -115,12 +117,18 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
                     .Select(key => $"thread {state.Thread} has not registered the {key}").FirstOrDefault();
         }
 
+        bool hidesFiles = plane.State.Config.Global.Chroot is not null || plane.IsCandidate;
         foreach (var state in States.Values)
         {
             state.LimitMemory(Settings.MemoryBytes);
             error ??= state.Run(state.Functions["api init"], static _ => 0);
+            foreach (byte[] script in hidesFiles ? _scripts : [])
+            {
+                error ??= state.Run(state.Functions["api keep modules"], s => s.Push(script));
+            }
         }
 
+        _scripts.Clear();
         return error is null ? null : $"Lua init: {error}.";
     }
 

@@ -284,11 +284,37 @@ table.insert(package.searchers, 2, function(name)
   end
 end)
 
+local file_searchers = {table.unpack(package.searchers, 2)}
+
 -- Debian 12's HAProxy has Lua 5.3, so its users' modules are installed for that.
+local old_files = {}
+local function old_file(name)
+  return old_files[name] or package.searchpath(name, ((package.path .. ";" .. package.cpath):gsub("5%.4", "5.3")))
+end
 table.insert(package.searchers, function(name)
-  local old = package.searchpath(name, ((package.path .. ";" .. package.cpath):gsub("5%.4", "5.3")))
+  local old = old_file(name)
   local problem = old and ("'%s' is for Lua 5.3: install that module for Lua 5.4"):format(old)
 
   if problem then native.missing(problem, false) end
   return problem
 end)
+
+-- A chroot will hide the modules that a function requires when it runs. So each that a script or one of its modules
+-- names is read before. It runs only when it is required.
+local named = {}
+local function keep_modules(source)
+  for name in source:gmatch("require[%s(,]*[\"']([%w_.-]+)[\"']") do
+    if not named[name] then
+      named[name], old_files[name] = true, old_file(name)
+      for _, search in ipairs(file_searchers) do
+        local is_valid, loader, path = pcall(search, name)
+        if is_valid and type(loader) == "function" then
+          package.preload[name] = package.preload[name] or function() return loader(name, path) end
+          keep_modules(path:find("%.lua$") and native.source(path) or "")
+          break
+        end
+      end
+    end
+  end
+end
+native.register("api", "keep modules", keep_modules)
