@@ -1,7 +1,10 @@
 #!/usr/bin/env bash
 # deployed.sh COMMAND…: runs a balancer, ours or HAProxy, as users do: in an empty chroot, and without privileges.
 # Whatever it opens only after its start is then missing. The command stays as it is if it only checks its files, if
-# they name a chroot or a user themselves, if the caller is not root, or if UNCONFINED gives a reason.
+# the caller is not root, if UNCONFINED gives a reason, or if the files have one of these lines.
+sets_own='^\s*(chroot|setcap|(user|uid|group|gid)\s+\S+\s*$)'
+needs_files='^\s*(external-check|(server|log|nameserver)\s(.*\s)?(/|unix@|uxst@|uxdg@))'
+needs_privileges='\s(usesrc|namespace)\s'
 here=${BASH_SOURCE[0]%/*}
 files=() previous=
 for word in "$@"; do
@@ -10,7 +13,7 @@ for word in "$@"; do
   previous=$word
 done
 [[ $EUID = 0 && -z ${UNCONFINED:-} && ${#files[@]} != 0 ]] || exec "$@"
-! grep -Eq '^\s*(chroot|(user|uid)\s+\S+\s*$)' "${files[@]}" || exec "$@"
+! grep -Eq "$sets_own|$needs_files|$needs_privileges" "${files[@]}" || exec "$@"
 
 [[ $here = /* ]] || here=$PWD/$here
 export BUOY_EMPTY_ROOT=$here/../out/empty

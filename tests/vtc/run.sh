@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs programs of this folder under varnishtest (Debian's package varnish).
 #   tests/vtc/run.sh [-o] [-v] [FILE.vtc …]     all of them without FILE; -o: with HAProxy 3.2; -v: always the log
-# The program is BUOY_PROGRAM, else out/buoy. It runs as deployed, unless UNCONFINED gives a reason.
+# The program is BUOY_PROGRAM, else out/buoy. It runs as deployed. A file that says "# Unconfined: REASON" needs
+# that reason in UNCONFINED.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 root="$(cd "$here/../.." && pwd)"

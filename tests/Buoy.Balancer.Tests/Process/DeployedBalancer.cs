@@ -43,8 +43,11 @@ internal sealed class DeployedBalancer : IDisposable
             Head + sections + "\n", @" @(\d+)", m => $" {AddressOf(int.Parse(m.Groups[1].Value))}");
         File.WriteAllText(_scratch["cfg"], text.Replace("DIR", _scratch.Folder));
         File.WriteAllText(_scratch["map"], "");
-        _process = Process.Start(
-            Deployed.Command([.. prefix, VtcRuns.Ours(), "balancer", "-db", "-f", _scratch["cfg"]]))!;
+        string[] command = [.. prefix, Deployed.Script, VtcRuns.Ours(), "balancer", "-db", "-f", _scratch["cfg"]];
+        _process = Process.Start(new ProcessStartInfo(command[0], command[1..])
+        {
+            RedirectStandardOutput = true, RedirectStandardError = true,
+        })!;
         _process.BeginOutputReadLine();
         _errors = _process.StandardError.ReadToEndAsync();
         SpinWait.SpinUntil(() => _process.HasExited || IsServing, TimeSpan.FromSeconds(60));

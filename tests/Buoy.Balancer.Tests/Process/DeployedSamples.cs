@@ -15,6 +15,7 @@ internal static class DeployedSamples
         ["json_query"] = "$.a", ["jwt_verify"] = "HS256,secret", ["mqtt_field_value"] = "connect,username",
         ["rfc7239_field"] = "for", ["secure_memcmp"] = "txn.a", ["strcmp"] = "txn.a", ["set-var"] = "txn.a",
         ["unset-var"] = "txn.a", ["url_enc"] = "query", ["when"] = "error", ["ltime"] = "%c",
+        ["be2dec"] = ".,1", ["be2hex"] = ":,1", ["le2dec"] = ".,1",
     };
 
     /// <summary>The sections that the arguments name.</summary>
@@ -42,8 +43,9 @@ internal static class DeployedSamples
 
     private static string Call(string name, ArgumentSignature signature)
     {
-        string arguments = name.StartsWith("map", StringComparison.Ordinal) ? "DIR/map"
-            : Arguments.GetValueOrDefault(name) ?? string.Join(',', signature.Types.Take(signature.Required).Select(Of));
+        string usual = string.Join(',', signature.Types.Take(signature.Required).Select(Of));
+        bool readsMap = name.StartsWith("map", StringComparison.Ordinal);
+        string arguments = readsMap ? "DIR/map" : Arguments.GetValueOrDefault(name, usual);
         return arguments == "" ? name : $"{name}({arguments})";
     }
 

@@ -86,7 +86,7 @@ public sealed class DeployedTests : IDisposable
         using var application = new Backend(ServeFastCgi);
         foreach (string protocol in MuxProtocols.All)
         {
-            string target = protocol == "fcgi" ? $"127.0.0.1:{application.Port}" : "@2";
+            string target = protocol == "fcgi" ? $"127.0.0.1:{application.Port}" : "@2 send-proxy-v2";
             using var balancer = new DeployedBalancer($"""
                 {Common}
                 fcgi-app app
@@ -95,7 +95,7 @@ public sealed class DeployedTests : IDisposable
                   bind @1
                   mode {(protocol == "none" ? "tcp" : "http")}
                   {(protocol == "fcgi" ? "use-fcgi-app app" : "")}
-                  server s {target} proto {protocol} {(protocol == "fcgi" ? "" : "send-proxy-v2 proxy-v2-options crc32c")}
+                  server s {target} proto {protocol}
                 frontend second
                   bind @2 accept-proxy
                   compression algo gzip
@@ -150,17 +150,17 @@ public sealed class DeployedTests : IDisposable
     private void RequireResponses(IEnumerable<string> lines, string status)
     {
         List<string> rules = [.. lines];
-        string listeners = string.Concat(rules.Select(static (rule, i) => $"""
-            frontend f{i}
+        string listeners = string.Concat(rules.Select((rule, i) => $"""
+            listen l{i}
               bind @{i + 1}
               log global
               declare capture request len 9
               declare capture response len 9
               tcp-request inspect-delay 1ms
-              default_backend b
+              server s 127.0.0.1:{_server.Port}
               {rule}
 
-            """.Replace("frontend", rule.StartsWith("tcp-response") ? "listen" : "frontend")));
+            """));
         using var balancer = new DeployedBalancer(
             $"{Common}cache c\n  total-max-size 1\nresolvers dns\n  nameserver a 127.0.0.1:9\n{listeners}");
         foreach (var (i, rule) in rules.Index())

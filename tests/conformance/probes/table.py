@@ -25,9 +25,10 @@ STARTS_PER_SECOND = 5
 
 def observe(program, name):
     """Returns {label: (value, note)}. A probe that fails or observes nothing has the label BROKEN."""
+    unconfined = "it sets the process's own root, user and limits" if name.startswith("process.") else ""
     run = subprocess.run(
         [*APART, "sh", "-c", SETUP, "-", sys.executable, "-m", "probes", name],
-        env=dict(os.environ, **BYTECODE, PROBED=program, PYTHONPATH=str(HERE.parent)),
+        env=dict(os.environ, **BYTECODE, PROBED=program, PYTHONPATH=str(HERE.parent), UNCONFINED=unconfined),
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,

@@ -1,6 +1,7 @@
 # core.httpclient outlasts a server's restart and a timeout, but does not repeat a request that was answered.
 # Needs: liblua5.4-0
 # RealTime: it waits for timeouts
+# Unconfined: its Lua script writes a file.
 # shellcheck shell=bash
 # shellcheck source=lib.bash
 . "$0/extensions/lib.bash"

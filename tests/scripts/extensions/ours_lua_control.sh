@@ -1,5 +1,6 @@
 # While the control thread is busy, scripts read at once, and one that makes a change holds up no other client.
 # Needs: liblua5.4-0
+# Unconfined: its Lua script writes files.
 # shellcheck shell=bash
 # shellcheck source=lib.bash
 . "$0/extensions/lib.bash"

@@ -1,4 +1,5 @@
 # A certificate comes from an authority (ACME) that fetches the answer to its challenge from the balancer, and is there for the next process.
+# Unconfined: the balancer writes the certificate to its file.
 . "$0/tls_lib.sh"
 certificate ca ec "/CN=Test CA"
 cat > authority.py <<'P'
