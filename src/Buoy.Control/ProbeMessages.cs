@@ -27,6 +27,10 @@ public sealed record Probe(string Url, string Address, int Timeout = Probe.Defau
     /// <summary>Whether only the nodes that have the floating IP run the probe.</summary>
     public bool IsLocal { get; init; }
 
+    /// <summary>How messages, the status and the metrics name it.</summary>
+    [JsonIgnore]
+    public string Name => NameOf(Url);
+
     [JsonIgnore]
     public IPEndPoint Target => new(IPAddress.Parse(Address), new Uri(Url).Port);
 
@@ -44,9 +48,12 @@ public sealed record Probe(string Url, string Address, int Timeout = Probe.Defau
         }
     }
 
+    /// <summary>Returns a URL without its query, which can hold a token.</summary>
+    public static string NameOf(string url) => url.Split('?')[0];
+
     /// <param name="got">The <see cref="ProbeResult.Got"/> of those nodes.</param>
     public string DescribeFailure(string nodes, string got) =>
-        $"the probe {Url} fails on {nodes}: it expected {Expectation} from {Target}, and got {got}";
+        $"the probe {Name} fails on {nodes}: it expected {Expectation} from {Target}, and got {got}";
 }
 
 /// <param name="Got">Describes the outcome, phrased to follow the word "got" in a message.</param>

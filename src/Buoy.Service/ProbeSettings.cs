@@ -87,7 +87,7 @@ public sealed class ProbeSettings
         if (!Uri.TryCreate(whole, UriKind.Absolute, out var url) || !HasKnownForm(url))
         {
             throw new FormatException(
-                $"the URL is '{text}', expected https://NAME/PATH, http://NAME/PATH or tcp://:PORT");
+                $"the URL is '{Probe.NameOf(text)}', expected https://NAME/PATH, http://NAME/PATH or tcp://:PORT");
         }
 
         if (url.UserInfo != "")

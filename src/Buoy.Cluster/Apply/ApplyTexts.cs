@@ -79,7 +79,8 @@ internal static class ApplyTexts
         }
 
         return failure.FailedUrls.Intersect(trial?.PassedUrls ?? [])
-            .Select(static url => $"the probe {url} passes again").DefaultIfEmpty("no node runs the probe now");
+            .Select(static url => $"the probe {Probe.NameOf(url)} passes again")
+            .DefaultIfEmpty("no node runs the probe now");
     }
 
     private static string HowToInsist(ApplyRun run, string option, bool hasKeptCopy, bool usesStoredCopies)

@@ -100,7 +100,7 @@ internal sealed class TrialFindings(List<FileResponse> staged)
     {
         double share = 100 * difference.Weight / _reports.Sum(static r => r.Weight);
         string percent = share < 1 ? "Under 1" : $"{share:0}";
-        var probes = difference.Probes.Select(static url => $"the probe {url}");
+        var probes = difference.Probes.Select(static url => $"the probe {Probe.NameOf(url)}");
         string subject = difference.Weight > 0 ? $"{percent} % of recent requests" : "Requests of probes";
         yield return $"{subject} would {difference.Effect}";
 

@@ -222,11 +222,11 @@ internal sealed class ProbeHost(
     {
         if (report.Result.Passed)
         {
-            Log.ProbePasses(log, report.Probe.Url, report.Probe.Address);
+            Log.ProbePasses(log, report.Probe.Name, report.Probe.Address);
             return;
         }
 
-        Log.ProbeFails(log, report.Probe.Url, report.Probe.Address, report.Result.Got);
+        Log.ProbeFails(log, report.Probe.Name, report.Probe.Address, report.Result.Got);
     }
 
     private void AddSource(IPAddress source)

@@ -27,9 +27,13 @@ public sealed class ProbeFindings(ClusterOverview o)
 
     public IEnumerable<Probe> All => _settings.Valid.Values;
 
-    /// <summary>One summary for each probe. Failing probes come first.</summary>
+    /// <summary>One summary for each probe, without the URL's query. Failing probes come first.</summary>
     public IReadOnlyList<ProbeSummary> Summaries =>
-        field ??= [.. All.Select(Summarize).OrderBy(static probe => probe.FailsOn.Count == 0)];
+        field ??= [.. WholeSummaries.Select(static probe => probe with { Url = Probe.NameOf(probe.Url) })];
+
+    /// <summary>The same with the queries, for the operator who asks for the list.</summary>
+    public IEnumerable<ProbeSummary> WholeSummaries =>
+        All.Select(Summarize).OrderBy(static probe => probe.FailsOn.Count == 0);
 
     /// <summary>Whether there is at least one probe, and each has passed on some node and fails on none.</summary>
     public bool Pass => Summaries.Count > 0 && Summaries.All(static p => p is { PassesOn.Count: > 0, FailsOn: [] });
@@ -81,8 +85,7 @@ public sealed class ProbeFindings(ClusterOverview o)
 
     private Finding? Problem(Probe probe)
     {
-        // A query can hold a token, and the balancer's statistics page shows the findings to anybody.
-        string name = $"The probe {probe.Url.Split('?')[0]}";
+        string name = $"The probe {probe.Name}";
         if (!o.Model.WithAddress(probe.Address).Any())
         {
             return Doubt(Reason.ProbeUnusable, $"{name} has lost its address", $"{probe.Address} is no floating IP.",

@@ -242,12 +242,14 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             }
         }
 
-        foreach (var probe in overview.Probes.Summaries)
+        // Probes that differ only in their query share a series.
+        var probes = from probe in overview.Probes.Summaries
+                     from node in probe.PassesOn.Concat(probe.FailsOn)
+                     group probe.PassesOn.Contains(node) by (probe.Url, probe.Address, Node: node);
+        foreach (var results in probes)
         {
-            foreach (string node in probe.PassesOn.Concat(probe.FailsOn))
-            {
-                to.Add(ProbePasses, Number(probe.PassesOn.Contains(node)), probe.Url, probe.Address, node);
-            }
+            var (url, address, node) = results.Key;
+            to.Add(ProbePasses, Number(!results.Contains(false)), url, address, node);
         }
 
         foreach (var f in SharingFindings.Files(facts.Membership, view))

@@ -202,7 +202,7 @@ public sealed partial class ClusterTop(ShellServices services)
         Table("RESOURCE", all.Where(r => !r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
             (r.Id, StateOf(r), Colour(r), Places(r))));
         Table("PROBE", (reading.Summary?.Probes ?? []).Select(static probe =>
-            (probe.Url.Split('?')[0], probe.Describe(), Colour(probe), $"at {probe.Address}")));
+            (probe.Url, probe.Describe(), Colour(probe), $"at {probe.Address}")));
         var servers = reading.Rows.Where(s => s.IsServer).OrderBy(s => !s.IsDown).ThenBy(s => s.IsUp);
         Table("SERVER", servers.Select(s =>
             ($"{s.Proxy}/{s.Name}", s.State, s.IsUp ? Green : Red, $"{s.Sessions} sessions  {s.Check}")));

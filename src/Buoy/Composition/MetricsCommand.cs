@@ -44,7 +44,7 @@ internal static class MetricsCommand
         {
             if (listen is null)
             {
-                Console.Write(Text());
+                Console.Write(Ask().Text);
                 return 0;
             }
 
@@ -55,7 +55,7 @@ internal static class MetricsCommand
             }
 
             using var server = new WebServer(at);
-            server.Run(new MetricsSite(Text).Respond);
+            server.Run(new MetricsSite(Ask).Respond);
             return 0;
         }
         catch (CibException e)
@@ -77,7 +77,7 @@ internal static class MetricsCommand
     /// <summary>
     /// Returns the current metrics. Throws <see cref="CibException"/> if a daemon runs but refuses the request.
     /// </summary>
-    private static string Text()
+    private static Scrape Ask()
     {
         // The metrics service may use only the read-only socket. Members of haclient use the control socket, which is
         // also the only one of daemons up to 0.3.0.
@@ -88,7 +88,8 @@ internal static class MetricsCommand
             var text = new MetricText();
             var facts = LocalFacts.Ask(daemon);
             new ClusterMetrics(facts, DateTimeOffset.Now) { Rows = BalancerState.ForVerdict(facts) }.Write(text);
-            return text.ToString();
+            var addresses = new CibResources(facts.Cib.Root).Primitives.SelectMany(static r => r.Addresses);
+            return new(text.ToString(), [.. addresses.Where(static a => IPAddress.IsValid(a)).Select(IPAddress.Parse)]);
         }
         catch (CibException e) when (e.Status == ControlStatus.NotConnected)
         {
@@ -100,7 +101,7 @@ internal static class MetricsCommand
                 throw new CibException(ControlStatus.NoPermission, why);
             }
 
-            return ClusterMetrics.Down;
+            return new(ClusterMetrics.Down, FloatingIps: null);
         }
 
         static bool IsDenied(string? why) => why?.StartsWith("Permission", StringComparison.Ordinal) == true;

@@ -36,7 +36,7 @@ internal static class ProbeCommand
         var json = Json();
         var command = Describe("list", "Lists the probes and their results.", "probe list");
         command.Add(json);
-        command.SetAction(p => Run("probe list", task => Print([.. task.ReadOverview().Probes.Summaries],
+        command.SetAction(p => Run("probe list", task => Print([.. task.ReadOverview().Probes.WholeSummaries],
             p.GetValue(json) ? DailyJson.Default.ListProbeSummary : null, ["URL", "ADDRESS", "EXPECTS", "RESULT"],
             static probe => [probe.Url, probe.Address, probe.Expected, probe.Describe()])));
         return command;

@@ -86,9 +86,7 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
             _ => (Health.Neutral, "No result"),
         };
 
-        // A query can hold a token, and any user of the node can read a console that has no password.
-        string url = probe.Url.Split('?') is [var path, _, ..] ? $"{path}?…" : probe.Url;
-        return Row(url, $"at {probe.Address}, expects {probe.Expected}", health, state, probe.Describe());
+        return Row(probe.Url, $"at {probe.Address}, expects {probe.Expected}", health, state, probe.Describe());
     }
 
     private static Html Protection(MembershipReport ring)

@@ -1,16 +1,21 @@
+using System.Net;
 using Buoy.Cib;
 using Buoy.Metrics;
 
 namespace Buoy.Web;
 
-/// <summary>Answers <c>GET /metrics</c>.</summary>
-/// <param name="text">Returns the current metrics as text.</param>
-internal sealed class MetricsSite(Func<string> text)
+/// <param name="FloatingIps">Null if the daemon does not respond.</param>
+internal sealed record Scrape(string Text, IReadOnlyList<IPAddress>? FloatingIps);
+
+/// <summary>Answers <c>GET /metrics</c>, but not on a floating IP, which all the site's clients reach.</summary>
+/// <param name="scrape">Returns the current metrics.</param>
+internal sealed class MetricsSite(Func<Scrape> scrape)
 {
     /// <summary>How long a response is cached, in milliseconds. This limits how often the daemon is queried.</summary>
     private const int FreshMs = 1000;
 
     private string _last = "";
+    private IReadOnlyList<IPAddress> _floatingIps = [];
     private long _lastAt = -FreshMs;
 
     public WebReply Respond(WebRequest request)
@@ -22,20 +27,27 @@ internal sealed class MetricsSite(Func<string> text)
 
         if (request.Path == "/metrics")
         {
-            return Metrics();
+            return Metrics(request.Destination);
         }
 
         return new("404 Not Found", "expected /metrics\n");
     }
 
-    private WebReply Metrics()
+    private WebReply Metrics(IPAddress? destination)
     {
         try
         {
             if (Environment.TickCount64 - _lastAt >= FreshMs)
             {
-                _last = text();
+                var current = scrape();
+                _last = current.Text;
+                _floatingIps = current.FloatingIps ?? _floatingIps;
                 _lastAt = Environment.TickCount64;
+            }
+
+            if (_floatingIps.Contains(destination))
+            {
+                return new("403 Forbidden", "this is a floating IP; expected the node's own address\n");
             }
 
             return new("200 OK", _last, MetricText.MediaType);

@@ -6,7 +6,11 @@ namespace Buoy.Web;
 
 /// <param name="Path">The target without its query.</param>
 /// <param name="Headers">The header values by name. Names are case-insensitive.</param>
-internal sealed record WebRequest(string Method, string Path, IReadOnlyDictionary<string, string> Headers);
+internal sealed record WebRequest(string Method, string Path, IReadOnlyDictionary<string, string> Headers)
+{
+    /// <summary>The address that the client has connected to.</summary>
+    public IPAddress? Destination { get; init; }
+}
 
 /// <param name="Status">The status code and reason phrase, such as "200 OK".</param>
 /// <param name="Headers">Additional header lines, each ending in CRLF.</param>
@@ -117,7 +121,7 @@ internal sealed class WebServer : IDisposable
             var request = await Read(stream);
             SetPending(client, false);
             var reply = request is null ? new("400 Bad Request", "expected a request of HTTP/1.1\n")
-                : await HandleExclusively(request, response);
+                : await HandleExclusively(request with { Destination = DestinationOf(client) }, response);
             string head = $"HTTP/1.1 {reply.Status}\r\nContent-Type: {reply.Type}\r\n"
                 + $"Content-Length: {Encoding.UTF8.GetByteCount(reply.Body)}\r\n{reply.Headers}"
                 + "Connection: close\r\n\r\n";
@@ -134,6 +138,12 @@ internal sealed class WebServer : IDisposable
             SetPending(client, false);
             _clientSlots.Release();
         }
+    }
+
+    private static IPAddress DestinationOf(Socket client)
+    {
+        var address = ((IPEndPoint)client.LocalEndPoint!).Address;
+        return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : new IPAddress(address.GetAddressBytes());
     }
 
     private async Task<WebReply> HandleExclusively(WebRequest request, Func<WebRequest, WebReply> reply)
