@@ -37,6 +37,16 @@ public sealed class JoinTests : IDisposable
     }
 
     [Fact]
+    public void HaproxyCfg_OfInit_IsOnlyForRootAndItsGroup_OnBothNodes()
+    {
+        var (host, code) = Invite();
+        Join(host, code).Require("join");
+        string group = Sh(_c.First, "getent group haproxy").Output.Split(':')[2];
+        Assert.All(_c.World.Nodes,
+            n => Assert.Equal($"640 {group}\n", Sh(n, "stat -c '%a %g' /etc/haproxy/haproxy.cfg").Output));
+    }
+
+    [Fact]
     public void InitAndJoin_Repeated_ChangeNothing_AndFailIfTheyContradictTheCluster()
     {
         var (host, code) = Invite();

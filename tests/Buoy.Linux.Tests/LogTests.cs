@@ -14,6 +14,13 @@ public sealed class LogTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    public void NewFile_IsNotForOthers()
+    {
+        using var log = new LogFile(Log);
+        Assert.Equal(UnixFileMode.None, File.GetUnixFileMode(Log) & FilePermissions.OtherBits);
+    }
+
+    [Fact]
     public void WriteLine_AfterTheFileWasCopiedAndCut_BeginsAnew()
     {
         using var log = new LogFile(Log);

@@ -11,7 +11,7 @@ namespace Buoy.Linux;
 public sealed unsafe partial class LogFile : IDisposable
 {
     private const int WriteOnly = 1, Create = 0x40, Append = 0x400, CloseOnExec = 0x80000, Interrupted = 4;
-    private const int AllMayReadAndWrite = 0x1B6;
+    private const int OwnerWritesGroupReads = 0b110_100_000;
 
     private readonly string _path;
     private int _fd = -1;
@@ -69,7 +69,7 @@ public sealed unsafe partial class LogFile : IDisposable
     {
         Dispose();
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(_path))!);
-        _fd = open(_path, WriteOnly | Create | Append | CloseOnExec, AllMayReadAndWrite);
+        _fd = open(_path, WriteOnly | Create | Append | CloseOnExec, OwnerWritesGroupReads);
         _file = (_fd < 0 ? null : FileIdentity.Of(_fd))
             ?? throw new LinuxException("open", Marshal.GetLastPInvokeError());
     }

@@ -69,6 +69,7 @@ internal static class SystemPrerequisites
             weekly
             rotate 8
             maxsize 50M
+            create 0640
             missingok
             notifempty
             compress

@@ -204,7 +204,7 @@ internal static class MigrateCommand
             }
             else
             {
-                Write(Path.Combine(Directory.CreateDirectory(into).FullName, name), text, name == "bird.conf");
+                Write(Path.Combine(Directory.CreateDirectory(into).FullName, name), text, name != "corosync.conf");
             }
         }
 

@@ -119,7 +119,7 @@ internal static partial class BirdFile
             return true;
         }
 
-        NodeFiles.Write(Path, System.Text.Encoding.UTF8.GetBytes(text));
+        NodeFiles.Write(Path, System.Text.Encoding.UTF8.GetBytes(text), NodeFiles.Private, group: "bird");
         Console.WriteLine($"wrote {Path}");
         if (!File.Exists(Program) || !MachineSetup.HasSystemd)
         {

@@ -250,7 +250,8 @@ internal static class InitCommand
         else if (services.Length == 0 && (api.Text.Length == 0 || !File.Exists(NodeFiles.Balancer)))
         {
             WriteMissing(NodeFiles.Balancer,
-                () => Text(further is null ? StarterFiles.HaproxyCfg : StarterFiles.AllActiveCfg));
+                () => Text(further is null ? StarterFiles.HaproxyCfg : StarterFiles.AllActiveCfg),
+                NodeFiles.Private, NodeFiles.BalancerGroup);
         }
 
         string? lines = null;
@@ -465,12 +466,13 @@ internal static class InitCommand
     }
 
     /// <summary>Writes a file unless it exists, and says which it was.</summary>
-    public static void WriteMissing(string path, Func<byte[]> content, UnixFileMode mode = NodeFiles.Public)
+    public static void WriteMissing(
+        string path, Func<byte[]> content, UnixFileMode mode = NodeFiles.Public, string? group = null)
     {
         bool there = File.Exists(path);
         if (!there)
         {
-            NodeFiles.Write(path, content(), mode);
+            NodeFiles.Write(path, content(), mode, group);
         }
 
         Console.WriteLine(there ? $"{path} exists and is left as it is" : $"wrote {path}");

@@ -150,6 +150,7 @@ internal static class InviteCommand
                 Modes = ((string[])[NodeFiles.Corosync, NodeFiles.Balancer, NodeFiles.Environment])
                     .Append(NodeFiles.BalancerVariables)
                     .Where(File.Exists).ToDictionary(static path => path, NodeFiles.ModeOf),
+                BalancerGroup = File.Exists(NodeFiles.Balancer) ? FilePermissions.Of(NodeFiles.Balancer).Group : null,
             };
             isSpent = problem is null;
             JoinWire.Send(stream, code.Encrypt("answer", salt,

@@ -199,8 +199,8 @@ internal static class JoinCommand
     /// </summary>
     private static void Store(JoinResponse reply)
     {
-        void Write(string path, byte[] content) => NodeFiles.Write(
-            path, content, reply.Modes?.GetValueOrDefault(path, NodeFiles.Public) ?? NodeFiles.Public);
+        void Write(string path, byte[] content, string? group = null) => NodeFiles.Write(
+            path, content, reply.Modes?.GetValueOrDefault(path, NodeFiles.Public) ?? NodeFiles.Public, group);
 
         if (reply.HaproxyCfg.Length > 0)
         {
@@ -211,7 +211,7 @@ internal static class JoinCommand
                 Console.WriteLine($"kept the previous one as {NodeFiles.Balancer}.before-join");
             }
 
-            Write(NodeFiles.Balancer, reply.HaproxyCfg);
+            Write(NodeFiles.Balancer, reply.HaproxyCfg, reply.BalancerGroup);
             Console.WriteLine($"wrote {NodeFiles.Balancer}");
         }
 

@@ -27,6 +27,9 @@ internal sealed record JoinResponse(string? Problem, byte[] CorosyncConf, byte[]
 
     /// <summary>The files' modes by path, or null if an older release sent the response.</summary>
     public Dictionary<string, UnixFileMode>? Modes { get; init; }
+
+    /// <summary>The group of haproxy.cfg.</summary>
+    public string? BalancerGroup { get; init; }
 }
 
 [JsonSerializable(typeof(JoinRequest))]

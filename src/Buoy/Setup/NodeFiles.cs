@@ -12,7 +12,11 @@ internal static class NodeFiles
         BalancerVariables = Linux.UnitVariables.BalancerFile;
 
     public const UnixFileMode Secret = UnixFileMode.UserRead,
-        Public = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+        Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead,
+        Public = Private | UnixFileMode.OtherRead;
+
+    /// <summary>The group that may read a new haproxy.cfg. The console finds the runtime API there.</summary>
+    public const string BalancerGroup = "haproxy";
 
     private const int KeyLength = 256;
 
@@ -28,11 +32,17 @@ internal static class NodeFiles
     /// <summary>
     /// Writes a file atomically. Nobody can read it half written, and a key is never readable by others.
     /// </summary>
-    public static void Write(string path, byte[] content, UnixFileMode mode = Public)
+    /// <param name="group">If it is null, or this machine lacks it, the file has this process's group.</param>
+    public static void Write(string path, byte[] content, UnixFileMode mode = Public, string? group = null)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         AtomicFile.Write(path, mode: Secret, flush: true, fill: file =>
         {
+            if (group is not null && ProcessAccounts.FindGroup(group) is { } id)
+            {
+                _ = ControlSocket.ChangeOwner(file.Name, -1, id);
+            }
+
             File.SetUnixFileMode(file.SafeFileHandle, mode);
             file.Write(content);
         });

@@ -52,7 +52,7 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
             Console.WriteLine($"kept the previous haproxy.cfg, which had no site, as {kept}");
         }
 
-        InitCommand.WriteMissing(NodeFiles.Balancer, () => Config);
+        InitCommand.WriteMissing(NodeFiles.Balancer, () => Config, NodeFiles.Private, NodeFiles.BalancerGroup);
     }
 
     /// <summary>Has the running cluster load the site, and makes later applies ask. Returns false on failure.</summary>
