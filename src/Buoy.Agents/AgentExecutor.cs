@@ -96,7 +96,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
                 {
                     Ocf.Ok => "the balancer reloaded its configuration",
                     Ocf.NotRunning when r.ExitReason == "" => "does not run here; its configuration is good",
-                    _ => $"the previous configuration stays in effect: {r.ExitReason}",
+                    _ => "the previous configuration stays in effect: "
+                        + Catalog.BalancerMessages.WithoutQuotedWords(r.ExitReason),
                 }));
 
                 // Only the caller waits for the old clients. The operation has finished, so it does not delay a restart

@@ -1,3 +1,4 @@
+using Buoy.Catalog;
 using Buoy.Linux;
 
 namespace Buoy.Agents;
@@ -16,6 +17,7 @@ internal sealed class BalancerOutput
     private readonly LineBuffer _lines;
     private readonly Queue<string> _last = new();
     private readonly List<string> _batch = [];
+    private bool _followsMessage;
 
     public BalancerOutput(AgentExecutorOptions options, string resource)
     {
@@ -54,6 +56,17 @@ internal sealed class BalancerOutput
 
     private void Take(string line)
     {
+        if (_followsMessage && BalancerMessages.IsIndented(line))
+        {
+            return;
+        }
+
+        _followsMessage = line.StartsWith('[') && BalancerMessages.IsAboutFiles(line);
+        if (_followsMessage)
+        {
+            line = BalancerMessages.WithoutQuotedWords(line);
+        }
+
         _last.Enqueue(line);
         if (_last.Count > MaxLastLines)
         {

@@ -385,20 +385,28 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             _options.Balancers?.StoredCopies?.Use(request.ResourceId, environment);
         }
 
-        static Outcome Judge(ProcessResult r)
+        Outcome Judge(ProcessResult r)
         {
             if (r is { End: { Code: 0, Signalled: false }, TimedOut: false })
             {
                 return new Outcome(Ocf.Ok, Output: string.Join('\n', r.Errors.Append(r.Output)));
             }
 
-            return new Outcome(Ocf.NotInstalled, r.TimedOut ? "the check of its configuration does not end"
-                : StartupErrorParser.Reason(r.Errors));
+            if (r.TimedOut)
+            {
+                return new Outcome(Ocf.NotInstalled, "the check of its configuration does not end");
+            }
+
+            // The reason of an operator's reload goes to that command. Any other goes into the status.
+            string reason = StartupErrorParser.Reason(r.Errors);
+            return new Outcome(
+                Ocf.NotInstalled, request.RefusesDamagedPem ? reason : BalancerMessages.WithoutQuotedWords(reason));
         }
 
         if (!quiet)
         {
-            return ProgramRunner.Run(_loop, _options, request, path, arguments, environment, Judge, end);
+            var options = _options with { Log = LogWithoutQuotedWords };
+            return ProgramRunner.Run(_loop, options, request, path, arguments, environment, Judge, end);
         }
 
         try
@@ -411,6 +419,14 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         {
             end(new Outcome(Ocf.NotInstalled, e.Message));
             return null;
+        }
+    }
+
+    private void LogWithoutQuotedWords(AgentLogLine line)
+    {
+        if (!BalancerMessages.IsIndented(line.Text))
+        {
+            _options.Log(line with { Text = BalancerMessages.WithoutQuotedWords(line.Text) });
         }
     }
 

@@ -101,7 +101,7 @@ public sealed class ConfigTests
     [InlineData("transport: tcp", 4, "transport: tcp", "udpu")]
     [InlineData("interface {\n mcastaddr: 10.0.0.1\n }", 4, "mcastaddr: 10.0.0.1", "multicast address")]
     [InlineData("interface {\n mcastport: 70000\n }", 5, "mcastport: 70000", "1 to 65535")]
-    [InlineData("nonsense", 4, "'nonsense'", "key: value")]
+    [InlineData("nonsense", 4, "another line", "key: value")]
     public void Parse_OfAMistakeInTotem_NamesLineFoundExpected(string keys, int line, string found, string expected)
     {
         var e = Assert.Throws<CorosyncConfigException>(() => Parse(Totem(keys)));

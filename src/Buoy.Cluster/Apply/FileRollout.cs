@@ -194,6 +194,12 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
 
     private void End(Job job, InstallResult result)
     {
+        if (result.Error is { } error)
+        {
+            // The log, the status and the alerts repeat it.
+            result = result with { Error = Catalog.BalancerMessages.WithoutQuotedWords(error) };
+        }
+
         if (!result.IsInstalled)
         {
             services.Warn($"could not install the applied files of {job.Name}: {result.Error}");

@@ -80,7 +80,7 @@ public sealed class ConfigSection(string name, int line)
             else if (line[0] == '}' || (line.Contains('{') && (colon < 0 || colon > line.IndexOf('{'))))
             {
                 throw new CorosyncConfigException(
-                    file, number, $"'{line}'", "nothing behind a bracket: each key stands in a line of its own");
+                    file, number, "text beside a bracket", "nothing behind a bracket: each key stands in a line of its own");
             }
             else if (colon >= 0)
             {
@@ -88,7 +88,8 @@ public sealed class ConfigSection(string name, int line)
             }
             else
             {
-                throw new CorosyncConfigException(file, number, $"'{line}'", "'key: value', 'name {' or '}'");
+                // The line is not quoted, because it may be the ring's key, and a reload's error is logged.
+                throw new CorosyncConfigException(file, number, "another line", "'key: value', 'name {' or '}'");
             }
         }
 

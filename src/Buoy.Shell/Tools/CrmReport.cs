@@ -135,8 +135,14 @@ public sealed partial class CrmReport(ShellServices services, IEnumerable<(strin
     private void Gather(ToolCall c, string directory, DateTimeOffset from, DateTimeOffset to)
     {
         IReadOnlyDictionary<string, ToolMain> tools = ToolTable.Create(services);
-        void Write(string file, string text) =>
-            File.WriteAllText(Path.Combine(directory, Path.GetFileName(file)), ReportSecrets.Mask(text, Masks(c)));
+        void Write(string file, string text)
+        {
+            // The daemon has taken the words out of its own messages, and these formats need their quotes.
+            bool isStructured = Path.GetExtension(file) is ".xml" or ".json";
+            string shown = isStructured ? text : Catalog.BalancerMessages.WithoutQuotedWords(text);
+            File.WriteAllText(Path.Combine(directory, Path.GetFileName(file)), ReportSecrets.Mask(shown, Masks(c)));
+        }
+
         foreach ((string file, string tool, string arguments) in ToolOutputs)
         {
             var toolOutput = new StringWriter();

@@ -100,7 +100,7 @@ internal static partial class ReportSecrets
         + @"|\b(pre)?setenv[ \t]+\S+[ \t]+(?<s>.+)"
         + @"|\b(lua-load(-per-thread)?|set ssl tls-key)[ \t]+\S+[ \t]+(?<s>\S.*)"
         + @"|\b(tcp-check[ \t]+send\S*|agent-send|acme-vars|http-check[ \t]+send\b.*?\sbody(-lf)?)[ \t]+(?<s>.+)"
-        + @"|(^[ \t#]*key|\btotem\.key|passw\w*|secret)[ \t]*(\(\w+\) =|:)[ \t]*(?<s>.+)", Lines)]
+        + @"|(^[-+ \t#]*key|\btotem\.key|passw\w*|secret)[ \t]*(\(\w+\) =|:)[ \t]*(?<s>.+)", Lines)]
     private static partial Regex Setting();
 
     /// <summary>
@@ -118,11 +118,12 @@ internal static partial class ReportSecrets
 
     /// <summary>
     /// Matches secrets that are recognizable by their form: credentials in a URL or an HTTP header, a JWT, a webhook, a
-    /// private key.
+    /// private key, and the query of a URL or of a logged request.
     /// </summary>
     [GeneratedRegex("""://[^\s/:@]*:(?<s>[^\s/"]+)@|\b(Basic|Bearer)\\? +(?<s>[\w+/=.~-]{4,})"""
         + """|\b(authorization|cookie|[\w]+-(key|token)):[ \t]*(?<s>[^"\n]+)|\b(?<s>eyJ[\w-]+\.[\w-]+\.[\w-]*)"""
         + """|(://hooks\.[\w.]+/|/webhook\w*/|/bot(?=\d+:))(?<s>[^\s"']+)"""
+        + """|(\bhttps?://|\b(GET|HEAD|POST) /)[^\s?"]*\?(?<s>[^\s"]*[^\s"',:])"""
         + """|PRIVATE KEY-----(?<=BEGIN [A-Z ]+-----)(?<s>[\s\S]*?)(-----END|\z)""", Lines)]
     private static partial Regex Credential();
 }

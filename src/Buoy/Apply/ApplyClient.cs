@@ -3,6 +3,7 @@ using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Tools;
 
 namespace Buoy.Apply;
 
@@ -44,7 +45,7 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
         HasDownBackend = end.HasDownBackend;
         if (end.Error is { } error)
         {
-            throw new CibException(ControlStatus.Error, error);
+            throw new CibException(ControlStatus.Error, TerminalSecrets.ForErrors(error));
         }
     }
 
@@ -90,13 +91,13 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
     {
         if (!line.IsWarning)
         {
-            output.Write(line.Text);
+            output.Write(TerminalSecrets.ForOutput(line.Text));
             return;
         }
 
         try
         {
-            errors.Write($"WARNING: {line.Text}\n");
+            errors.Write($"WARNING: {TerminalSecrets.ForErrors(line.Text)}\n");
         }
         catch (IOException)
         {

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Xml.Linq;
 using Buoy.Catalog;
 using Buoy.Cib;
@@ -6,6 +7,7 @@ using Buoy.Service;
 using Buoy.Service.Guessing;
 using Buoy.Service.Verdicts;
 using Buoy.Setup;
+using Buoy.Shell.Tools;
 using Buoy.Shell;
 using Buoy.Shell.Cluster;
 using static Buoy.Daily.DailyTask;
@@ -173,8 +175,8 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     {
         var old = before.Split('\n');
         var next = after.Split('\n');
-        old.Except(next).ToList().ForEach(static line => Console.WriteLine($"- {line}"));
-        next.Except(old).ToList().ForEach(static line => Console.WriteLine($"+ {line}"));
+        old.Except(next).ToList().ForEach(static line => Console.WriteLine(TerminalSecrets.ForOutput($"- {line}")));
+        next.Except(old).ToList().ForEach(static line => Console.WriteLine(TerminalSecrets.ForOutput($"+ {line}")));
     }
 
     private void RefuseHarm(ClusterOverview o, CibDraft draft)
@@ -248,7 +250,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
     private void Commit(CibDraft draft, IMigrationPlan plan, string? balancerFile)
     {
         task.Commit(draft);
-        File.WriteAllText(CrmPath, plan.ClusterCrm);
+        NodeFiles.Write(CrmPath, Encoding.UTF8.GetBytes(plan.ClusterCrm), NodeFiles.Private);
         if (balancerFile is not null)
         {
             byte[] before = File.ReadAllBytes(NodeFiles.Balancer);
@@ -265,7 +267,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
             }
 
             new Apply.ApplyClient(task.Daemon, TextWriter.Null, Console.Error).Run(new());
-            File.WriteAllText(CfgPath, plan.HaproxyCfg);
+            NodeFiles.Write(CfgPath, Encoding.UTF8.GetBytes(plan.HaproxyCfg), NodeFiles.Private);
         }
     }
 }
