@@ -90,14 +90,15 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
         {
             Execute(request with { Task = "reload", IntervalMs = 0, TimeoutMs = TimeoutMs }, r =>
             {
-                var result = new ReloadResult(request.ResourceId, r.Rc, r.ExitReason, r.Output);
+                bool hasWholeReason = r is { Rc: Ocf.NotInstalled, Output.Length: > 0 };
+                var result = hasWholeReason ? new ReloadResult(request.ResourceId, r.Rc, r.Output, "")
+                    : new ReloadResult(request.ResourceId, r.Rc, r.ExitReason, r.Output);
                 _options.Log(
                     new AgentLogLine(request.ResourceId, "reload", r.Rc is not (Ocf.Ok or Ocf.NotRunning), r.Rc switch
                 {
                     Ocf.Ok => "the balancer reloaded its configuration",
                     Ocf.NotRunning when r.ExitReason == "" => "does not run here; its configuration is good",
-                    _ => "the previous configuration stays in effect: "
-                        + Catalog.BalancerMessages.WithoutQuotedWords(r.ExitReason),
+                    _ => $"the previous configuration stays in effect: {r.ExitReason}",
                 }));
 
                 // Only the caller waits for the old clients. The operation has finished, so it does not delay a restart

@@ -397,10 +397,10 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
                 return new Outcome(Ocf.NotInstalled, "the check of its configuration does not end");
             }
 
-            // The reason of an operator's reload goes to that command. Any other goes into the status.
+            // The reason goes into the log and the status. Only an operator's reload gets it whole, as its output.
             string reason = StartupErrorParser.Reason(r.Errors);
-            return new Outcome(
-                Ocf.NotInstalled, request.RefusesDamagedPem ? reason : BalancerMessages.WithoutQuotedWords(reason));
+            return new Outcome(Ocf.NotInstalled, BalancerMessages.WithoutQuotedWords(reason),
+                Output: request.RefusesDamagedPem ? reason : "");
         }
 
         if (!quiet)

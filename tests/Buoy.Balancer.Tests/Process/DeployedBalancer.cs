@@ -50,7 +50,11 @@ internal sealed class DeployedBalancer : IDisposable
         })!;
         _process.BeginOutputReadLine();
         _errors = _process.StandardError.ReadToEndAsync();
-        SpinWait.SpinUntil(() => _process.HasExited || IsServing, TimeSpan.FromSeconds(60));
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed.TotalSeconds < 60 && !_process.HasExited && !IsServing;)
+        {
+            Thread.Sleep(10);
+        }
+
         RequireServing("its start");
         Assert.Empty(Directory.GetFileSystemEntries($"/proc/{_process.Id}/root/"));
         Assert.Contains("Uid:\t65534\t", File.ReadAllText($"/proc/{_process.Id}/status"));
@@ -62,14 +66,20 @@ internal sealed class DeployedBalancer : IDisposable
 
     private bool IsServing => Ask(0).StartsWith("HTTP/1.1 204", StringComparison.Ordinal);
 
+    public Socket Connect(int listener)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 30_000 };
+        socket.Connect(AddressOf(listener));
+        return socket;
+    }
+
     /// <summary>Returns the response up to the end of its headers, or what came before a close or a reset.</summary>
     public string Ask(int listener, string headers = "connection: close\r\n", string path = "/")
     {
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 30_000 };
         string response = "";
         try
         {
-            socket.Connect(AddressOf(listener));
+            using var socket = Connect(listener);
             socket.Send(Encoding.Latin1.GetBytes($"GET {path} HTTP/1.1\r\nhost: site.test\r\n{headers}\r\n"));
             byte[] buffer = new byte[4096];
             for (int n; !response.Contains("\r\n\r\n") && (n = socket.Receive(buffer)) > 0;)

@@ -42,8 +42,8 @@ public sealed class DeployedTests : IDisposable
         "set-path /a", "set-pathq /a", "set-priority-class int(1)", "set-priority-offset int(1)", "set-query a",
         "set-retries 1", "set-src dst", "set-src-port int(1)", "set-status 201", "set-timeout client 60s", "set-tos 1",
         "set-uri /a", "set-var(sess.a) src", "set-var-fmt(sess.a) a", "silent-drop rst-ttl 1", "strict-mode on",
-        "switch-mode http", "track-sc0 src table b", "unset-var(sess.a)", "use-service prometheus-exporter",
-        "wait-for-body time 60s",
+        "switch-mode http", "tarpit deny_status 429", "track-sc0 src table b", "unset-var(sess.a)",
+        "use-service prometheus-exporter", "wait-for-body time 60s",
     }.ToDictionary(static rule => rule.Split('(', ' ')[0].Replace("track-sc0", "track-sc"));
 
     private readonly Backend _server = Backend.Http(static head => head.Contains("websocket")
@@ -114,6 +114,7 @@ public sealed class DeployedTests : IDisposable
         string response = balancer.Ask(1, Upgrade);
         balancer.RequireServing("a WebSocket");
         Assert.Contains("sec-websocket-accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=", response);
+        Assert.StartsWith(":status: 200", OpenWebSocketInHttp2(balancer));
     }
 
     [Fact]
@@ -121,13 +122,25 @@ public sealed class DeployedTests : IDisposable
     {
         using var balancer = new DeployedBalancer(Common + ThroughHttp2,
             "unshare", "-m", "sh", "-c", $"{MachineTests.HideOpenSsl()} && exec \"$@\"", "sh");
-        Assert.StartsWith("HTTP/1.1 502", balancer.Ask(1, Upgrade));
+        Assert.StartsWith(":status: 502", OpenWebSocketInHttp2(balancer));
+        Assert.Contains("sec-websocket-accept: unavailable", balancer.Ask(1, Upgrade));
         Assert.StartsWith("HTTP/1.1 200", balancer.Ask(1));
     }
 
-    /// <summary>The only service that is built in speaks HTTP.</summary>
-    private static bool IsPossible(string ruleset, string action) =>
-        action != "use-service" || ruleset == "http-request";
+    private static string OpenWebSocketInHttp2(DeployedBalancer balancer)
+    {
+        using var client = new Http2Client(balancer.Connect(2)).Send(TunnelTests.Connect + "websocket");
+        client.ReadUntil(() => client[1].Heads.Count > 0);
+        return client[1].Heads[0];
+    }
+
+    /// <summary>The built-in service speaks HTTP, and the table has some actions only to refuse them by name.</summary>
+    private static bool IsPossible(string ruleset, string action) => action switch
+    {
+        "use-service" => ruleset == "http-request",
+        "expect-proxy" or "expect-netscaler-cip" => ruleset == "tcp-request connection",
+        _ => true,
+    };
 
     private static void ServeFastCgi(Socket socket)
     {

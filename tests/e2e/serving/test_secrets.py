@@ -29,20 +29,20 @@ def test_word_of_a_parser_error_stays_on_the_terminal():
     active, passive = site.nodes
     receiver = Receiver(site.client, CLIENT)
     active.shell(f"buoy alert add {receiver.url}")
-    for line in f"stats auth admin:a {SECRET}", f'stats auth "admin:{SECRET}':
+    for line in f"http-request set-header X-Key a {SECRET}", f'stats auth "admin:{SECRET}':
         active.write(HAPROXY_CFG, f"{PAGE}  {line}\n")
         for command in "buoy apply", "buoy reload", "crm resource reload haproxy":
             code, output = active.attempt(command)
             assert code and "haproxy.cfg:11]" in output and SECRET not in output, output
 
-    broken = f"{PAGE}  stats enable {SECRET}\n"
+    broken = f"{PAGE}  http-request set-header X-Key a {SECRET}\n"
     active.write(HAPROXY_CFG, broken)
     for command in "buoy apply", "buoy reload":
         assert SECRET in active.attempt(AT_TERMINAL.format(command))[1]
 
     # The passive node's balancer meets the line at its next start, and the status says so.
     active.write(HAPROXY_CFG, PAGE)
-    passive.write(HAPROXY_CFG, f'{PAGE}  stats auth "admin:{SECRET}\n  stats enable {SECRET}\n')
+    passive.write(HAPROXY_CFG, f'{PAGE}  stats auth "admin:{SECRET}\n  http-request set-header X-Key a {SECRET}\n')
     passive.shut_down()
     passive.power_on()
     messages = []
@@ -78,7 +78,7 @@ def test_query_of_a_probe_is_only_in_its_list():
     active.write(HAPROXY_CFG, PAGE.replace("200", "503"))
     code, output = active.attempt("buoy apply")
     message = json.dumps(receiver.next())
-    assert code and f"the probe http://{ADDRESS}/ fails" in message, message
+    assert code and f"the probe http://{ADDRESS}/ fails" in output and "An apply went back" in message, output
     active.write(HAPROXY_CFG, PAGE.replace("200", "503"))
     output += active.attempt("buoy apply --force")[1]
     require(60, lambda: "fails" in active.attempt("buoy status")[1], "the probe fails", 0.5)

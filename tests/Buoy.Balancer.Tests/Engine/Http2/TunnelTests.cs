@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Tests.Engine.Http2;
 /// <summary>WebSockets and other upgrades where one side or both speak HTTP/2 (RFC 8441).</summary>
 public sealed partial class TunnelTests
 {
-    private const string Connect = "HEADERS 1 get -:method :method=CONNECT :protocol=";
+    internal const string Connect = "HEADERS 1 get -:method :method=CONNECT :protocol=";
     private const string TakesThem = "SETTINGS ENABLE_CONNECT_PROTOCOL=1";
 
     /// <summary>RFC 6455, 4.2.2: the Sec-WebSocket-Accept for a request.</summary>
