@@ -141,6 +141,18 @@ public sealed unsafe class ListenerTlsContext(
     [UnmanagedCallersOnly]
     private static int OnHello(nint ssl, int* alert, nint self)
     {
+        try
+        {
+            return SelectContext(ssl, alert, self);
+        }
+        catch (Exception e)
+        {
+            return CallbackFaults.Fail(e, HelloEnds);
+        }
+    }
+
+    private static int SelectContext(nint ssl, int* alert, nint self)
+    {
         var listener = (ListenerTlsContext)GCHandle.FromIntPtr(self).Target!;
         byte* extension;
         nuint length;

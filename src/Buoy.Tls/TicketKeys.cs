@@ -151,6 +151,18 @@ public sealed unsafe class TicketKeys
     [UnmanagedCallersOnly]
     private static int OnTicket(nint ssl, byte* name, byte* vector, nint cipher, nint hash, int makes)
     {
+        try
+        {
+            return SetKey(ssl, name, vector, cipher, hash, makes);
+        }
+        catch (Exception e)
+        {
+            return CallbackFaults.Fail(e, result: -1);
+        }
+    }
+
+    private static int SetKey(nint ssl, byte* name, byte* vector, nint cipher, nint hash, int makes)
+    {
         const int Unknown = 0, Good = 1, Renew = 2, Failed = -1;
         var keys = (TicketKeys)GCHandle.FromIntPtr(TlsCallbackData.Of(ssl)->Tickets).Target!;
         byte[]? key;

@@ -163,6 +163,18 @@ public sealed unsafe class TlsClientContext : SafeHandle
             return good;
         }
 
+        try
+        {
+            return AcceptWildcard(verification);
+        }
+        catch (Exception e)
+        {
+            return CallbackFaults.Fail(e, result: 0);
+        }
+    }
+
+    private static int AcceptWildcard(nint verification)
+    {
         string host = Marshal.PtrToStringUTF8(
             OpenSsl.X509_VERIFY_PARAM_get0_host(OpenSsl.X509_STORE_CTX_get0_param(verification), 0)) ?? "";
         var shown = TlsCertificate.FactsOf(OpenSslRecords.X509_STORE_CTX_get0_cert(verification));

@@ -121,11 +121,11 @@ internal static unsafe class QuicCallbacks
         });
 
     [UnmanagedCallersOnly]
-    private static int RemoveId(nint conn, Cid* id, nint user)
+    private static int RemoveId(nint conn, Cid* id, nint user) => Guard(user, ConnectionId.Of(id), static (c, id) =>
     {
-        Of(user).RemoveId(ConnectionId.Of(id));
-        return 0;
-    }
+        c.RemoveId(id);
+        return true;
+    });
 
     [UnmanagedCallersOnly]
     private static int OnPath(nint conn, uint flags, Route* route, Route* former, int failure, nint user)
