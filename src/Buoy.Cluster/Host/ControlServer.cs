@@ -128,9 +128,10 @@ public sealed class ControlServer : IDisposable
         BinaryPrimitives.WriteInt32BigEndian(c.Out, body.Length);
         body.CopyTo(c.Out, 4);
         c.Sent = 0;
-        if (Flush(c))
+        if (Flush(c) && c.BufferedBytes > 0)
         {
-            Parse(c);
+            // A pipelined request waits for the next iteration. Parsing it here would nest once for each request.
+            _loop.Schedule(0, () => Parse(c));
         }
     }
 
@@ -243,15 +244,13 @@ public sealed class ControlServer : IDisposable
         c.LastActivity = ++_activity;
         _scratch.AsSpan(0, n).CopyTo(c.In.AsSpan(c.BufferedBytes));
         c.BufferedBytes += n;
-        if (c.Request is null && c.Sent == c.Out.Length)
-        {
-            Parse(c);
-        }
+        Parse(c);
     }
 
     private void Parse(Client c)
     {
-        if (c.IsClosed || c.BufferedBytes < 4)
+        bool isBusy = c.Request is not null || c.Sent < c.Out.Length;
+        if (c.IsClosed || isBusy || c.BufferedBytes < 4)
         {
             return;
         }

@@ -121,6 +121,34 @@ public sealed partial class DaemonTests
     }
 
     [Fact]
+    public void Requests_ThatArePipelined_DoNotNest()
+    {
+        using var loop = new EventLoop();
+        string folder = Directory.CreateTempSubdirectory("buoy-pipelined-").FullName, path = $"{folder}/control";
+        List<int> depths = [];
+        ControlServer? server = null;
+        using var owned = server = new ControlServer(loop, path, (id, _) =>
+        {
+            depths.Add(new System.Diagnostics.StackTrace().FrameCount);
+            server!.Respond(id, new ControlResponse(0, "", ""));
+        }, static _ => { }, Assert.Fail);
+        byte[] request = JsonSerializer.SerializeToUtf8Bytes(
+            new(ControlCommand.CibQuery, new Dictionary<string, string>()), ControlJson.Default.ControlRequest);
+        byte[] framed = [0, 0, 0, checked((byte)request.Length), .. request];
+        using var tool = new Socket(AddressFamily.Unix, SocketType.Stream, 0);
+        tool.Connect(new UnixDomainSocketEndPoint(path));
+        tool.Send(Enumerable.Repeat(framed, 50).SelectMany(static bytes => bytes).ToArray());
+        for (int turn = 0; turn < 200; turn++)
+        {
+            loop.RunOnce(0);
+        }
+
+        Directory.Delete(folder, recursive: true);
+        Assert.Equal(50, depths.Count);
+        Assert.InRange(depths.Max() - depths.Min(), 0, 5);
+    }
+
+    [Fact]
     public void ClientCounters_ThatThrow_AreReportedAndLeaveNoEvidence()
     {
         using var loop = new EventLoop();
