@@ -185,7 +185,7 @@ public sealed unsafe partial class IoUring : IDisposable
     {
         bool idly = false;
         LinuxException? refusal = null;
-        var thread = new Thread(() =>
+        var thread = Threads.Start("io_uring", () =>
         {
             try
             {
@@ -200,7 +200,6 @@ public sealed unsafe partial class IoUring : IDisposable
                 refusal = e;
             }
         });
-        thread.Start();
         thread.Join();
         if (refusal is not null)
         {

@@ -71,7 +71,7 @@ public sealed class NetworkView
             if (EventLoop.Now >= _routesAt && _changes.Discard() && _routes is not null)
             {
                 _routesAt = long.MaxValue;
-                new Thread(ReadRoutes, 256 << 10) { Name = "routes", IsBackground = true }.Start();
+                _ = Threads.StartWhenPossible("routes", ReadRoutes, 256 << 10);
             }
 
             return _routes ??= _tables.DumpRoutes();

@@ -16,7 +16,7 @@ internal sealed class PacketBarrier : IDisposable
     /// </summary>
     private readonly Semaphore _asked = new(0, int.MaxValue);
     private readonly Lock _gate = new();
-    private readonly Thread _thread;
+    private readonly Task _thread;
     private long _begun, _ended;
     private bool _wanted, _stop;
 
@@ -24,8 +24,7 @@ internal sealed class PacketBarrier : IDisposable
     public PacketBarrier(Action passed)
     {
         _passed = passed;
-        _thread = new Thread(Run, 256 * 1024) { IsBackground = true, Name = "packet barrier" };
-        _thread.Start();
+        _thread = Threads.StartWhenPossible("packet barrier", Run, 256 << 10);
     }
 
     /// <summary>Requests a wait, and returns a ticket for <see cref="IsOver"/>.</summary>
@@ -52,7 +51,7 @@ internal sealed class PacketBarrier : IDisposable
     {
         _stop = true;
         _ = _asked.Release();
-        _thread.Join();
+        _thread.Wait();
         _asked.Dispose();
     }
 

@@ -40,7 +40,7 @@ internal sealed unsafe class Splicer : IDisposable
     private readonly SplicedConnections _connections;
     private readonly byte[] _buffer = new byte[BufferBytes];
     private readonly int _poller, _wake;
-    private readonly Thread _thread;
+    private Task? _thread;
     private readonly List<RetransmitTrigger> _wakeUps = [];
     private uint _tags;
     private long _lastSweep, _nextBatch, _turned;
@@ -69,8 +69,6 @@ internal sealed unsafe class Splicer : IDisposable
             _conntrack.Keep(_table[place], new Links(kernel[place].Server.Interface, kernel[place].Client.Interface));
             _connections.Add(place, _table[place], now, end: closing ? SpliceCause.Closed : null);
         }
-
-        _thread = new Thread(Run, 512 * 1024) { IsBackground = true, Name = "splicer" };
     }
 
     /// <summary>The connections that have been handed over. Use it on the splicer's thread only.</summary>
@@ -80,7 +78,7 @@ internal sealed unsafe class Splicer : IDisposable
     public IReadOnlyCollection<SplicedPair> Offered => _pairs.Values;
 
     /// <summary>Starts the splicer's thread.</summary>
-    public void Start() => _thread.Start();
+    public void Start() => _thread = Threads.StartWhenPossible("splicer", Run, 512 << 10);
 
     /// <summary>
     /// Calls <paramref name="readable"/> on the splicer's thread whenever the descriptor is readable.
@@ -161,7 +159,7 @@ internal sealed unsafe class Splicer : IDisposable
                 After(pair);
             }
         });
-        _thread.Join();
+        _thread?.Wait();
         foreach (var moved in _connections.All.Where(static c => !c.IsOurs))
         {
             // This node will not learn when these connections end.

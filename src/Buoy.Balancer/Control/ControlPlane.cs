@@ -26,7 +26,7 @@ public sealed partial class ControlPlane : IDisposable
     private const int Warning = 4;
     private readonly EventLoop _loop = new();
     private Replication.QuicReporter? _quic;
-    private readonly Thread _thread;
+    private volatile Thread? _thread;
     private readonly LogSink _logs;
     private readonly HealthChecker _checker;
     private readonly ResolverService _resolvers;
@@ -149,7 +149,7 @@ public sealed partial class ControlPlane : IDisposable
         Local = new StatsService(this, _loop);
         // An exception in one check, DNS response or command must not terminate the process with all its connections.
         _loop.Fault = e => State.ReportInternalError($"Internal error: {e}");
-        _thread = new Thread(_loop.Run) { Name = "buoy-control", IsBackground = true };
+        _logs.Fault = _loop.Fault;
     }
 
     /// <summary>A candidate opens no socket of its own, and runs no checks, peers, ACME or OCSP.</summary>
@@ -332,7 +332,12 @@ public sealed partial class ControlPlane : IDisposable
         _logs.Start();
         _loop.Post(Begin);
         _started = true;
-        _thread.Start();
+        _thread = Threads.Start("buoy-control", () =>
+        {
+            // The loop asks for its owner, perhaps before the start has returned.
+            _thread = Thread.CurrentThread;
+            _loop.Run();
+        });
     }
 
     /// <inheritdoc/>
@@ -370,7 +375,7 @@ public sealed partial class ControlPlane : IDisposable
         if (_started)
         {
             _loop.Post(() => _peers.WhenTaught(_loop.Stop));
-            _thread.Join();
+            _thread?.Join();
         }
 
         _checker.Dispose();

@@ -1,5 +1,6 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
@@ -122,11 +123,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     /// <inheritdoc/>
     public void Open() => _wire.Open();
 
-    public void Start()
-    {
-        _thread = new Thread(Run, StackBytes) { IsBackground = true, Name = $"shard {_shard.Id}" };
-        _thread.Start();
-    }
+    public void Start() => _thread = Threads.Start($"shard {_shard.Id}", Run, StackBytes);
 
     /// <inheritdoc/>
     public void Post(in Command command) => _mail.Post(command);

@@ -93,6 +93,8 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>Starts the balancer, runs until it stops, and returns the exit code.</summary>
     public int Run()
     {
+        Threads.Reserve(line => _state.Console?.Invoke(Severity.Warning, line));
+        Tls.CallbackFaults.Report = e => _state.ReportInternalError($"Internal error in a TLS handshake: {e}");
         ProcessControl.Ignore(ProcessControl.SigPipe);
         On(ProcessControl.SigTerm, () => HardStop(ProcessControl.SigTerm));
         On(ProcessControl.SigInt, () => HardStop(ProcessControl.SigInt));

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Loading;
 
@@ -36,14 +37,13 @@ public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IRead
         var found = new Dictionary<string, IReadOnlyList<IPAddress>>(StringComparer.Ordinal);
         var replies = new IReadOnlyList<IPAddress>[names.Length];
         int taken = -1;
-        var threads = names.Take(MaxLookups).Select(_ => new Thread(() =>
+        var threads = names.Take(MaxLookups).Select(_ => Threads.Start("names", () =>
         {
             for (int i; (i = Interlocked.Increment(ref taken)) < names.Length;)
             {
                 replies[i] = lookup(names[i]);
             }
         })).ToArray();
-        Array.ForEach(threads, t => t.Start());
         Array.ForEach(threads, t => t.Join());
         for (int i = 0; i < names.Length; i++)
         {

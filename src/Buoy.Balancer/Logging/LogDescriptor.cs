@@ -23,11 +23,7 @@ internal sealed class LogDescriptor(int fd) : IDisposable
 
     public long Dropped => Volatile.Read(ref _dropped);
 
-    public void Start()
-    {
-        _thread = new Thread(Work) { IsBackground = true, Name = "buoy-log" };
-        _thread.Start();
-    }
+    public void Start() => _thread = Threads.Start("buoy-log", Work);
 
     public void Write(LineQueue lines)
     {

@@ -12,7 +12,8 @@ namespace Buoy.Balancer.Logging;
 /// RFC 6587) and passes them to <paramref name="sink"/>. Each listener and each connection has a thread. Messages are
 /// dropped rather than waited for.
 /// </summary>
-internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Action<int, SyslogMessage> sink)
+internal sealed class LogForwarder(
+    IReadOnlyList<LogForwardConfig> sections, Action<int, SyslogMessage> sink, Action<Exception> fault)
     : IDisposable
 {
     private const int MaxMessage = 65536;
@@ -89,7 +90,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         }
     }
 
-    private static void Run(Action work) => new Thread(() =>
+    private static void Run(Action work) => _ = Threads.StartWhenPossible("buoy-forward", () =>
     {
         try
         {
@@ -99,7 +100,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         {
             // Closed by us or by the peer.
         }
-    }) { IsBackground = true, Name = "buoy-forward" }.Start();
+    });
 
     private void Receive(Socket socket, int section)
     {
@@ -120,6 +121,19 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     }
 
     private void Pass(int section, ReadOnlySpan<byte> bytes, System.Net.EndPoint? sender)
+    {
+        try
+        {
+            Forward(section, bytes, sender);
+        }
+        catch (Exception e)
+        {
+            // An exception that leaves a thread ends the process.
+            fault(e);
+        }
+    }
+
+    private void Forward(int section, ReadOnlySpan<byte> bytes, System.Net.EndPoint? sender)
     {
         var message = sections[section].KeepsText
             ? new SyslogMessage(-1, false, null, null, null, null, null, null, ByteText.Of(bytes).TrimEnd('\n'))

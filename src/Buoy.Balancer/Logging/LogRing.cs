@@ -140,8 +140,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
     {
         foreach (var server in config.Servers)
         {
-            var thread = new Thread(() => Forward(server)) { IsBackground = true, Name = "buoy-ring" };
-            thread.Start();
+            _ = Threads.Start("buoy-ring", () => Forward(server));
         }
     }
 

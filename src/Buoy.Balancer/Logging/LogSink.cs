@@ -117,10 +117,14 @@ public sealed class LogSink : ILogSink, IDisposable
             .. config.OtherLogs.Select(lines => new LogRoute(null, Of(lines)))];
         _context = new LogContext(config, HostName.Full, identity.Pid);
         _perForward = [.. config.LogForwards.Select(f => Of(f.Logs))];
-        _forwarder = config.LogForwards.Count > 0 ? new LogForwarder(config.LogForwards, Forward) : null;
+        _forwarder = config.LogForwards.Count > 0
+            ? new LogForwarder(config.LogForwards, Forward, e => Fault?.Invoke(e)) : null;
         _all = [.. known.Values];
         _shared = NewWriter(isFlushed: false);
     }
+
+    /// <summary>Receives the exception with which a message of <c>log-forward</c> was lost.</summary>
+    internal Action<Exception>? Fault { get; set; }
 
     /// <summary>The number of lines that were lost because a queue was full or a target was not ready.</summary>
     public long Dropped => _all.Sum(static t => t.Dropped) + _descriptors.Values.Sum(static d => d.Dropped)

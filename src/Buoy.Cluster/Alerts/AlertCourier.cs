@@ -31,11 +31,11 @@ public sealed class AlertCourier(string directory)
     /// Runs work on a thread of its own, because the pool's threads have the loop's priority. If no thread can be
     /// started, the task fails.
     /// </summary>
-    internal static async Task<T> OnOwnThread<T>(Func<T> work) => await Task.Factory.StartNew(() =>
+    internal static Task<T> OnOwnThread<T>(Func<T> work) => Threads.Run("alert", () =>
     {
         ProcessControl.MakeThreadOrdinary();
         return work();
-    }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    });
 
     /// <summary>Returns why the delivery has failed, or null. It never throws, and never blocks the caller.</summary>
     public async Task<string?> Deliver(AlertDelivery delivery, string node)
@@ -49,6 +49,10 @@ public sealed class AlertCourier(string directory)
         catch (TimeoutException)
         {
             return $"no result within {seconds} s";
+        }
+        catch (ThreadShortageException e)
+        {
+            return e.Message;
         }
         catch (Exception e)
         {

@@ -179,7 +179,7 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
     private void RunTrial<T>(Func<IApplyTrial, T?> step, Func<T?, ApplyEvent> toEvent)
         where T : class
     {
-        var thread = new Thread(() =>
+        _ = Threads.StartWhenPossible("buoy-trial", () =>
         {
             T? result = null;
             try
@@ -194,9 +194,6 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
 
             Post(toEvent(result));
         });
-        thread.Name = "buoy-trial";
-        thread.IsBackground = true;
-        thread.Start();
     }
 
     private void Commit(AppliedFiles applied)

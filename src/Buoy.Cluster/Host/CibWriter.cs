@@ -44,8 +44,7 @@ internal sealed class CibWriter : IDisposable
         _store = store;
         _loop = loop;
         _written = written;
-        _thread = new Thread(Work, 256 << 10) { Name = "cib-writer", IsBackground = true };
-        _thread.Start();
+        _thread = Threads.Start("cib-writer", Work, 256 << 10);
     }
 
     /// <summary>Describes the disk's problem as the last write shows it, or is null if there is none.</summary>

@@ -93,7 +93,7 @@ public sealed partial class ClusterDaemon
             return _alerts.Test();
         }
 
-        return Task.Run(() => _options.Probe(text));
+        return Threads.Run("request", () => _options.Probe(text));
     }
 
     private ControlResponse Drain(ControlRequest r)

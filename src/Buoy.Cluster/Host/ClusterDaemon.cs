@@ -237,6 +237,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 {
                     Log.Priority(_log, refused);
                 }
+
+                Threads.Reserve(line => _loop.Post(() => Log.Fault(_log, "threads", line)));
             }
 
             _ = new DaemonHeapTrimmer(_loop);

@@ -39,12 +39,12 @@ public static class ProbeClient
     {
         try
         {
-            var request = Task.Factory.StartNew(() =>
+            var request = Threads.Run("probe", () =>
             {
                 ProcessControl.MakeThreadOrdinary();
                 var socket = new Socket(probe.Target.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
                 return SendOn(socket, probe, connected);
-            }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            });
 
             // The probe's own timeout cannot interrupt a read from a disk that hangs.
             return await request.WaitAsync(TimeSpan.FromSeconds(probe.Timeout + Probe.DefaultTimeout));

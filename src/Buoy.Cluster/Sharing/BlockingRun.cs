@@ -36,6 +36,7 @@ public static class BlockingRun
 
         int exitCode = end is { Signalled: false, Code: var code } ? code : -1;
         string cutOffNote = length == MaxOutput ? $"\n(cut off after {MaxOutput >> 10} KiB)\n" : "";
-        return (exitCode, System.Text.Encoding.UTF8.GetString(text, 0, length) + cutOffNote);
+        string printed = System.Text.Encoding.UTF8.GetString(text, 0, length);
+        return (exitCode, Threads.OutputOfChild(exitCode, printed) + cutOffNote);
     }
 }

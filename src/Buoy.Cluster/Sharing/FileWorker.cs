@@ -24,7 +24,7 @@ internal sealed class FileWorker : IDisposable
     public FileWorker(EventLoop loop)
     {
         _loop = loop;
-        _thread = new Thread(() =>
+        _thread = Threads.Start("buoy-files", () =>
         {
             // Dispose releases the semaphore without a job.
             while (_queued.WaitOne() && _jobs.TryDequeue(out var job))
@@ -33,8 +33,7 @@ internal sealed class FileWorker : IDisposable
             }
 
             _queued.Dispose();
-        }) { Name = "buoy-files", IsBackground = true };
-        _thread.Start();
+        });
     }
 
     /// <summary>Both callbacks run on the loop.</summary>

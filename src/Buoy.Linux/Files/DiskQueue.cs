@@ -17,14 +17,13 @@ public sealed class DiskQueue : IDisposable
 
     public DiskQueue(string name)
     {
-        _thread = new Thread(() =>
+        _thread = Threads.Start(name, () =>
         {
             foreach (var job in _jobs.GetConsumingEnumerable())
             {
                 job();
             }
-        }, 256 << 10) { Name = name, IsBackground = true };
-        _thread.Start();
+        }, 256 << 10);
     }
 
     /// <summary>Queues a write. Returns false if too many are waiting, in which case this one is dropped.</summary>

@@ -204,7 +204,8 @@ public static unsafe partial class SpawnedProcess
     {
         if (error != 0)
         {
-            throw new LinuxException(call, error);
+            bool isShortage = error == ControlSocket.EAgain;
+            throw new LinuxException(isShortage ? $"{call}, in a shortage of threads and processes" : call, error);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Buoy.Linux;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 
@@ -22,7 +23,7 @@ public sealed class ClientFiles(string directory, Action<string> problem) : ICli
     private const int HeaderBytes = 32, PageBytes = 4096, TryAgainMs = 5000, HangMs = 10_000;
     private readonly ConcurrentDictionary<string, Contents> _waiting = [];
     private readonly AutoResetEvent _wake = new(false);
-    private Thread? _thread;
+    private Task? _thread;
     private volatile bool _isEnding;
 
     private sealed record Contents(IPAddress? Address, IReadOnlyCollection<FlowKey> Flows);
@@ -61,12 +62,7 @@ public sealed class ClientFiles(string directory, Action<string> problem) : ICli
         }
 
         _waiting[resource] = new Contents(address, flows);
-        if (_thread is null)
-        {
-            _thread = new Thread(Work, 256 << 10) { Name = "client-files", IsBackground = true };
-            _thread.Start();
-        }
-
+        _thread ??= Threads.StartWhenPossible("client-files", Work, 256 << 10);
         _ = _wake.Set();
     }
 
@@ -75,7 +71,7 @@ public sealed class ClientFiles(string directory, Action<string> problem) : ICli
     {
         _isEnding = true;
         _ = _wake.Set();
-        if (_thread?.Join(HangMs) != false)
+        if (_thread?.Wait(HangMs) != false)
         {
             _wake.Dispose();
         }

@@ -28,7 +28,7 @@ public sealed class Ruleset : IDisposable
     private readonly NetworkStack _stack = new(), _writersStack = new();
     private readonly RuleWriter _writer;
     private readonly BlockingCollection<Action> _jobs = [];
-    private readonly Thread _thread;
+    private readonly Task _thread;
     private readonly HashSet<string> _retired = [], _old;
     private readonly Dictionary<string, IPAddress> _replaced = [];
     private readonly List<(string, IPAddress, IReadOnlyList<FlowKey>)> _flows = [];
@@ -64,8 +64,7 @@ public sealed class Ruleset : IDisposable
             _stack.SetUp(LocalRules.LoopbackIndex, cleared: LinkFlags.NoArp);
         }
 
-        _thread = new(Work, 512 << 10) { Name = "nftables", IsBackground = true };
-        _thread.Start();
+        _thread = Threads.StartWhenPossible("nftables", Work, 512 << 10);
     }
 
     /// <summary>The kernel has all changes so far.</summary>
@@ -159,7 +158,7 @@ public sealed class Ruleset : IDisposable
 
         _isDisposed = true;
         _jobs.CompleteAdding();
-        _thread.Join();
+        _thread.Wait();
         Array.ForEach<IDisposable>([_jobs, Commands, Reader, _writing, _stack, _writersStack], static d => d.Dispose());
     }
 

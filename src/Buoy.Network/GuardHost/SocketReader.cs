@@ -29,7 +29,7 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
     private readonly List<Request> _waiting = [];
     private (ILookup<IPAddress, ushort>? Ports, long At) _listeners;
     private EventLoop.LoopTimer? _timer;
-    private Thread? _thread;
+    private Task? _thread;
     private long _restedAt, _urgentAt;
     private int _slowReads;
     private bool _isReading, _isUrgent, _isDisposed;
@@ -121,7 +121,7 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
             _isDisposed = true;
             _timer?.Cancel();
             _batches.CompleteAdding();
-            _thread?.Join();
+            _thread?.Wait();
             _batches.Dispose();
         }
     }
@@ -156,11 +156,9 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
         }
     }
 
-    private Thread Start(SocketTable own)
+    private Task Start(SocketTable own)
     {
-        var thread = new Thread(Work, 256 << 10) { Name = "socket-table", IsBackground = true };
-        thread.Start();
-        return thread;
+        return Threads.StartWhenPossible("socket-table", Work, 256 << 10);
 
         void Work()
         {

@@ -89,13 +89,13 @@ internal static class Pod
     /// <summary>Repeats a step on a separate thread until it returns true.</summary>
     private static void Repeat(string name, int pauseMs, Func<bool> step)
     {
-        new Thread(() =>
+        _ = Threads.StartWhenPossible(name, () =>
         {
             while (!IsDone())
             {
                 Thread.Sleep(pauseMs);
             }
-        }) { IsBackground = true, Name = name }.Start();
+        });
 
         bool IsDone()
         {

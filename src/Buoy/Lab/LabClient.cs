@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Buoy.Linux;
 
 namespace Buoy.Lab;
 
@@ -96,8 +97,7 @@ internal sealed class LabClient
         int timeoutMs = args.Length > 2 ? int.Parse(args[2], CultureInfo.InvariantCulture) : DefaultTimeoutMs;
         int intervalMs = args.Length > 3 ? int.Parse(args[3], CultureInfo.InvariantCulture) : DefaultIntervalMs;
         var client = new LabClient(target, streams, timeoutMs, intervalMs);
-        var requests = new Thread(client.Requests) { IsBackground = true };
-        requests.Start();
+        var requests = Threads.Start("requests", client.Requests);
         for (int i = 0; i < client._streams; i++)
         {
             _ = client.Stream();

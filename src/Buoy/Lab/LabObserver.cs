@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using Buoy.Linux;
 
 namespace Buoy.Lab;
 
@@ -32,8 +33,7 @@ internal sealed class LabObserver : IDisposable
             ["env", "OPENSSL_CONF=/dev/null",
                 program, "lab", "client", $"{world.Network.Vip}:{world.Network.Port}", $"{streams}",
                 $"{timeoutMs}", $"{intervalMs}"]);
-        _reader = new Thread(Read) { IsBackground = true };
-        _reader.Start();
+        _reader = Threads.Start("observer", Read);
     }
 
     /// <summary>What the client knows of the service, for messages.</summary>

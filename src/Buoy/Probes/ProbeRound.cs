@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Linux;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
@@ -27,7 +28,7 @@ internal static class ProbeRound
                     {
                         Optional = own.FindAll(probe => isOptional?.Invoke(node.Name, probe) == true),
                     }
-                    select Task.Factory.StartNew(() => Ask(node, request), TaskCreationOptions.LongRunning);
+                    select Threads.Run("probes", () => Ask(node, request));
         return [.. asked.ToList().SelectMany(static task => task.Result)];
     }
 

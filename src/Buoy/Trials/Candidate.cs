@@ -30,8 +30,7 @@ internal sealed class Candidate : IDisposable
     /// <param name="tree">Its files stand in for those on the disk.</param>
     public Candidate(IReadOnlyList<string> arguments, string? tree)
     {
-        _thread = new Thread(() => Serve(arguments, tree)) { IsBackground = true };
-        _thread.Start();
+        _thread = Threads.Start("candidate", () => Serve(arguments, tree));
     }
 
     /// <summary>The task fails with an <see cref="IOException"/> unless the candidate has run all the while.</summary>
@@ -99,8 +98,7 @@ internal sealed class Candidate : IDisposable
         try
         {
             int ready = Start(arguments, tree);
-            watcher = new Thread(Watch) { IsBackground = true };
-            watcher.Start();
+            watcher = Threads.Start("candidate watch", Watch);
             if (ProcessControl.ReadByte(ready) < 0)
             {
                 _process!.WaitForEnd(1000);
@@ -109,7 +107,7 @@ internal sealed class Candidate : IDisposable
             ProcessControl.Close(ready);
             _client = new CandidateClient(new TraceReader(_trace, tree));
         }
-        catch (LinuxException e)
+        catch (Exception e) when (e is LinuxException or ThreadShortageException)
         {
             _problem = $"no candidate can run here: {e.Message}";
         }
@@ -180,9 +178,9 @@ internal sealed class Candidate : IDisposable
 
         byte[] text = new byte[MaxErrorBytes];
         string errors = Encoding.UTF8.GetString(text, 0, RandomAccess.Read(_errors, text, 0));
-        var lines = errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        string message = $"a candidate has failed: {string.Join("; ", lines.Take(3).DefaultIfEmpty("it died"))}";
         _end ??= _process.TryReap();
+        var lines = Threads.OutputOfChild(_end?.Code ?? 0, errors).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        string message = $"a candidate has failed: {string.Join("; ", lines.Take(3).DefaultIfEmpty("it died"))}";
         throw _end is { Signalled: true } ? new TrialCrashException(message) : new IOException(message);
     }
 }

@@ -25,7 +25,7 @@ internal static class TrialProcess
         }
         catch (Exception e) when (e is IOException or LinuxException or JsonException)
         {
-            return new($"no candidate can run here: {e.Message}") { HasCrashed = e is TrialCrashException };
+            return new($"no candidate can run here: {e.Message}") { HasCrashed = IsCrash(e) };
         }
     }
 
@@ -39,12 +39,15 @@ internal static class TrialProcess
         }
         catch (Exception e) when (e is IOException or LinuxException or UnauthorizedAccessException)
         {
-            report = new(PrintableText.Of(e.Message)) { HasCrashed = e is TrialCrashException };
+            report = new(PrintableText.Of(e.Message)) { HasCrashed = IsCrash(e) };
         }
 
         JsonSerializer.Serialize(Console.OpenStandardOutput(), report, CandidateJson.Default.CandidateReport);
         return 0;
     }
+
+    /// <summary>A shortage of threads passes, so it must not excuse a change from its trial.</summary>
+    private static bool IsCrash(Exception e) => e is TrialCrashException || Threads.IsShortage(e.Message);
 
     private static string Exchange(CandidateJob job, IReadOnlyList<string> environment)
     {
@@ -75,6 +78,7 @@ internal static class TrialProcess
             return text;
         }
 
+        text = Threads.OutputOfChild(end?.Code ?? 0, text);
         string message = text == "" ? "the trial was killed" : PrintableText.Of(text.Split('\n')[0]);
         bool hasCrashed = isInTime && end is { Signalled: true };
         throw hasCrashed ? new TrialCrashException(message) : new IOException(message);

@@ -57,8 +57,7 @@ internal sealed class WitnessServer : IDisposable
             _tool = new QnetdToolSocket(_loop, store.DirectoryPath, _qnetd.RespondToTool);
         }
 
-        _writer = new Thread(Write) { IsBackground = true, Name = "disk" };
-        _writer.Start();
+        _writer = Threads.Start("disk", Write);
         _signals = [.. ((PosixSignal[])[PosixSignal.SIGTERM, PosixSignal.SIGINT]).Select(s =>
             PosixSignalRegistration.Create(s, context =>
             {

@@ -46,8 +46,7 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
         _loop.Add(listener, PollEvents.Readable, _ => Accept());
         Accept();
         _firstReportDeadline = _channel >= 0 ? MonotonicMs() + FirstMessageMs : 0;
-        _thread = new Thread(_loop.Run, 256 * 1024) { IsBackground = true, Name = "buoy-splice" };
-        _thread.Start();
+        _thread = Threads.Start("buoy-splice", _loop.Run, 256 << 10);
     }
 
     /// <summary>Chooses the source addresses from which streams connect to their servers.</summary>

@@ -79,8 +79,7 @@ internal sealed unsafe class SiblingProcesses(QuicService service, List<QuicList
         Owner = ConnectionId.OwnerOf(node, own);
         _user = ControlSocket.PeerUser(_listenFd);
         _loop.Add(_listenFd, PollEvents.Readable, _ => Accept());
-        _thread = new Thread(_loop.Run, 256 << 10) { IsBackground = true, Name = "quic siblings" };
-        _thread.Start();
+        _thread = Threads.Start("quic siblings", _loop.Run, 256 << 10);
         foreach (int number in Enumerable.Range(0, Numbers).Where(n => n != own))
         {
             if (Trust(ControlSocket.ConnectUnix(NameOf(number), packets: true)) is { } older)

@@ -77,6 +77,7 @@ internal sealed class MasterProcess : IDisposable
     /// <summary>Runs the master until it stops, and returns the exit code.</summary>
     public int Run()
     {
+        Threads.Reserve(line => _loop.Post(() => _messages.Write(Severity.Warning, line)));
         ProcessControl.Ignore(ProcessControl.SigPipe);
         On(ProcessControl.SigTerm, () => Stop(ProcessControl.SigTerm));
         On(ProcessControl.SigInt, () => Stop(ProcessControl.SigInt));
