@@ -834,7 +834,7 @@ internal sealed class BalancerSupervisor(
                 hash.AppendData(System.Text.Encoding.UTF8.GetBytes(word + "\0"));
                 foreach (string file in FilesAt(word))
                 {
-                    hash.AppendData(File.ReadAllBytes(file));
+                    hash.AppendData(InputFile.ReadBytes(file));
                 }
             }
 

@@ -208,7 +208,7 @@ internal sealed class HaproxyAgentReadiness(
             foreach (string file in FilesAt(start))
             {
                 found.Add(file);
-                found.UnionWith(File.ReadLines(file)
+                found.UnionWith(InputFile.ReadLines(file)
                     .SelectMany(static l => l.Split([' ', '\t', '"', '\'', ',']))
                     .Where(IsWatchedPath)
                     .Take(MaxFiles));

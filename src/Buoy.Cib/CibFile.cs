@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Buoy.Linux;
 
 namespace Buoy.Cib;
 
@@ -26,7 +27,7 @@ public static partial class CibFile
 
         try
         {
-            using var file = File.OpenRead(path);
+            using var file = InputFile.OpenRead(path);
             long size = file.CanSeek ? file.Length : 0;
             CheckSize(size);
             using var content = new MemoryStream((int)size);

@@ -83,7 +83,7 @@ public static class PemFiles
     {
         try
         {
-            byte[] text = system ? File.ReadAllBytes(file) : ReferencedFiles.ReadAllBytes(file);
+            byte[] text = system ? InputFile.ReadBytes(file) : ReferencedFiles.ReadAllBytes(file);
             if (text.AsSpan().IndexOf("-----BEGIN "u8) >= 0)
             {
                 texts.Add((file, text));

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Acme;
 
@@ -161,7 +162,7 @@ internal sealed class AcmeParser(ParseContext context, string name)
     {
         try
         {
-            if (File.ReadAllText(context.FilePath(context[1])).Trim() is not { Length: > 0 } text)
+            if (InputFile.ReadText(context.FilePath(context[1])).Trim() is not { Length: > 0 } text)
             {
                 return null;
             }

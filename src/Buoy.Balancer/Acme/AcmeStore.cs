@@ -140,7 +140,7 @@ internal sealed class AcmeStore : IDisposable
             return known;
         }
 
-        string pem = filed ? File.ReadAllText(section.AccountKey) : AcmeKey.Make(section);
+        string pem = filed ? InputFile.ReadText(section.AccountKey) : AcmeKey.Make(section);
         AcmeKey.Read(pem).Dispose();
         if (!filed && Attempt(() => PrivateFile.Write(section.AccountKey, pem)) is { } problem && !_share.IsKept)
         {

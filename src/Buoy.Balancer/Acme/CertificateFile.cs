@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Buoy.Linux;
 using Buoy.Tls.Sharing;
 
 namespace Buoy.Balancer.Acme;
@@ -65,7 +66,7 @@ internal sealed class CertificateFile(AcmeCertificate line, AcmeStore store)
         PrivateFile.Write(copy, text);
     }
 
-    private static string? Read(string file) => File.Exists(file) ? File.ReadAllText(file) : null;
+    private static string? Read(string file) => File.Exists(file) ? InputFile.ReadText(file) : null;
 
     private static string DigestOf(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 }

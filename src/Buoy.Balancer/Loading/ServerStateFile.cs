@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Loading;
 
@@ -134,7 +135,7 @@ internal static class ServerStateFile
         string[] lines;
         try
         {
-            lines = File.ReadAllLines(path);
+            lines = InputFile.ReadLines(path);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

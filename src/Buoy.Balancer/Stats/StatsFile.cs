@@ -1,4 +1,5 @@
 using Buoy.Balancer.State;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Stats;
 
@@ -36,7 +37,7 @@ internal static class StatsFile
     {
         try
         {
-            return Read(state, File.ReadLines(path)).ConvertAll(problem => $"stats-file '{path}': {problem}.");
+            return Read(state, InputFile.ReadLines(path)).ConvertAll(problem => $"stats-file '{path}': {problem}.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -34,7 +34,7 @@ public sealed class ProbeTls : IDisposable
         _isInsecure = probe.IsInsecure;
         _authorities = Load(probe.Ca, "certificate", ReadAll);
         _clientChain = Load(probe.Cert, "certificate", ReadAll);
-        _client = Load(probe.Cert, "key of its certificate", static path => X509Certificate2.CreateFromPemFile(path));
+        _client = Load(probe.Cert, "key of its certificate", ReadWithKey);
     }
 
     /// <summary>What was wrong with the server's certificate, or null if nothing was or none was received.</summary>
@@ -142,10 +142,16 @@ public sealed class ProbeTls : IDisposable
         }
     }
 
+    private static X509Certificate2 ReadWithKey(string path)
+    {
+        string pem = InputFile.ReadText(path);
+        return X509Certificate2.CreateFromPem(pem, pem);
+    }
+
     private static X509Certificate2Collection ReadAll(string path)
     {
         X509Certificate2Collection all = [];
-        all.ImportFromPemFile(path);
+        all.ImportFromPem(InputFile.ReadText(path));
         if (all.Count <= 0)
         {
             throw new CryptographicException();

@@ -19,6 +19,8 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     /// <summary>The word indexes of stx_size and stx_ctime.</summary>
     private const int SizeAt = 5, ChangedAt = 12;
 
+    private const int Pipe = 0x1000, CharacterDevice = 0x2000, BlockDevice = 0x6000, Regular = 0x8000;
+
     /// <summary>Returns null if there is no such file.</summary>
     public static FileIdentity? Of(string path) => Ask(WorkingDirectory, path, 0);
 
@@ -73,12 +75,20 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
     /// Whether a path is a regular file, following links. .NET's File.Exists is also true for a pipe, a socket and a
     /// device.
     /// </summary>
-    public static bool IsRegular(string path)
+    public static bool IsRegular(string path) => TypeOf(path) == Regular;
+
+    internal static bool IsPipeOrDevice(string path) => TypeOf(path) is Pipe or CharacterDevice or BlockDevice;
+
+    internal static bool IsDevice(string path) => TypeOf(path) is CharacterDevice or BlockDevice;
+
+    /// <summary>Whether a path leads to /dev/null, which has the numbers 1 and 3 (null(4)).</summary>
+    internal static bool IsNullDevice(string path)
     {
-        const int ModeAt = 14, TypeBits = 0xf000, Regular = 0x8000;
+        const int NumbersAt = 16;
+        const ulong Null = 1 | (3UL << 32);
         ulong* reply = stackalloc ulong[Size];
-        return statx(WorkingDirectory, path, 0, WantBasics, reply) == 0
-            && (((ushort*)reply)[ModeAt] & TypeBits) == Regular;
+        return TypeOf(path) == CharacterDevice && statx(WorkingDirectory, path, 0, WantBasics, reply) == 0
+            && reply[NumbersAt] == Null;
     }
 
     /// <summary>Returns stx_uid and stx_gid, or null if there is no such file.</summary>
@@ -92,6 +102,14 @@ public readonly unsafe partial record struct FileIdentity(ulong Device, ulong In
         }
 
         return (((uint*)reply)[UserAt], ((uint*)reply)[GroupAt]);
+    }
+
+    /// <summary>Returns the S_IFMT bits of the mode, or 0 if there is no such file.</summary>
+    private static int TypeOf(string path)
+    {
+        const int ModeAt = 14, TypeBits = 0xf000;
+        ulong* reply = stackalloc ulong[Size];
+        return statx(WorkingDirectory, path, 0, WantBasics, reply) == 0 ? ((ushort*)reply)[ModeAt] & TypeBits : 0;
     }
 
     private static ulong ChangeTime(ulong* reply) => (reply[ChangedAt] * 1_000_000_000) + (uint)reply[ChangedAt + 1];

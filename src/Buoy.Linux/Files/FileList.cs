@@ -136,7 +136,7 @@ public sealed class FileList
     private static ulong Checksum(string path)
     {
         const ulong Basis = 0xcbf29ce484222325, Prime = 0x100000001b3;
-        if (FileIdentity.SizeOf(path) == 0 || Directory.Exists(path))
+        if (FileIdentity.SizeOf(path) is 0 or > InputFile.MaxDataMebibytes << 20 || Directory.Exists(path))
         {
             return 0;
         }

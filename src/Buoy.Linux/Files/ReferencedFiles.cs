@@ -22,6 +22,13 @@ public static class ReferencedFiles
     [ThreadStatic]
     private static string? _staging;
 
+    /// <summary>
+    /// Told on this thread why <see cref="InputFile"/> has refused a file. The keywords have HAProxy's messages for a
+    /// file that cannot be read, and those give no reason.
+    /// </summary>
+    [field: ThreadStatic]
+    public static Action<string>? Refused { get; set; }
+
     /// <param name="staging">A directory tree with the same paths as the root, or null for none.</param>
     public static T Record<T>(FileList into, string? staging, Func<T> load)
     {
@@ -54,12 +61,26 @@ public static class ReferencedFiles
         return value;
     }
 
-    public static byte[] ReadAllBytes(string path) => File.ReadAllBytes(Noted(path));
+    public static byte[] ReadAllBytes(string path) => ReadUnlisted(Noted(path));
 
-    public static string ReadAllText(string path) => File.ReadAllText(Noted(path));
+    /// <summary>Reads a file that the configuration names, but that belongs to this node alone.</summary>
+    public static byte[] ReadUnlisted(string path)
+    {
+        try
+        {
+            return InputFile.ReadBytes(path);
+        }
+        catch (InputRefusedException e)
+        {
+            Refused?.Invoke(e.Message);
+            throw;
+        }
+    }
+
+    public static string ReadAllText(string path) => string.Join('\n', ReadAllLines(path));
 
     public static string[] ReadAllLines(string path, System.Text.Encoding? encoding = null) =>
-        File.ReadAllLines(Noted(path), encoding ?? System.Text.Encoding.UTF8);
+        InputFile.LinesOf(ReadAllBytes(path), encoding ?? System.Text.Encoding.UTF8);
 
     public static bool Exists(string path) => !IsDirectory(path) && File.Exists(Noted(path));
 

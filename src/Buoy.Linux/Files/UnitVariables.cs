@@ -64,7 +64,7 @@ public static partial class UnitVariables
     {
         try
         {
-            return File.Exists(file) ? File.ReadAllText(file) : "";
+            return File.Exists(file) ? InputFile.ReadText(file) : "";
         }
         catch (UnauthorizedAccessException)
         {

@@ -19,7 +19,7 @@ public static class Authkey
         byte[] key;
         try
         {
-            key = inline ? System.Text.Encoding.UTF8.GetBytes(config.Key!) : File.ReadAllBytes(path);
+            key = inline ? System.Text.Encoding.UTF8.GetBytes(config.Key!) : Linux.InputFile.ReadBytes(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Linux;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
@@ -192,7 +193,7 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
 
             clients.Add(client);
             client.TrackMap(key, options.Has("T"));
-            new Thread(() =>
+            _ = Threads.Start("cmap", () =>
             {
                 while (client.Read(out var e))
                 {
@@ -204,7 +205,7 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
                         }
                     }
                 }
-            }) { IsBackground = true }.Start();
+            });
         }
 
         int c;
@@ -269,7 +270,7 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
                 try
                 {
                     value = Convert.ToHexString(text == "-" ? Encoding.UTF8.GetBytes(input.ReadToEnd())
-                        : File.ReadAllBytes(text));
+                        : InputFile.ReadBytes(text));
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
@@ -344,7 +345,7 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
             string[] lines;
             try
             {
-                lines = File.ReadAllLines(file);
+                lines = InputFile.ReadLines(file);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
@@ -84,7 +85,7 @@ public static class BalancerState
     {
         try
         {
-            return File.ReadLines(file).Select(l => l.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
+            return InputFile.ReadLines(file).Select(l => l.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
                 .FirstOrDefault(w => w is ["stats", "socket", ['/', ..], ..])?[2];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -114,7 +114,7 @@ internal static class BackupArchive
             return false;
         }
 
-        using var file = File.OpenRead(path);
+        using var file = InputFile.OpenRead(path);
         using var tar = new TarReader(new GZipStream(file, CompressionMode.Decompress));
         try
         {

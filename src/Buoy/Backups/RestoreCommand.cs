@@ -47,7 +47,7 @@ internal static class RestoreCommand
             throw Refusal($"'{path}' is no file, expected an archive of buoy backup");
         }
 
-        using var file = path == BackupCommand.StandardStream ? Console.OpenStandardInput() : File.OpenRead(path);
+        using var file = path == BackupCommand.StandardStream ? Console.OpenStandardInput() : InputFile.OpenRead(path);
         return BackupArchive.Read(file);
     }
 

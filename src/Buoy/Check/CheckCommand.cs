@@ -265,7 +265,7 @@ internal static class CheckCommand
                 return null;
             }
 
-            return CibDocument.Parse(File.ReadAllText(cib));
+            return CibDocument.Parse(CibFile.ReadText(cib));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

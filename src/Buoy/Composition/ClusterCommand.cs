@@ -221,7 +221,7 @@ internal static class ClusterCommand
             }
             else
             {
-                key = File.ReadAllBytes(authkey ?? config.KeyFile ?? Setup.NodeFiles.Key);
+                key = InputFile.ReadBytes(authkey ?? config.KeyFile ?? Setup.NodeFiles.Key);
             }
 
             return Convert.ToHexString(HKDF.DeriveKey(HashAlgorithmName.SHA256, key, 32, info: [.. "buoy quic"u8]));
@@ -291,7 +291,7 @@ internal static class ClusterCommand
         string text = "";
         try
         {
-            text = File.ReadAllText(path);
+            text = InputFile.ReadText(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -20,6 +20,19 @@ internal static class Commands
     /// </summary>
     public static int Run(string[] args)
     {
+        try
+        {
+            return Select(args);
+        }
+        catch (Exception e) when (e.GetBaseException() is ThreadShortageException or InputRefusedException)
+        {
+            Console.Error.WriteLine($"buoy: {e.GetBaseException().Message}");
+            return 1;
+        }
+    }
+
+    private static int Select(string[] args)
+    {
         string first = FirstArgument();
         string name = Path.GetFileName(first);
         if (Names.Contains(name))

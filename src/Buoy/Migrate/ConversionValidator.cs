@@ -53,7 +53,7 @@ internal static class ConversionValidator
                 throw Refused("cluster.crm", $"{crmOutput}");
             }
 
-            return CibDocument.Parse(File.ReadAllText(file));
+            return CibDocument.Parse(CibFile.ReadText(file));
         }
         finally
         {

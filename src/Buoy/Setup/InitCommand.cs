@@ -257,7 +257,7 @@ internal static class InitCommand
         string? lines = null;
         if (crm is not null)
         {
-            lines = File.ReadAllText(crm);
+            lines = Cib.CibFile.ReadText(crm);
         }
         else if (floating is not null)
         {

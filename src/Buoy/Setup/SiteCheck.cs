@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Agents.Balancer;
+using Buoy.Linux;
 using Buoy.Replication;
 
 namespace Buoy.Setup;
@@ -81,7 +82,7 @@ internal static partial class SiteCheck
             throw new FormatException($"{option} is '{path}': no such file, expected one in PEM");
         }
 
-        using var file = File.OpenRead(path);
+        using var file = InputFile.OpenRead(path);
         byte[] buffer = new byte[MaxPemBytes];
         byte[] content = buffer[..file.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false)];
         if (content.Length == MaxPemBytes || content.AsSpan().IndexOf("-----BEGIN "u8) < 0)

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Buoy.Cluster.Witness;
+using Buoy.Linux;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Witness;
@@ -56,7 +57,7 @@ internal static class LeaseEnrolment
         try
         {
             secret = JsonNode.Parse(
-                File.ReadAllText(options.SecretFile), null, new() { AllowDuplicateProperties = false });
+                InputFile.ReadText(options.SecretFile), null, new() { AllowDuplicateProperties = false });
         }
         catch (JsonException e)
         {

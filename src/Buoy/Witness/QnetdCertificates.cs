@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Buoy.Linux;
 
 namespace Buoy.Witness;
 
@@ -68,7 +69,7 @@ internal sealed class QnetdCertificates
     /// </summary>
     public static string SignFor(string directory, string cluster, string requestFile)
     {
-        string text = File.ReadAllText(requestFile);
+        string text = InputFile.ReadText(requestFile);
         var hash = HashAlgorithmName.SHA256;
         var padding = RSASignaturePadding.Pkcs1;
         var asked = text.Contains("-----BEGIN", StringComparison.Ordinal)

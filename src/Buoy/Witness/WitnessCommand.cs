@@ -111,7 +111,7 @@ internal static class WitnessCommand
             using var store = WitnessStore.Open(directory);
             if (keys is not null)
             {
-                store?.Learn(keys, File.ReadAllLines(keys));
+                store?.Learn(keys, InputFile.ReadLines(keys));
             }
 
             // The port is open before the code is printed: a script uses it at once.
@@ -142,6 +142,7 @@ internal static class WitnessCommand
                 return 0;
             }
 
+            Threads.Reserve(static line => Console.Error.WriteLine($"buoy witness: {line}"));
             _ = SystemdNotifier.Send("READY=1\n");
             server.Run();
             return 0;

@@ -23,7 +23,7 @@ internal static class DamagedFiles
         // The HTTP client's CA file is not among the files that the cluster nodes share, so it is read directly.
         if (global?.Kept.GetValueOrDefault("httpclient.ssl.ca-file") is { } authorities)
         {
-            Inspect(store, authorities, File.ReadAllBytes);
+            Inspect(store, authorities, ReferencedFiles.ReadUnlisted);
         }
 
         Messages(store).ForEach(context.Advise);
