@@ -25,7 +25,7 @@ public sealed class HeaderCase
     public unsafe void Apply(byte* head, int length)
     {
         var rest = new Span<byte>(head, length);
-        Span<char> name = stackalloc char[_longest];
+        Span<char> name = _longest <= 256 ? stackalloc char[_longest] : new char[_longest];
         for (int line = rest.IndexOf((byte)'\n'); line >= 0; line = rest.IndexOf((byte)'\n'))
         {
             rest = rest[(line + 1)..];

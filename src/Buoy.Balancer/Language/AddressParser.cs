@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.RegularExpressions;
 
 namespace Buoy.Balancer.Language;
 
@@ -20,7 +21,7 @@ internal sealed record ParsedAddress(string Host, IPAddress? Address, int Port, 
 /// <summary>
 /// Parses addresses. Errors are thrown as <see cref="ConfigurationException"/>, with HAProxy's messages.
 /// </summary>
-internal static class AddressParser
+internal static partial class AddressParser
 {
     /// <summary>
     /// Reads one address. Variables in it, $NAME and ${NAME}, are replaced; those that are not set are empty.
@@ -158,30 +159,11 @@ internal static class AddressParser
         }
     }
 
-    private static string Expand(ParseContext context, string text)
-    {
-        int dollar = text.IndexOf('$');
-        if (dollar < 0)
-        {
-            return text;
-        }
+    private static string Expand(ParseContext context, string text) => text.Contains('$')
+        ? Variables().Replace(text, variable => context.Variable(variable.Groups["name"].Value) ?? "") : text;
 
-        int name = dollar + 1;
-        bool braces = name < text.Length && text[name] == '{';
-        if (braces)
-        {
-            name++;
-        }
-
-        int end = name;
-        while (end < text.Length && (char.IsAsciiLetterOrDigit(text[end]) || text[end] == '_'))
-        {
-            end++;
-        }
-
-        int next = braces && end < text.Length && text[end] == '}' ? end + 1 : end;
-        return text[..dollar] + context.Variable(text[name..end]) + Expand(context, text[next..]);
-    }
+    [GeneratedRegex(@"\$(\{(?<name>[A-Za-z0-9_]*)\}?|(?<name>[A-Za-z0-9_]*))")]
+    private static partial Regex Variables();
 
     /// <summary>Returns the descriptor if it is an open socket, and throws otherwise.</summary>
     private static int OpenSocket(int fd)

@@ -16,6 +16,9 @@ internal partial class ParseContext(Func<string, string?> environment)
 
     private readonly Dictionary<string, string?> _set = new(StringComparer.Ordinal);
 
+    /// <summary>A <c>setenv</c> can use a variable twice, so thirty lines could make gigabytes.</summary>
+    private readonly InputBudget _expanded = new("bytes from variables", 16 << 20);
+
     public List<Diagnostic> Diagnostics { get; } = [];
     public VersionBlocks VersionBlocks { get; init; } = new([]);
     public int Alerts { get; private set; }
@@ -54,8 +57,14 @@ internal partial class ParseContext(Func<string, string?> environment)
         ".FILE" => Place.File,
         ".LINE" => Place.Line.ToString(System.Globalization.CultureInfo.InvariantCulture),
         ".SECTION" => Section,
-        _ => EnvironmentVariable(name),
+        _ => Counted(EnvironmentVariable(name)),
     };
+
+    private string? Counted(string? value)
+    {
+        _expanded.Take(value?.Length ?? 0);
+        return value;
+    }
 
     private string? EnvironmentVariable(string name)
     {
@@ -84,6 +93,21 @@ internal partial class ParseContext(Func<string, string?> environment)
 
     /// <summary>Whether <c>-L</c> has set the local peer's name, which <c>localpeer</c> then does not change.</summary>
     public bool PeerNamed { get; init; }
+
+    /// <summary>
+    /// Returns a text that is written into headers without a rule. The buffers have only a fixed reserve for those.
+    /// </summary>
+    /// <exception cref="LimitException"/>
+    public string HeaderText(string text)
+    {
+        const int MaxLength = 2048;
+        if (text.Length > MaxLength)
+        {
+            throw new LimitException($"'{Keyword}' adds {text.Length} bytes to a header, expected at most {MaxLength}");
+        }
+
+        return text;
+    }
 
     /// <summary>Adds an alert with HAProxy's usual prefix.</summary>
     public void Alert(string text) => Add(Severity.Alert, $"config : parsing [{Place}] : {text}");

@@ -9,6 +9,31 @@ namespace Buoy.Balancer.Loading;
 /// </summary>
 internal static class BalanceParser
 {
+    /// <summary>A ring of consistent hashing has 16 points for each unit of weight, and each takes memory.</summary>
+    private const int MaxRingWeight = 4_000_000;
+
+    /// <exception cref="LimitException"/>
+    public static void LimitRings(List<ProxyBuilder> proxies)
+    {
+        long weight = 0;
+        foreach (var proxy in proxies.Where(static p => HasRing(p.Settings)))
+        {
+            weight += proxy.Servers.Sum(static server => (long)server.Weight);
+            if (weight > MaxRingWeight)
+            {
+                throw new LimitException($"[{proxy.Place}] : with '{proxy.Name}', the servers of consistent "
+                    + $"and random balancing have a weight of {weight}, expected at most {MaxRingWeight}");
+            }
+        }
+    }
+
+    private static bool HasRing(ProxySettings settings) => settings.Balance?.Algorithm switch
+    {
+        "random" => true,
+        "source" or "hash" or "uri" or "url_param" or "hdr" or "rdp-cookie" => settings.HashType.Consistent,
+        _ => false,
+    };
+
     private const string Only = "balance only supports 'roundrobin', 'static-rr', 'leastconn', 'source', 'uri', "
         + "'url_param', 'hdr(name)' and 'rdp-cookie(name)' options.";
 

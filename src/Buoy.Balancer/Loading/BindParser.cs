@@ -136,6 +136,7 @@ internal static class BindParser
     {
         var a = AddressParser.Parse(context, text, range: true, names: false, portNeeded: true, descriptors: true);
         int last = a.UnixPath is null && a.Fd is null ? a.LastPort : a.Port;
+        context.Ports.Take(last - a.Port + 1);
         for (int port = a.Port; port <= last; port++)
         {
             yield return line with

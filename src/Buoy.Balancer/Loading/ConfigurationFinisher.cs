@@ -33,7 +33,8 @@ internal sealed class ConfigurationFinisher(
             binds.Finish(proxy);
         }
 
-        CheckFinisher.Tracking(context, proxies);
+        new TrackingChains(context, proxies).Check();
+        BalanceParser.LimitRings(proxies);
         new Loading.RuleParsers.RuleFinisher(context, proxies, userLists).Finish();
         context.Quic.Finish(proxies, binds);
         userLists.ForEach(list => list.Check());

@@ -21,6 +21,9 @@ public sealed class ConfigurationLoader
     private readonly long _begunAt = EventLoop.Now;
     private readonly SectionDispatcher _sections;
 
+    /// <summary>Whether lines are being read, so that the context has the place of an error.</summary>
+    private bool _isInFile;
+
     private ConfigurationLoader(LoadOptions options, VersionBlocks blocks)
     {
         _context = new LoadingContext(options.Variable)
@@ -120,7 +123,7 @@ public sealed class ConfigurationLoader
         var loader = new ConfigurationLoader(options with { Export = Export }, blocks);
         var context = loader._context;
         LegacyPatterns.Warn = text => context.Advise($"config : parsing [{context.Place}] : {text}");
-        var result = loader.LoadAll(paths, options);
+        var result = loader.LoadWithinLimits(paths, options);
         LegacyPatterns.Warn = null;
 
         // Drop the references that would keep the whole parser in memory.
@@ -138,6 +141,39 @@ public sealed class ConfigurationLoader
             undo.Push((name, options.Variable(name)));
             options.Export?.Invoke(name, value);
         }
+    }
+
+    private LoadResult LoadWithinLimits(IReadOnlyList<string> paths, LoadOptions options)
+    {
+        ReferencedFiles.Refused = Refuse;
+        try
+        {
+            return LoadAll(paths, options);
+        }
+        catch (LimitException e)
+        {
+            Refuse(e.Message);
+            return Failed();
+        }
+        catch (InputRefusedException)
+        {
+            return Failed();
+        }
+        finally
+        {
+            ReferencedFiles.Refused = null;
+        }
+    }
+
+    private void Refuse(string reason)
+    {
+        if (_isInFile)
+        {
+            _context.Abort($"{reason}.");
+            return;
+        }
+
+        _context.Add(Severity.Alert, $"config : {reason}.");
     }
 
     private LoadResult LoadAll(IReadOnlyList<string> paths, LoadOptions options)
@@ -171,9 +207,12 @@ public sealed class ConfigurationLoader
             int before = _context.Alerts;
             try
             {
-                reader.Read(file, ReferencedFiles.ReadAllBytes(file));
+                byte[] content = ReferencedFiles.ReadAllBytes(file);
+                _isInFile = true;
+                reader.Read(file, content);
+                _isInFile = false;
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e is (IOException and not InputRefusedException) or UnauthorizedAccessException)
             {
                 string why = e is UnauthorizedAccessException ? "Permission denied" : e.Message;
                 _context.Add(Severity.Alert, $"config : Could not open configuration file {file} : {why}");

@@ -17,7 +17,7 @@ internal static class CookieParser
             return;
         }
 
-        var cookie = new CookieConfig(context[1]);
+        var cookie = new CookieConfig(context.HeaderText(context[1]));
         string domains = "", attributes = "";
         bool httpOnly = false, secure = false;
         int modes = 0;
@@ -95,7 +95,7 @@ internal static class CookieParser
             string secureFlag = secure ? "; Secure" : "";
             settings.Cookie = cookie with
             {
-                Attributes = "; path=/" + domains + httpOnlyFlag + secureFlag + attributes,
+                Attributes = context.HeaderText("; path=/" + domains + httpOnlyFlag + secureFlag + attributes),
             };
         }
     }

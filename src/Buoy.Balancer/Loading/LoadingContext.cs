@@ -23,6 +23,12 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// </summary>
     public int MaxPageSize { get; set; } = new Configuration.GlobalConfig().BufferSize;
 
+    /// <summary>The addresses of all bind lines. Each port of a range counts.</summary>
+    public InputBudget Ports { get; } = new("listening ports", 4 << 16);
+
+    /// <summary>The servers of all <c>server-template</c> lines.</summary>
+    public InputBudget TemplateServers { get; } = new("servers from templates", 4 << 16);
+
     /// <summary>Maps and lists of patterns.</summary>
     public PatternStore Patterns { get; } = new();
 

@@ -80,7 +80,7 @@ internal static class LogFormatParser
                 settings.UniqueIdFormat = format;
                 break;
             default:
-                settings.UniqueIdHeader = a;
+                settings.UniqueIdHeader = context.HeaderText(a);
                 break;
         }
     }

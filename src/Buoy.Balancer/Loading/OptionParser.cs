@@ -195,7 +195,7 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
                     context.Alert($"'option {option} header' expects <header_name> as argument.");
                     return null;
                 case "header":
-                    header = context[++i];
+                    header = context.HeaderText(context[++i]);
                     break;
                 case "if-none" when option == "forwardfor":
                     ifNone = true;

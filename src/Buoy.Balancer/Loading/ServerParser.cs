@@ -382,14 +382,14 @@ internal static class ServerParser
                     throw new ConfigurationException("'cookie' expects <value> as argument..");
                 }
 
-                return server with { Cookie = a };
+                return server with { Cookie = context.HeaderText(a) };
             case "redir":
                 if (a.Length <= 0)
                 {
                     throw new ConfigurationException("'redir' expects <prefix> as argument..");
                 }
 
-                return server with { Redirect = a };
+                return server with { Redirect = context.HeaderText(a) };
             case "tcp-ut":
                 if (a.Length == 0)
                 {

@@ -38,6 +38,7 @@ internal static class ServerTemplateParser
             return;
         }
 
+        context.TemplateServers.Take(high - low + 1);
         var words = context.Words;
         int before = proxy.Servers.Count;
         context.Words = ["server", $"{prefix}{low}", .. words.Skip(3)];
@@ -49,7 +50,7 @@ internal static class ServerTemplateParser
         }
 
         var first = proxy.Servers[^1];
-        for (int i = low + 1; i <= high; i++)
+        for (long i = low + 1L; i <= high; i++)
         {
             proxy.Servers.Add(
                 first with { Name = FormattableString.Invariant($"{prefix}{i}"), Id = 0, ForcedId = false });

@@ -55,7 +55,7 @@ internal static class StatsParser
                 s = s with { Uri = a };
                 break;
             case "realm":
-                s = s with { Realm = a };
+                s = s with { Realm = context.HeaderText(a) };
                 break;
             case "auth":
                 int colon = a.IndexOf(':');

@@ -126,7 +126,7 @@ internal sealed unsafe class Reply
         }
 
         string reason = Reason ?? StatusTexts.Reason(Status);
-        Span<byte> text = stackalloc byte[reason.Length];
+        Span<byte> text = reason.Length <= 256 ? stackalloc byte[reason.Length] : new byte[reason.Length];
         _ = ByteText.Bytes(reason, text);
         byte* p = run.Keep(text);
         if (p == null)

@@ -78,7 +78,7 @@ internal static class CliDynamic
             return CliReply.Note(
                 (ignoresCookie ? "Ignoring cookie as HTTP mode is disabled.\n" : "") + "New server registered.");
         }
-        catch (ConfigurationException e)
+        catch (Exception e) when (e is ConfigurationException or LimitException)
         {
             return CliReply.Error(e.Message);
         }

@@ -268,6 +268,12 @@ internal sealed unsafe class PersistenceCookies
                 c->ResponseCookie = (byte)'R';
             }
         }
+
+        // The server decides how often its value is written, and the buffers have only a fixed reserve.
+        if (mine is not null && Changed.Count * (mine.Length + 1) > Workspace.HeadRoom / 2)
+        {
+            throw new InvalidDataException($"a response sets the persistence cookie {Changed.Count} times");
+        }
     }
 
     /// <summary>Adds the persistence cookie to the response where it is due.</summary>

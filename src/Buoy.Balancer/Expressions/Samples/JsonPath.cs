@@ -60,7 +60,7 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
 
     private bool Member(ref ReadOnlySpan<byte> path)
     {
-        Span<byte> name = stackalloc byte[path.Length];
+        Span<byte> name = path.Length <= 256 ? stackalloc byte[path.Length] : new byte[path.Length];
         int n = 0;
         int i = 1;
         for (; i < path.Length && path[i] is not ((byte)'.' or (byte)'['); i++)

@@ -8,6 +8,9 @@ namespace Buoy.Balancer.Loading.CheckParsers;
 /// <summary><c>tcp-check …</c> and <c>http-check …</c> (configuration manual 4.2).</summary>
 internal static class CheckRuleParser
 {
+    /// <summary>Each <c>expect</c> rule that passes calls the next one, so the stack limits their number.</summary>
+    private const int MaxRules = 1000;
+
     /// <summary>Reads the line in <paramref name="context"/> into the rules of <paramref name="settings"/>.</summary>
     /// <param name="proxy">Name of the section, empty in defaults.</param>
     public static void Parse(LoadingContext context, ProxySettings settings, string proxy)
@@ -120,6 +123,11 @@ internal static class CheckRuleParser
     private static void Add(ProxySettings settings, bool http, CheckStep step)
     {
         DropInheritedRules(settings, http);
+        if (Rules(settings, http).Count >= MaxRules)
+        {
+            throw new LimitException($"this check has too many rules, expected at most {MaxRules}");
+        }
+
         settings.CheckRules = http
             ? settings.CheckRules with { Http = [.. settings.CheckRules.Http, step] }
             : settings.CheckRules with { Tcp = [.. settings.CheckRules.Tcp, step] };

@@ -9,11 +9,20 @@ namespace Buoy.Balancer.Rules.Fetches;
 internal static class ConditionFetches
 {
     /// <summary>
+    /// A long chain of ACLs would overflow the stack, and fifty that each name the next twice would never end.
+    /// </summary>
+    private const int MaxDepth = 100, MaxSteps = 100_000;
+
+    /// <summary>
     /// The ACLs that this thread is evaluating. It prevents recursion, because a later line of an ACL may refer back to
     /// it.
     /// </summary>
     [ThreadStatic]
     private static HashSet<Acl>? _open;
+
+    /// <summary>How many ACLs the outermost one has evaluated so far.</summary>
+    [ThreadStatic]
+    private static int _steps;
 
     public static IEnumerable<FetchEntry> Entries() =>
     [
@@ -67,6 +76,14 @@ internal static class ConditionFetches
     private static AclResult Evaluate(Acl acl, SampleScope scope)
     {
         _open ??= [];
+        _steps = _open.Count == 0 ? 1 : _steps + 1;
+        if (_open.Count >= MaxDepth || _steps > MaxSteps)
+        {
+            _ = scope.Fail($"the ACLs that lead to '{acl.Name}' nest more than {MaxDepth} levels deep, or name others "
+                + $"more than {MaxSteps} times");
+            return AclResult.False;
+        }
+
         if (!_open.Add(acl))
         {
             return AclResult.False;
