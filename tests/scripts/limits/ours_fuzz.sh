@@ -1,7 +1,7 @@
 # A quick round of tests/live, which fuzzes the running program.
 # Needs: libngtcp2-16 ngtcp2-client
 # shellcheck shell=bash
-if BUOY=$HAPROXY "$0/../live/run.sh" --inputs 150 >said 2>&1; then
+if BUOY=$PROGRAM "$0/../live/run.sh" --inputs 150 >said 2>&1; then
   echo passed
 else
   cat said

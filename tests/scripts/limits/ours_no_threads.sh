@@ -27,7 +27,7 @@ allow_threads "$p" 1
 kill -USR1 "$p"; wait "$p"; echo "exit $?"
 #> exit 0
 
-buoy=$(realpath "$HAPROXY")
+buoy=$(realpath "$PROGRAM")
 ip link add eth0 up type veth peer name port; ip link set port up; ip address add 10.7.0.1/24 dev eth0
 printf 'totem {\n version: 2\n cluster_name: t\n crypto_cipher: none\n crypto_hash: none\n}
 nodelist {\n node {\n  ring0_addr: 10.7.0.1\n  name: lb1\n  nodeid: 1\n }\n}\n' >corosync.conf
