@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Buoy.Linux;
 
 namespace Buoy.Cib;
 
@@ -27,7 +26,7 @@ public static partial class CibFile
 
         try
         {
-            using var file = InputFile.OpenRead(path);
+            using var file = File.OpenRead(path);
             long size = file.CanSeek ? file.Length : 0;
             CheckSize(size);
             using var content = new MemoryStream((int)size);

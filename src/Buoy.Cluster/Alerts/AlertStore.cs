@@ -86,8 +86,7 @@ public sealed class AlertStore
     {
         if (Interlocked.Exchange(ref _unwritten, [.. All]) is null)
         {
-            _writing = _writing.ContinueWith(_ => Write(), CancellationToken.None, TaskContinuationOptions.LongRunning,
-                TaskScheduler.Default);
+            _writing = WriteAfter(_writing);
         }
 
         return _writing;
@@ -95,6 +94,15 @@ public sealed class AlertStore
 
     /// <summary>Waits a moment for the file to be written.</summary>
     public void Flush() => _ = _writing.Wait(TimeSpan.FromSeconds(2));
+
+    private async Task<string?> WriteAfter(Task previous)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var write = new Task<string?>(Write);
+        await Threads.StartWhenPossible("alerts", () => write.RunSynchronously(TaskScheduler.Default))
+            .ConfigureAwait(false);
+        return await write.ConfigureAwait(false);
+    }
 
     private static AlertRecipient? RecipientOf(SharedSecret secret) =>
         secret.Name.StartsWith(RecipientPrefix, StringComparison.Ordinal)
