@@ -17,7 +17,8 @@ public static partial class CibFile
     /// The text of a file. Throws <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/> as
     /// <see cref="File.ReadAllBytes"/> does, and <see cref="IOException"/> for what cannot be decoded.
     /// </summary>
-    public static string ReadText(string path)
+    /// <param name="open">Opens the file, and refuses what could not be read to its end, such as a device.</param>
+    public static string ReadText(string path, Func<string, Stream> open)
     {
         if (Directory.Exists(path))
         {
@@ -26,7 +27,7 @@ public static partial class CibFile
 
         try
         {
-            using var file = File.OpenRead(path);
+            using var file = open(path);
             long size = file.CanSeek ? file.Length : 0;
             CheckSize(size);
             using var content = new MemoryStream((int)size);
@@ -60,12 +61,12 @@ public static partial class CibFile
     /// <summary>
     /// Works like <see cref="ReadText"/>, but streams the file where possible, because a CIB may have many megabytes.
     /// </summary>
-    public static TextReader OpenText(string path)
+    public static TextReader OpenText(string path, Func<string, Stream> open)
     {
         const int Large = 1 << 20, Piece = 1 << 16;
         if (new FileInfo(path) is not { Exists: true, Length: > Large and <= MaxBytes })
         {
-            return new StringReader(ReadText(path));
+            return new StringReader(ReadText(path, open));
         }
 
         byte[] start = new byte[DeclarationLength];
@@ -76,7 +77,7 @@ public static partial class CibFile
 
         if (Bzip2.Is(start) || Declaration().IsMatch(Encoding.Latin1.GetString(start)))
         {
-            return new StringReader(ReadText(path));
+            return new StringReader(ReadText(path, open));
         }
 
         return new StreamReader(path, Encoding.UTF8, true, Piece);

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Linux;
 
 namespace Buoy.Shell.Cluster;
 
@@ -36,7 +37,7 @@ public sealed class FileCibSource(string path) : ICibSource
     {
         try
         {
-            return CibDocument.Parse(CibFile.ReadText(path));
+            return CibDocument.Parse(CibFile.ReadText(path, InputFile.OpenRead));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,6 +1,7 @@
 using System.IO.Enumeration;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Configure;
@@ -177,7 +178,7 @@ public sealed partial class ConfigureSession
         string text;
         try
         {
-            text = a[1] == "-" ? CibFile.ReadToEnd(input) : CibFile.ReadText(a[1]);
+            text = a[1] == "-" ? CibFile.ReadToEnd(input) : CibFile.ReadText(a[1], InputFile.OpenRead);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

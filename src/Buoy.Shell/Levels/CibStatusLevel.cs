@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Levels;
@@ -141,7 +142,7 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        Crm.Supposed = new SimulatedStatus(CibDocument.Parse(CibFile.ReadText(file)), from);
+        Crm.Supposed = new SimulatedStatus(CibDocument.Parse(CibFile.ReadText(file, InputFile.OpenRead)), from);
         return true;
     }
 
@@ -154,7 +155,8 @@ internal sealed class CibStatusLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        CibDocument whole = File.Exists(file) ? CibDocument.Parse(CibFile.ReadText(file)) : Crm.Source.Query();
+        CibDocument whole = File.Exists(file)
+            ? CibDocument.Parse(CibFile.ReadText(file, InputFile.OpenRead)) : Crm.Source.Query();
         Now.CopyInto(whole);
         File.WriteAllText(file, whole.ToXml());
         return true;

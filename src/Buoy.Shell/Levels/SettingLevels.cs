@@ -1,4 +1,5 @@
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 
@@ -211,7 +212,8 @@ internal sealed class CibLevel(Crm crm) : Level(crm)
         }
 
         File.Delete(Crm.Services.ShadowOrigin(name));
-        File.WriteAllText(copy, Buoy.Cib.CibDocument.Parse(Buoy.Cib.CibFile.ReadText(file)).ToXml());
+        string text = Buoy.Cib.CibFile.ReadText(file, InputFile.OpenRead);
+        File.WriteAllText(copy, Buoy.Cib.CibDocument.Parse(text).ToXml());
         Crm.Use(name);
         Crm.Messages.Info($"{name} shadow CIB created");
         return true;

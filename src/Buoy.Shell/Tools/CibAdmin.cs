@@ -3,6 +3,7 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Joining;
 using Buoy.Control;
+using Buoy.Linux;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
@@ -132,7 +133,7 @@ internal sealed class CibAdmin(ShellServices services)
             string? text = o.Value("xml-text");
             if (text is null && file is not null)
             {
-                text = CibFile.ReadText(file);
+                text = CibFile.ReadText(file, InputFile.OpenRead);
             }
             else if (text is null && o.Has("xml-pipe"))
             {

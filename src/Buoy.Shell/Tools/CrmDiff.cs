@@ -1,6 +1,7 @@
 using System.Xml;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Linux;
 
 namespace Buoy.Shell.Tools;
 
@@ -65,7 +66,7 @@ internal sealed class CrmDiff(ShellServices services)
             string? text = c.Options.Value(option + "-string");
             if (text is null && c.Options.Value(option) is { } file)
             {
-                text = file == "-" ? CibFile.ReadToEnd(c.Input) : CibFile.ReadText(file);
+                text = file == "-" ? CibFile.ReadToEnd(c.Input) : CibFile.ReadText(file, InputFile.OpenRead);
             }
 
             return text is null ? null : CibXml.Parse(text);

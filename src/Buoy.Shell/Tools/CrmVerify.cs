@@ -1,5 +1,6 @@
 using System.Xml;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Shell.Configure;
 
 namespace Buoy.Shell.Tools;
@@ -45,7 +46,7 @@ internal sealed class CrmVerify(ShellServices services)
         {
             if (text is null && file is not null)
             {
-                text = CibFile.ReadText(file);
+                text = CibFile.ReadText(file, InputFile.OpenRead);
             }
             else if (text is null && c.Options.Has("xml-pipe"))
             {

@@ -4,6 +4,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Linux;
 using Buoy.Membership.Configuration;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
@@ -256,7 +257,7 @@ internal static class CheckCommand
         {
             File.WriteAllText(cib, CibDocument.Empty().ToXml());
             using var crmOutput = new StringWriter();
-            using var lines = new StringReader(CibFile.ReadText(path));
+            using var lines = new StringReader(CibFile.ReadText(path, InputFile.OpenRead));
             int status = Crm.Run(["configure"], lines, crmOutput, crmOutput,
                 new ShellServices { CibFile = cib, IsTerminal = static () => false });
             if (status != 0)
@@ -265,7 +266,7 @@ internal static class CheckCommand
                 return null;
             }
 
-            return CibDocument.Parse(CibFile.ReadText(cib));
+            return CibDocument.Parse(CibFile.ReadText(cib, InputFile.OpenRead));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -179,9 +179,10 @@ internal static class Commands
 
     public static TextReader OpenCib(string file) => file switch
     {
-        "" => new StringReader(new ShellServices().CibFile is { } path ? Cib.CibFile.ReadText(path) : LiveCib()),
+        "" => new StringReader(new ShellServices().CibFile is { } path
+            ? Cib.CibFile.ReadText(path, InputFile.OpenRead) : LiveCib()),
         "-" => Console.In,
-        _ => Cib.CibFile.OpenText(file),
+        _ => Cib.CibFile.OpenText(file, InputFile.OpenRead),
     };
 
     private static string LiveCib()

@@ -1,5 +1,6 @@
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Membership.Configuration;
 using Buoy.Shell;
 
@@ -53,7 +54,7 @@ internal static class ConversionValidator
                 throw Refused("cluster.crm", $"{crmOutput}");
             }
 
-            return CibDocument.Parse(CibFile.ReadText(file));
+            return CibDocument.Parse(CibFile.ReadText(file, InputFile.OpenRead));
         }
         finally
         {

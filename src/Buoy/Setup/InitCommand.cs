@@ -257,7 +257,7 @@ internal static class InitCommand
         string? lines = null;
         if (crm is not null)
         {
-            lines = Cib.CibFile.ReadText(crm);
+            lines = Cib.CibFile.ReadText(crm, InputFile.OpenRead);
         }
         else if (floating is not null)
         {
