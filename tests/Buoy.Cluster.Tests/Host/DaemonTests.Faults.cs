@@ -127,7 +127,7 @@ public sealed partial class DaemonTests
         string folder = Directory.CreateTempSubdirectory("buoy-pipelined-").FullName, path = $"{folder}/control";
         List<int> depths = [];
         ControlServer? server = null;
-        using var owned = server = new ControlServer(loop, path, (id, _) =>
+        server = new ControlServer(loop, path, (id, _) =>
         {
             depths.Add(new System.Diagnostics.StackTrace().FrameCount);
             server!.Respond(id, new ControlResponse(0, "", ""));
@@ -143,6 +143,7 @@ public sealed partial class DaemonTests
             loop.RunOnce(0);
         }
 
+        server.Dispose();
         Directory.Delete(folder, recursive: true);
         Assert.Equal(50, depths.Count);
         Assert.InRange(depths.Max() - depths.Min(), 0, 5);
