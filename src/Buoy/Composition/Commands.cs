@@ -20,6 +20,19 @@ internal static class Commands
     /// </summary>
     public static int Run(string[] args)
     {
+        try
+        {
+            return Select(args);
+        }
+        catch (Exception e) when (e.GetBaseException() is ThreadShortageException or InputRefusedException)
+        {
+            Console.Error.WriteLine($"buoy: {e.GetBaseException().Message}");
+            return 1;
+        }
+    }
+
+    private static int Select(string[] args)
+    {
         string first = FirstArgument();
         string name = Path.GetFileName(first);
         if (Names.Contains(name))
@@ -166,9 +179,10 @@ internal static class Commands
 
     public static TextReader OpenCib(string file) => file switch
     {
-        "" => new StringReader(new ShellServices().CibFile is { } path ? Cib.CibFile.ReadText(path) : LiveCib()),
+        "" => new StringReader(new ShellServices().CibFile is { } path
+            ? Cib.CibFile.ReadText(path, InputFile.OpenRead) : LiveCib()),
         "-" => Console.In,
-        _ => Cib.CibFile.OpenText(file),
+        _ => Cib.CibFile.OpenText(file, InputFile.OpenRead),
     };
 
     private static string LiveCib()
