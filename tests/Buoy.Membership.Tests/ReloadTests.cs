@@ -59,6 +59,25 @@ public sealed class ReloadTests
         Assert.DoesNotContain(lab.Log, l => l.Contains("the new key is in use", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Reload_AfterTheLastMemberGotTheNewKey_AllUseIt()
+    {
+        using var lab = new EngineLab(2);
+        var one = lab.Start(1);
+        var two = lab.Start(2, keyPath: lab.KeyPath + ".two");
+        OneRing(lab);
+        File.WriteAllBytes(lab.KeyPath, new byte[256]);
+        Assert.Null(one.Engine.Reload());
+        lab.Until(() => lab.Log.Count(l => l.EndsWith(": done", StringComparison.Ordinal)) == 2, "the first reload");
+        one.Send("after its report");
+        lab.Until(() => two.Messages.Count == 1, "a message after the reload");
+
+        File.Copy(lab.KeyPath, lab.KeyPath + ".two", overwrite: true);
+        Assert.Null(one.Engine.Reload());
+        lab.Until(() => lab.Log.Count(l => l.Contains("the new key is in use", StringComparison.Ordinal)) == 2,
+            "the new key on both", limit: 20_000);
+    }
+
     [Theory]
     [InlineData("aes128", "sha512")]
     [InlineData("aes192-gcm", "none")]

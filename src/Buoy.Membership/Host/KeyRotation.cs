@@ -52,12 +52,25 @@ internal sealed class KeyRotation(RingNode node, DatagramCrypto seal, TotemHost 
 
     public void OnReady(uint sender, ulong id)
     {
-        if (_next is not { } next || id != next.Id || !sync.IsSynced)
+        if (_next is not { } next || !sync.IsSynced)
         {
             return;
         }
 
-        _ready.Add(sender);
+        if (id != next.Id)
+        {
+            _ready.Remove(sender);
+            return;
+        }
+
+        // A member that got this key only with a later reload has missed this node's report. It would go on sending
+        // with the old key, which this node is about to discard.
+        bool hasReported = _ready.Contains(node.Id);
+        if (_ready.Add(sender) && hasReported)
+        {
+            totem.Queue(EngineChannel.KeyReady, BitConverter.GetBytes(id));
+        }
+
         if (!sync.Members.All(_ready.Contains))
         {
             return;
