@@ -213,6 +213,9 @@ public sealed record MembershipReport
     public required IReadOnlyList<LinkReport> Links { get; init; }
     public required IReadOnlyDictionary<string, long> Counters { get; init; }
 
+    /// <summary>Whether the ring takes datagrams without a key. Null if the daemon is 0.9.0 or older.</summary>
+    public bool? IsKeyless { get; init; }
+
     /// <summary>
     /// The protected connections of each floating IP. Null if protection is not in use, or the daemon is an older
     /// release.

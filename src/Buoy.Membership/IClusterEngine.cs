@@ -79,6 +79,9 @@ public interface IClusterEngine : IDisposable
     /// <summary>True if messages are currently encrypted on the wire.</summary>
     bool IsEncrypted => false;
 
+    /// <summary>True if only the senders' addresses keep other machines out of Buoy's ring.</summary>
+    bool IsKeyless => false;
+
     /// <summary>
     /// Starts the engine. The first view, which contains at least this node, is then delivered to
     /// <paramref name="sink"/>.

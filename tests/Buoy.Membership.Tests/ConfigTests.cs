@@ -154,7 +154,10 @@ public sealed class ConfigTests
     [Theory]
     [InlineData("tokn: 3000", "c.conf:4: key 'tokn' in totem has no effect here: it is not known; did you mean token?")]
     [InlineData("something: 1", "c.conf:4: key 'something' in totem has no effect here: it is not known")]
-    [InlineData("secauth: yes", "c.conf:4: secauth: yes means no, as to Corosync; only 'on' changes it")]
+    [InlineData("secauth: yes\n crypto_hash: sha1",
+        "c.conf:4: secauth: yes means no, as to Corosync; only 'on' changes it")]
+    [InlineData("secauth: off",
+        "c.conf:4: secauth: off has no effect here: the ring has a key unless the file says crypto_cipher: none")]
     [InlineData("netmtu: 100", "c.conf:4: netmtu: 100 is taken as 576")]
     public void Parse_OfWhatCorosyncPassesOver_Warns(string keys, string warning) =>
         Assert.Contains(warning, Parse(Totem(keys)).Warnings);

@@ -53,6 +53,9 @@ internal sealed class EngineLab : IDisposable
     /// <summary>More keys of totem {}.</summary>
     public string TotemKeys { get; set; } = "";
 
+    /// <summary>The keys of totem {} that choose cipher and hash.</summary>
+    public string CryptoKeys { get; set; } = "crypto_cipher: aes256\n  crypto_hash: sha256";
+
     /// <summary>More keys of each interface {}.</summary>
     public string InterfaceKeys { get; set; } = "";
 
@@ -115,7 +118,7 @@ internal sealed class EngineLab : IDisposable
             Views.Count > 0 && Views[^1].Members.Select(m => m.NodeId).SequenceEqual(members);
     }
 
-    public string Conf(string quorum = "two_node: 1", bool crypto = true) => $$"""
+    public string Conf(string quorum = "two_node: 1") => $$"""
         totem {
           version: 2
           cluster_name: lab
@@ -124,7 +127,7 @@ internal sealed class EngineLab : IDisposable
           token: {{Token}}
           token_coefficient: 0
           token_retransmits_before_loss_const: 10
-          {{(crypto ? "crypto_cipher: aes256\n  crypto_hash: sha256" : "")}}
+          {{CryptoKeys}}
         {{string.Join("\n", Enumerable.Range(0, Links).Select(l =>
             $"  interface {{\n    linknumber: {l}\n    mcastport: {_port}\n    {InterfaceKeys}\n  }}"))}}
         }

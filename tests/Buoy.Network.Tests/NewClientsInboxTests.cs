@@ -25,7 +25,13 @@ public sealed class NewClientsInboxTests
         // Otherwise a stall of the test would let the clients expire.
         known.Listed = int.MaxValue;
         using var socket = UdpSocket.Open(bound, 65536, reuseAddress: false);
-        using var inbox = NewClientsInbox.Open(loop, node, socket, bound)!;
+        bool isAdmitted = true;
+        int asked = 0;
+        using var inbox = NewClientsInbox.Open(loop, node, socket, bound, from =>
+        {
+            asked++;
+            return isAdmitted && from.IsSame(to.Address);
+        })!;
         List<byte[]> others = [];
         byte[] buffer = new byte[100];
         loop.Add(socket.Fd, PollEvents.Readable, _ => others.Add(buffer[..socket.Receive(buffer, out var _)]));
@@ -51,6 +57,12 @@ public sealed class NewClientsInboxTests
         _ = socket.Send(report, to);
         loop.Until(() => known.Count > Reports && others.Count == sent.Count);
         Assert.Equal(sent, others);
+
+        // A sound report from another address does not count.
+        isAdmitted = false;
+        _ = socket.Send(report, to);
+        loop.Until(() => asked == Reports + 2);
+        Assert.Equal(Reports + 1, known.Count);
 
         // A second daemon must still find the port in use.
         Assert.Throws<LinuxException>(() => UdpSocket.Open(bound, 65536, reuseAddress: false));

@@ -26,6 +26,7 @@ internal static class RingReport
             Quorate = quorate, QuorumProvider = "corosync_votequorum", ExpectedVotes = s.ExpectedVotes,
             HighestExpected = s.HighestExpected, TotalVotes = s.TotalVotes, Quorum = s.Quorum, Counters = s.Counters,
             Dispensable = s.Dispensable,
+            IsKeyless = engine.IsKeyless,
             Flags = flags,
             Members = [.. s.Nodes.Select(n => new MemberReport(
                 n.NodeId, nameOf(n.NodeId, n.Name), n.Votes, n.Present, n.NodeId == engine.LocalNodeId, n.Addresses))],

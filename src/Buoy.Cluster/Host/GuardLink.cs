@@ -30,6 +30,7 @@ internal sealed class GuardLink : IDisposable
     private readonly Action<string> _problem;
     private readonly string _file;
     private readonly NodeMacTable _table;
+    private readonly HeartbeatSenders _senders;
     private readonly Dictionary<ulong, Action<bool>> _open = [];
     private readonly List<UdpSocket> _sockets = [];
     private readonly List<NewClientsInbox> _inboxes = [];
@@ -50,6 +51,7 @@ internal sealed class GuardLink : IDisposable
         _context = context;
         _file = file;
         _problem = problem;
+        _senders = new HeartbeatSenders(() => RingAddresses().Select(static a => a.Address).Concat(table.Addresses()));
         Load();
         foreach (string any in (string[])["0.0.0.0", "::"])
         {
@@ -62,10 +64,7 @@ internal sealed class GuardLink : IDisposable
     {
         using var stack = new NetworkStack();
         HashSet<IPAddress> unfit = [.. floating];
-        var ring = _engine.Status.Nodes.Where(n => n.NodeId != _engine.LocalNodeId).SelectMany(static n => n.Addresses
-            .Select(static a => IPAddress.TryParse(a, out var ip) ? ip : null).OfType<IPAddress>()
-            .Select(a => (Node: n.NodeId, Address: a)));
-        return [.. ring.Concat(_table.AddressesOfNodes().Where(a => !a.Address.IsIPv6LinkLocal
+        return [.. RingAddresses().Concat(_table.AddressesOfNodes().Where(a => !a.Address.IsIPv6LinkLocal
                 && !unfit.Contains(a.Address) && stack.ConnectedRoute(a.Address) is not null))
             .Where(a => unfit.Add(a.Address) && stack.View.Find(a.Address).Count == 0)];
     }
@@ -132,6 +131,14 @@ internal sealed class GuardLink : IDisposable
     public void Save(string text) =>
         _ = _disk.Run(() => AtomicFile.Write(_file, text), why => _loop.Post(() => _problem($"{_file}: {why}")));
 
+    private IEnumerable<(uint Node, IPAddress Address)> RingAddresses() =>
+        _engine.Status.Nodes.Where(n => n.NodeId != _engine.LocalNodeId).SelectMany(static n => n.Addresses
+            .Select(static a => IPAddress.TryParse(a, out var ip) ? ip : null).OfType<IPAddress>()
+            .Select(a => (Node: n.NodeId, Address: a)));
+
+    /// <summary>The heartbeats' keys cross the ring, so they prove nothing if that has no key.</summary>
+    private bool Admits(UdpAddress sender) => !_engine.IsKeyless || _senders.Has(sender, EventLoop.Now);
+
     private void Load()
     {
         try
@@ -160,7 +167,7 @@ internal sealed class GuardLink : IDisposable
             var socket = UdpSocket.Open(bound, 256 * 1024, reuseAddress: false);
             _sockets.Add(socket);
             _loop.Add(socket.Fd, PollEvents.Readable, _ => OnReadable(socket));
-            if (NewClientsInbox.Open(_loop, _context, socket, bound) is { } inbox)
+            if (NewClientsInbox.Open(_loop, _context, socket, bound, Admits) is { } inbox)
             {
                 _inboxes.Add(inbox);
             }
@@ -199,6 +206,11 @@ internal sealed class GuardLink : IDisposable
         int n;
         while (socket.Fd >= 0 && (n = socket.Receive(_buffer, out var from)) >= 0)
         {
+            if (!Admits(from.Address))
+            {
+                continue;
+            }
+
             var message = _buffer.AsSpan(0, n);
             if (Heartbeats.Is(message) || NewClients.Is(message))
             {

@@ -90,12 +90,14 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
         int netMtu = ClampedNumber(totem, "netmtu", transport is TransportKind.Knet ? 65536 : 1500, 576, 65536);
         var parameters = ReadParameters(totem, nodes.Count, netMtu);
         var links = ReadLinks(totem, given, transport, nodes, parameters.Token);
+        var crypto = ReadCrypto(totem);
         return new CorosyncConfig
         {
             File = file,
             ClusterName = totem.Find("cluster_name")?.Value ?? "",
             Transport = transport,
-            Crypto = ReadCrypto(totem),
+            Crypto = crypto ?? CryptoSettings.Default,
+            IsKeyImplied = crypto is null,
             KeyFile = totem.Find("keyfile")?.Value,
             Key = ReadKey(totem),
             Links = links,
@@ -292,9 +294,22 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
 
     /// <summary>
     /// Reads the cipher and hash. Accepts Corosync's ciphers and also AES-GCM, which Corosync does not support.
+    /// Returns null if the file neither asks for a key nor says "crypto_cipher: none".
     /// </summary>
-    private CryptoSettings ReadCrypto(ConfigSection totem)
+    private CryptoSettings? ReadCrypto(ConfigSection totem)
     {
+        bool namesHash = totem.Find("crypto_hash") is { Value: not "none" };
+        if (totem.Find("crypto_cipher") is null && !namesHash && totem.Find("secauth")?.Value != "on")
+        {
+            foreach (var entry in totem.Entries.Where(static e => e.Key is "secauth" or "crypto_hash"))
+            {
+                Warn(entry.Line, $"{entry.Key}: {entry.Value} has no effect here: the ring has a key unless the "
+                    + "file says crypto_cipher: none");
+            }
+
+            return null;
+        }
+
         bool secauth = TotemSwitch(totem, "secauth", "on", false);
         string defaultCipher = secauth ? "aes256" : "none";
         string cipher = totem.Find("crypto_cipher") is { } c

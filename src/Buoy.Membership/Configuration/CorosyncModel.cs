@@ -27,6 +27,9 @@ public enum TransportKind
 /// <param name="Gcm">AES-GCM, which needs no hash.</param>
 public sealed record CryptoSettings(int KeyBits, string Hash, bool Gcm = false)
 {
+    /// <summary>What a corosync.conf without crypto_cipher and crypto_hash gets.</summary>
+    public static CryptoSettings Default { get; } = new(256, "sha256");
+
     /// <summary>True if datagrams are at least authenticated.</summary>
     public bool Enabled => Gcm || Hash != "none";
 }
@@ -182,6 +185,20 @@ public sealed record CorosyncConfig
     public required string ClusterName { get; init; }
     public required TransportKind Transport { get; init; }
     public required CryptoSettings Crypto { get; init; }
+
+    /// <summary>
+    /// True if the ring has its key only by default. Corosync, and Buoy up to 0.9.0, run such a file without one.
+    /// </summary>
+    public bool IsKeyImplied { get; init; }
+
+    /// <summary>True if neither a key nor a node list would keep other machines out. No such ring starts.</summary>
+    public bool AdmitsAnyone => !Crypto.Enabled && Nodes.Count == 0;
+
+    /// <summary>Why Buoy's ring does not start with this file, which Corosync would take; or null.</summary>
+    public string? Refusal => AdmitsAnyone
+        ? $"{File}: crypto_cipher: none without a nodelist would let any machine join; expected crypto_cipher: aes256 "
+            + "with crypto_hash: sha256, or a nodelist"
+        : null;
 
     /// <summary>keyfile of totem {}; null where not given.</summary>
     public string? KeyFile { get; init; }

@@ -5,10 +5,18 @@ namespace Buoy.Membership.Host;
 
 public static class Authkey
 {
-    /// <summary>Reads the key that a configuration requires. Throws <see cref="IOException"/>.</summary>
+    /// <summary>
+    /// Reads the key that a configuration requires. Throws <see cref="IOException"/>, also if the ring would admit
+    /// any machine.
+    /// </summary>
     /// <param name="given">The file that the command line names.</param>
     public static byte[] Read(CorosyncConfig config, string? given)
     {
+        if (config.Refusal is { } refusal)
+        {
+            throw new IOException(refusal);
+        }
+
         if (!config.Crypto.Enabled)
         {
             return [];
@@ -25,7 +33,8 @@ public static class Authkey
         {
             string why = e is FileNotFoundException or DirectoryNotFoundException
                 ? "no such file. Copy it from another node; corosync-keygen makes the first one." : e.Message;
-            throw new IOException($"{path}: {why} The key is needed: {config.File} sets crypto_hash.", e);
+            string need = config.IsKeyImplied ? "does not say crypto_cipher: none" : "sets crypto_hash";
+            throw new IOException($"{path}: {why} The key is needed: {config.File} {need}.", e);
         }
 
         if (key.Length < DatagramCrypto.MinKeySize)

@@ -97,6 +97,9 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     public bool IsEncrypted => Config.Crypto.KeyBits > 0 && _parts?.Keys.IsPending != true;
 
     /// <inheritdoc/>
+    public bool IsKeyless => _parts?.Crypto.IsKeyless ?? !Config.Crypto.Enabled;
+
+    /// <inheritdoc/>
     public long BackedAt => _parts?.Quorum.Votes.BackedAt(_parts.Totem.Core.TogetherAt) ?? long.MaxValue;
 
     /// <inheritdoc/>

@@ -153,8 +153,14 @@ public sealed class RingInquiry
 
     private void OnDatagram(int link, ReadOnlyMemory<byte> datagram, UdpEndpoint from)
     {
+        bool isListed = _transport.IsListed(link, from, _crypto.IsKeyless);
+        if (!isListed && _crypto.IsKeyless)
+        {
+            return;
+        }
+
         string? drop = _crypto.Open(EventLoop.Now, datagram.Span, _plain, out uint sender, out _, out int length);
-        if (drop is "drop.authentication" or "drop.other-crypto" && _transport.IsListed(link, from))
+        if (drop is "drop.authentication" or "drop.other-crypto" && isListed)
         {
             _withOtherKey.Add($"{from.Address}");
         }

@@ -45,7 +45,7 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramC
     {
         sender = default;
         plain = default;
-        if (!transport.IsListed(link, from))
+        if (!transport.IsListed(link, from, seal.IsKeyless))
         {
             Drop("drop.unlisted-ip", from);
             return false;

@@ -117,8 +117,22 @@ public sealed class DatagramCrypto : IDisposable
     /// <summary>The most bytes that are added to a message, with any of the accepted keys.</summary>
     public int Overhead { get; private set; }
 
+    /// <summary>True while datagrams are accepted that no key protects, also during a change to a key.</summary>
+    public bool IsKeyless => _keys.Exists(static key => key.TagSize == 0);
+
     /// <summary>The key that is used for sending.</summary>
     public DatagramKey Current => _keys[0];
+
+    /// <summary>Returns the node id that a datagram claims, or 0 if it is none of the ring's.</summary>
+    public static uint SenderOf(ReadOnlySpan<byte> datagram)
+    {
+        if (datagram.Length < HeaderSize || BinaryPrimitives.ReadUInt32LittleEndian(datagram) != Magic)
+        {
+            return 0;
+        }
+
+        return BinaryPrimitives.ReadUInt32LittleEndian(datagram[16..]);
+    }
 
     /// <summary>Adds a key to those that received datagrams may use.</summary>
     public void Accept(DatagramKey key)

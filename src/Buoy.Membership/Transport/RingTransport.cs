@@ -252,10 +252,26 @@ internal sealed class RingTransport : IDisposable
     public bool IsConfigured(UdpAddress address) => _links.Exists(l => !l.IsSpare && l.Uses(address));
 
     /// <summary>False for a datagram whose address no listed node has (block_unlisted_ips).</summary>
-    public bool IsListed(int link, UdpEndpoint from) =>
-        !_config.BlockUnlistedIps || (_config.Transport is TransportKind.Multicast && !_links[link].IsSpare)
-        || !_allKnown
-        || _links[link].IsListed(from);
+    /// <param name="isKeyless">
+    /// The ring takes datagrams without a key. Only the node list keeps other machines out then, so it holds whatever
+    /// the settings say, with multicast too, and while names are not resolved.
+    /// </param>
+    public bool IsListed(int link, UdpEndpoint from, bool isKeyless)
+    {
+        if (_links[link].IsListed(from))
+        {
+            return true;
+        }
+
+        // Without a list the ring is keyless only until all members have the key of a reload.
+        if (isKeyless && _config.Nodes.Count > 0)
+        {
+            return false;
+        }
+
+        bool isMulticast = _config.Transport is TransportKind.Multicast && !_links[link].IsSpare;
+        return !_config.BlockUnlistedIps || isMulticast || !_allKnown;
+    }
 
     /// <summary>Remembers where an authentic datagram of a node came from.</summary>
     public void Learn(int link, uint node, UdpEndpoint from)

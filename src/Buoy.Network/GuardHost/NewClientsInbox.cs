@@ -16,11 +16,13 @@ public sealed class NewClientsInbox : IDisposable
     private readonly EventLoop _loop;
     private readonly AddressNode _node;
     private readonly UdpSocket _socket;
+    private readonly Func<UdpAddress, bool> _admits;
     private readonly byte[] _buffer = new byte[Heartbeats.MaxBytes];
     private EventLoop.LoopTimer? _timer;
 
-    private NewClientsInbox(EventLoop loop, AddressNode node, UdpSocket socket)
+    private NewClientsInbox(EventLoop loop, AddressNode node, UdpSocket socket, Func<UdpAddress, bool> admits)
     {
+        _admits = admits;
         _loop = loop;
         _node = node;
         _socket = socket;
@@ -30,11 +32,13 @@ public sealed class NewClientsInbox : IDisposable
     /// <summary>
     /// Returns null if the kernel refuses the filter. The reports then arrive on the heartbeats' socket.
     /// </summary>
-    public static NewClientsInbox? Open(EventLoop loop, AddressNode node, UdpSocket heartbeats, UdpEndpoint bound)
+    /// <param name="admits">Whether a report may come from an address.</param>
+    public static NewClientsInbox? Open(
+        EventLoop loop, AddressNode node, UdpSocket heartbeats, UdpEndpoint bound, Func<UdpAddress, bool> admits)
     {
         try
         {
-            return new NewClientsInbox(loop, node, heartbeats.Divert(bound, NewClients.Magic, BufferBytes));
+            return new NewClientsInbox(loop, node, heartbeats.Divert(bound, NewClients.Magic, BufferBytes), admits);
         }
         catch (LinuxException)
         {
@@ -81,9 +85,12 @@ public sealed class NewClientsInbox : IDisposable
     private bool Read()
     {
         bool hasRead = false;
-        for (int length; (length = _socket.Receive(_buffer, out _)) >= 0; hasRead = true)
+        for (int length; (length = _socket.Receive(_buffer, out var from)) >= 0; hasRead = true)
         {
-            _node.ReceiveHeartbeat(_buffer.AsSpan(0, length));
+            if (_admits(from.Address))
+            {
+                _node.ReceiveHeartbeat(_buffer.AsSpan(0, length));
+            }
         }
 
         return hasRead;

@@ -141,7 +141,10 @@ internal static class ConfigWarnings
 
         if (!c.Crypto.Enabled)
         {
-            yield return new ConfigWarning(c.File, "cluster traffic is not authenticated",
+            yield return new ConfigWarning(c.File,
+                c.AdmitsAnyone
+                    ? "cluster traffic is not authenticated, and without a nodelist Buoy's ring does not start"
+                    : "cluster traffic is not authenticated",
                 "set crypto_cipher: aes256 and crypto_hash: sha256, and create an authkey with corosync-keygen");
         }
     }

@@ -93,6 +93,11 @@ internal static class ClusterCommand
             return Fail(e.Message);
         }
 
+        if (!onCorosync && config.Refusal is { } refusal)
+        {
+            return Fail(refusal);
+        }
+
         if (test)
         {
             foreach (string warning in config.Warnings)

@@ -16,6 +16,7 @@ printf 'global\n  user haproxy\n  group haproxy\ndefaults\n  mode http\n  timeou
 listen a\n  bind :8443\n  http-request return status 200 content-type text/plain string "hello from a pod\\n"\n' >etc/haproxy/haproxy.cfg
 printf 'totem {\n  version: 2\n  cluster_name: pod\n}\nnodelist {\n  node {\n    ring0_addr: 192.0.2.1\n    name: n1\n    nodeid: 1\n  }\n}
 quorum {\n  provider: corosync_votequorum\n}\n' >etc/corosync/corosync.conf
+head -c 256 /dev/urandom >etc/corosync/authkey
 chroot . /usr/bin/buoy cluster >log 2>&1 & daemon=$!
 until chroot . /usr/bin/buoy crm_mon -1 >/dev/null 2>&1; do sleep 0.1; done
 printf 'property stonith-enabled=no\nprimitive address ocf:heartbeat:IPaddr2 params ip=192.0.2.20\nprimitive haproxy ocf:heartbeat:haproxy

@@ -76,6 +76,7 @@ def test_packages(site, package, real, older):
     machine.apt(f"install {names}", real)
     m.write("/etc/haproxy/haproxy.cfg", HAPROXY_CFG)
     m.write("/etc/corosync/corosync.conf", COROSYNC_CONF)
+    m.write("/etc/corosync/authkey", bytes(range(256)), 0o400)
     on(m, "md5sum /etc/haproxy/haproxy.cfg /etc/corosync/corosync.conf >sums")
     if older:
         copy_release(older, m)
