@@ -10,7 +10,8 @@ namespace Buoy.Check;
 
 /// <summary>
 /// <c>buoy check --upgrade</c>: does this program accept the files of the running services? Each file is checked with
-/// its service's arguments, directory and environment, since all three decide what it means.
+/// its service's arguments, directory and environment, since all three decide what it means. The ring must
+/// also take this node back after its restart.
 /// </summary>
 internal static class UpgradeCheck
 {
@@ -54,6 +55,7 @@ internal static class UpgradeCheck
         if (!daemon.Arguments.Any(static a => a is "corosync" or "--engine=corosync"))
         {
             yield return Check("the cluster daemon", StartInfoLike(daemon, [.. daemon.Arguments, "--test"]));
+            yield return RingUpgrade.Obstacle(daemon);
         }
 
         // Resources that run elsewhere are checked too, because the next node's upgrade moves them here.

@@ -1,0 +1,138 @@
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Membership.Configuration;
+using Buoy.Membership.Host;
+using Buoy.Setup;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Check;
+
+/// <summary>Finds out whether this node would meet the others again after a restart with this program.</summary>
+internal static class RingUpgrade
+{
+    /// <summary>Returns why it would not, with the cure, or null.</summary>
+    public static string? Obstacle(RunningService daemon)
+    {
+        CorosyncConfig config;
+        try
+        {
+            string file = daemon.FileOption("--config", "-c") ?? NodeFiles.Corosync;
+            config = CorosyncConfig.Load(file) with { File = daemon.NameOf(file) };
+        }
+        catch (Exception e) when (e is CorosyncConfigException or IOException)
+        {
+            // The check of the daemon's configuration has named the error.
+            return null;
+        }
+
+        string? given = daemon.FileOption("--authkey") ?? daemon.PathOf(config.KeyFile);
+        if (Cause(config, given) is not { } cause)
+        {
+            return null;
+        }
+
+        // Up to 0.9.0 a ring splits if a reload repeats a key that only some members had at the last one.
+        string key = daemon.NameOf(given ?? NodeFiles.Key);
+        return $"""
+            After a restart with Buoy {Composition.Commands.VersionText}, this node would not be in the cluster:
+            {cause}
+            Give the running ring a new key first. Clients do not notice that. If you must try again, begin with 1.
+              1. On one node: buoy corosync-keygen -k {key}
+                 Copy that file to all other nodes, with mode 400.
+              2. On all nodes, have these lines in totem of {config.File}, and no other crypto_cipher or crypto_hash:
+                   crypto_cipher: aes256
+                   crypto_hash: sha256
+              3. On one node: buoy corosync-cfgtool -R
+            """;
+    }
+
+    private static string? Cause(CorosyncConfig config, string? keyFile)
+    {
+        byte[] key;
+        try
+        {
+            key = Authkey.Read(config, keyFile);
+        }
+        catch (IOException e)
+        {
+            return e.Message;
+        }
+
+        if (config.Nodes.Count == 1)
+        {
+            return null;
+        }
+
+        // A node that is offline counts too, since it comes back with its earlier release.
+        var ring = AskDaemon();
+        if (config.IsKeyImplied && ring?.IsKeyless is null)
+        {
+            return $"{config.File} has no crypto_cipher. The running ring has no key then, and this version uses one.";
+        }
+
+        return ring is null ? null : RefusedMember(config, key, ring);
+    }
+
+    private static string? RefusedMember(CorosyncConfig config, byte[] key, MembershipReport ring)
+    {
+        var others = ring.Members.Where(static member => member is { Present: true, Local: false }).ToList();
+        if (others.Count == 0)
+        {
+            return null;
+        }
+
+        HashSet<IPAddress> listed = config.Crypto.Enabled ? [] : Resolve(config.Nodes.SelectMany(n => n.Addresses));
+        bool IsUnlisted(MemberReport member) => !listed.Overlaps(Resolve(member.Addresses));
+        if (!config.Crypto.Enabled && others.Find(IsUnlisted) is { } unlisted)
+        {
+            return $"{unlisted.Name} is not in the nodelist, and a ring without a key admits no other address.";
+        }
+
+        if (Listen(config, key, ring.NodeId, [.. others.Select(static m => m.NodeId)], listed) is not { } sender)
+        {
+            return null;
+        }
+
+        if (!config.Crypto.Enabled && !listed.Contains(sender))
+        {
+            return $"A node sends from {sender}, and a ring without a key admits only the addresses of its nodelist.";
+        }
+
+        return $"{sender} does not send with the key, cipher and cluster_name of this node's files. They are not "
+            + "reloaded, or differ between the nodes.";
+    }
+
+    private static IPAddress? Listen(
+        CorosyncConfig config, byte[] key, uint self, HashSet<uint> others, HashSet<IPAddress> listed)
+    {
+        try
+        {
+            return RingTap.FindRefused(config, key, self, others, listed);
+        }
+        catch (SocketException e)
+        {
+            // A container may forbid raw sockets, which must not block every upgrade there.
+            Console.Error.WriteLine($"WARNING: cannot check that the ring runs with these files: {e.Message}");
+            return null;
+        }
+    }
+
+    /// <summary>The interface of a link-local address is left out, as in <see cref="RingTap"/>.</summary>
+    private static HashSet<IPAddress> Resolve(IEnumerable<string> hosts) =>
+        [.. hosts.SelectMany(ExistingCluster.Resolve).Select(static a => new IPAddress(a.GetAddressBytes()))];
+
+    private static MembershipReport? AskDaemon()
+    {
+        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30));
+        try
+        {
+            return daemon.Membership();
+        }
+        catch (CibException)
+        {
+            return null;
+        }
+    }
+}
