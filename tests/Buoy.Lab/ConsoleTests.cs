@@ -27,11 +27,16 @@ public sealed class ConsoleTests
     [InlineData(null, false, "GET", "Host: [::1]:9665", "200")]
     [InlineData(null, false, "GET", "Host: other.example", "403")]
     [InlineData("a:b", false, "GET", "Host: localhost", "401")]
-    [InlineData("a:b", false, "GET", "Authorization: Basic dTphOmI=", "200")]
-    [InlineData("a:c", false, "GET", "Authorization: Basic dTphOmI=", "401")]
-    [InlineData("a:b", false, "GET", "Authorization: Basic ?", "401")]
-    [InlineData("a:b", true, "POST", "Authorization: Basic dTphOmI=", "403")]
-    [InlineData("a:b", false, "POST", "Authorization: Basic dTphOmI=|X-Requested-With: x", "403")]
+    [InlineData("a:b", false, "GET", "Host: localhost|Authorization: Basic dTphOmI=", "200")]
+    [InlineData("a:c", false, "GET", "Host: localhost|Authorization: Basic dTphOmI=", "401")]
+    [InlineData("a:b", false, "GET", "Host: localhost|Authorization: Basic ?", "401")]
+    [InlineData("a:b", true, "POST", "Host: localhost|Authorization: Basic dTphOmI=", "403")]
+    [InlineData("a:b", false, "POST", "Host: localhost|Authorization: Basic dTphOmI=|X-Requested-With: x", "403")]
+    [InlineData("a:b", false, "GET", "Host: a.example|X-Forwarded-Proto: https", "401")]
+    [InlineData("a:b", false, "GET", "Host: a.example|X-Forwarded-Proto: https|Authorization: Basic dTphOmI=", "200")]
+    [InlineData("a:b", false, "GET", "Host: a.example|Authorization: Basic dTphOmI=", "403")]
+    [InlineData("a:b", false, "GET", "Host: a.example", "403")]
+    [InlineData("a:b", false, "GET", "Host: localhost|X-Forwarded-Proto: http", "403")]
     public void Site_ByWhoAsks_AnswersOrRefuses(
         string? password, bool actions, string method, string headers, string status) =>
         Assert.StartsWith(status, new ConsoleSite(password, actions).Respond(new WebRequest(method, "/console.js",
@@ -49,7 +54,6 @@ public sealed class ConsoleTests
         using var c = LabCluster.Running();
         string holder = c.Holder(), other = c.Other(holder), console = StartConsole(c, holder);
         string panel = Statistics(c) + ";cluster";
-        Assert.Contains("needs a password", c.World.Buoy(other, null, "console", "--listen=0.0.0.0:9665").Errors);
         Assert.Contains("needs a password", c.World.Buoy(other, null, "console", "--allow-actions").Errors);
         Shows(console, "kube-mast03");
         Shows(panel, $"{other} is ready");
@@ -156,12 +160,17 @@ public sealed class ConsoleTests
 
     private static string Statistics(LabCluster c) => $"http://admin:admin@{c.World.Network.Vip}:32700/";
 
+    /// <summary>A balancer of its own stands for a frontend with TLS, and outlives the node's daemon.</summary>
     private static string StartConsole(LabCluster c, string node)
     {
-        c.World.InNode(node, ["sh", "-c", """
-            BUOY_CONSOLE_PASSWORD=word setsid "$1" console --listen 0.0.0.0:9665 --allow-actions </dev/null >/run/console 2>&1 &
+        string address = $"{c.World.Network.Node(node == c.First ? 1 : 2)}:9665";
+        c.World.InNode(node, ["sh", "-ec", """
+            BUOY_CONSOLE_PASSWORD=word setsid "$1" console --allow-actions </dev/null >/run/console 2>&1 &
             until [ -s /run/console ]; do sleep 0.02; done
-            """, "sh", c.Program]).Require("console");
-        return $"http://any:word@{c.World.Network.Node(node == c.First ? 1 : 2)}:9665/";
+            printf '%s\n' 'listen front' 'mode http' "bind $2" 'http-request set-header X-Forwarded-Proto https' \
+              'server console 127.0.0.1:9665' >/run/front.cfg
+            "$1" balancer -D -f /run/front.cfg </dev/null >/run/front 2>&1
+            """, "sh", c.Program, address]).Require("console");
+        return $"http://any:word@{address}/";
     }
 }

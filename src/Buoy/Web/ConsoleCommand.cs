@@ -17,7 +17,7 @@ internal static class ConsoleCommand
     {
         var listen = new Option<string>("--listen")
         {
-            Description = "any address but loopback needs a password", HelpName = "ADDRESS:PORT",
+            Description = "an address of loopback", HelpName = "ADDRESS:PORT",
             DefaultValueFactory = static _ => "127.0.0.1:9665",
         };
         var actions = new Option<bool>("--allow-actions")
@@ -37,14 +37,20 @@ internal static class ConsoleCommand
     {
         if (!IPEndPoint.TryParse(listen, out var at) || at.Port == 0)
         {
-            return Fail($"--listen is '{listen}', expected an address and a port: 127.0.0.1:9665 or [::]:9665");
+            return Fail($"--listen is '{listen}', expected an address and a port: 127.0.0.1:9665 or [::1]:9665");
+        }
+
+        if (!IPAddress.IsLoopback(at.Address))
+        {
+            return Fail($"--listen is '{listen}', expected loopback, as in 127.0.0.1:9665: the console has no TLS. "
+                + "Remove LISTEN from /etc/default/buoy-console, and use ssh or the site's frontend (docs/console.md)");
         }
 
         string? password = Environment.GetEnvironmentVariable(PasswordVariable) is { Length: > 0 } p ? p : null;
-        if (password is null && (actions || !IPAddress.IsLoopback(at.Address)))
+        if (password is null && actions)
         {
-            return Fail($"{(actions ? "--allow-actions" : $"listening on {at}")} needs a password: set "
-                + $"{PasswordVariable} (for the service, in /etc/default/buoy-console)");
+            return Fail($"--allow-actions needs a password: set {PasswordVariable} (for the service, in "
+                + "/etc/default/buoy-console)");
         }
 
         try

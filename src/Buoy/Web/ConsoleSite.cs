@@ -44,16 +44,22 @@ internal sealed class ConsoleSite(string? password, bool actions)
 
     private WebReply? Refusal(WebRequest request)
     {
+        // A foreign site can point its own name at loopback (DNS rebinding), but cannot hide that name.
+        bool isForLoopback = Uri.TryCreate(
+            $"http://{request.Headers.GetValueOrDefault("Host")}", UriKind.Absolute, out var host) && host.IsLoopback;
         if (password is null)
         {
-            // A foreign site can point its own name at loopback (DNS rebinding), but cannot hide that name.
-            if (Uri.TryCreate($"http://{request.Headers.GetValueOrDefault("Host")}", UriKind.Absolute, out var host)
-                && host.IsLoopback)
-            {
-                return null;
-            }
+            return isForLoopback
+                ? null : new("403 Forbidden", "without a password the console accepts only requests for localhost\n");
+        }
 
-            return new("403 Forbidden", "without a password the console accepts only requests for localhost\n");
+        // This comes before the browser asks for the password, which a frontend without TLS would get in the clear.
+        bool isPrivate = request.Headers.TryGetValue("X-Forwarded-Proto", out string? scheme)
+            ? scheme.Equals("https", StringComparison.OrdinalIgnoreCase) : isForLoopback;
+        if (!isPrivate)
+        {
+            return new("403 Forbidden", "the console takes its password only for localhost, or from a frontend with "
+                + "TLS that sets X-Forwarded-Proto: https\n");
         }
 
         if (HasPassword(request, password))

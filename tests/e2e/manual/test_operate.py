@@ -10,7 +10,7 @@ from lab.system import PROGRAM, certificate
 from .test_tutorial import block
 
 Names = namedtuple("Names", "address balancer server stats")
-CONSOLE, PEM = "any:word@192.168.4.11:9665", "/etc/haproxy/site.pem"
+CONSOLE, PEM = "any:word@localhost:9665", "/etc/haproxy/site.pem"
 FENCE_AGENT = """#!/bin/sh\necho '<resource-agent name="fence_switch"><parameters/><actions/></resource-agent>'\n"""
 pytestmark = pytest.mark.parametrize("kind", ["files", "init"])
 
@@ -90,10 +90,9 @@ def use_the_console(node, names):
     await_page(node, "localhost:9665", names.server)
     await_page(node, f"'{names.stats}/;cluster'", "hapx-node02 is ready")
     on(node, "install -m 600 /dev/null /etc/default/buoy-console")
-    node.file("/etc/default/buoy-console").write_text(
-        "LISTEN=[::]:9665\nBUOY_CONSOLE_PASSWORD=word\nOPTIONS=--allow-actions\n")
+    node.file("/etc/default/buoy-console").write_text("BUOY_CONSOLE_PASSWORD=word\nOPTIONS=--allow-actions\n")
     on(node, "systemctl restart buoy-console")
-    await_page(node, "192.168.4.11:9665", "needs its password")
+    await_page(node, "localhost:9665", "needs its password")
     for action, state in ("standby", "in standby"), ("online", "ready"):
         on(node, f"curl -fsS -XPOST -H 'X-Requested-With: curl' {CONSOLE}/node/{action}/hapx-node02")
         await_page(node, CONSOLE, f"hapx-node02 is {state}")
