@@ -77,6 +77,43 @@ public sealed class BadInputTests : IDisposable
         Assert.Contains("\"/bin/true\"", all);
     }
 
+    [Theory]
+    [InlineData("0.0.0.0:9665")]
+    [InlineData("[::]:9665")]
+    public void Console_BeyondLoopback_IsRefusedDespiteAPassword(string listen) => Assert.Contains("expected loopback",
+        LabProcess.Run(["env", "BUOY_CONSOLE_PASSWORD=word", LabCluster.Binary(), "console", "--listen", listen])
+            .Errors);
+
+    [Fact]
+    public void CloudInit_OfAnOpenRingAndTheExamplesLogin_GivesBothNodesTheSameSecrets()
+    {
+        var example = Demo.ExampleFiles.Load();
+        Write("corosync.conf", example.CorosyncConf.Replace("aes256", "none").Replace("sha256", "none"));
+        Write("cluster.crm", "");
+        Write("haproxy.cfg", example.HaproxyCfg);
+        Assert.Contains("without a nodelist", Run("cluster --test -c corosync.conf").Errors);
+        string first = UserData("lb1");
+        Assert.Matches(@"stats auth admin:[0-9a-f]{32}\n", first);
+        Assert.Matches(@"crypto_cipher: aes256\s+crypto_hash: sha256\s+interface", first);
+        Assert.Equal(first, UserData("lb2").Replace("'lb2'", "'lb1'"));
+
+        File.Delete($"{_directory}/authkey");
+        Assert.DoesNotContain(first.Split("stats auth ")[1].Split('\n')[0], UserData("lb1"));
+
+        string UserData(string node) => Run($"cloud-init {node}").Require("cloud-init").Output;
+    }
+
+    [Fact]
+    public void Migrate_IntoADirectory_MakesOneKey()
+    {
+        Write("f", Instance + "10.99.0.50\n}\n}");
+        const string Command = "migrate f --into new --node lb1=10.99.0.1 --node lb2=10.99.0.2";
+        _ = Run(Command);
+        byte[] key = File.ReadAllBytes($"{_directory}/new/authkey");
+        _ = Run(Command);
+        Assert.Equal(key, File.ReadAllBytes($"{_directory}/new/authkey"));
+    }
+
     [Fact]
     public void CloudInit_KeepsAFilePrivate()
     {

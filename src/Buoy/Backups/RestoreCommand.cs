@@ -71,6 +71,7 @@ internal static class RestoreCommand
 
         var backup = Read(path);
         var cib = backup.Cib();
+        backup = KeylessBackup.WithKey(backup, Warn);
         var guards = new RestoreGuards(backup, path, task.Daemon);
 
         // The key and corosync.conf are written last, so a second run knows that a machine with both has all files.

@@ -143,13 +143,31 @@ internal static partial class InstalledStack
     {
         try
         {
-            CorosyncConfig.Load(NodeFiles.Corosync);
-            return [];
+            return KeyProblem(CorosyncConfig.Load(NodeFiles.Corosync)) is { } problem ? [problem] : [];
         }
         catch (CorosyncConfigException e)
         {
             return [e.Message];
         }
+    }
+
+    /// <summary>This runs on each node, so a key that it made would differ between them.</summary>
+    private static string? KeyProblem(CorosyncConfig ring)
+    {
+        if (!ring.IsKeyImplied || ring is { Key: not null, KeyFile: null })
+        {
+            return ring.Refusal;
+        }
+
+        string key = ring.KeyFile ?? NodeFiles.Key;
+        if (!File.Exists(key))
+        {
+            return $"Buoy's ring needs {key}. Make it on one node with corosync-keygen, and copy it to the others";
+        }
+
+        Console.Error.WriteLine($"{ring.File}: note: Corosync does not use {key}, and Buoy will. It must be the "
+            + "same on all nodes");
+        return null;
     }
 
     private static IEnumerable<string> BalancerProblems(List<string> files)

@@ -208,6 +208,11 @@ internal static class MigrateCommand
             }
         }
 
+        if (into is not null)
+        {
+            Setup.RingKeySetup.MakeIn(into);
+        }
+
         if (into is not null && plan.HaproxyCfg.Length > 0)
         {
             string written = Path.GetFullPath(Path.Combine(into, "haproxy.cfg"));

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Buoy.Membership.Configuration;
+using Buoy.Membership.Transport;
 
 namespace Buoy.Setup;
 
@@ -57,10 +58,12 @@ internal static class CloudInitCommand
         }
 
         string? own;
+        CorosyncConfig ring;
         try
         {
             own = File.Exists(In("user-data")) ? Linux.InputFile.ReadText(In("user-data")) : null;
-            var nodes = CorosyncConfig.Load(In("corosync.conf")).Nodes;
+            ring = CorosyncConfig.Load(In("corosync.conf"));
+            var nodes = ring.Nodes;
             string host = node.Split('.')[0];
             if (nodes.Count > 0 && !nodes.Any(n => n.Label == node || n.Label == host))
             {
@@ -78,17 +81,33 @@ internal static class CloudInitCommand
             return Fail($"{In("user-data")}: {problem}");
         }
 
-        if (!File.Exists(In("authkey")))
+        RingKeySetup.MakeIn(directory);
+        byte[] key = File.ReadAllBytes(In("authkey"));
+        if (key.Length < DatagramCrypto.MinKeySize)
         {
-            NodeFiles.Write(In("authkey"), NodeFiles.NewKey(), NodeFiles.Secret);
-            Console.Error.WriteLine($"made {In("authkey")}: all nodes need the same, so keep it");
+            return Fail($"{In("authkey")} has {key.Length} bytes, expected {DatagramCrypto.MinKeySize} or more");
+        }
+
+        byte[] corosyncConf = File.ReadAllBytes(In("corosync.conf"));
+        if (ring.AdmitsAnyone)
+        {
+            corosyncConf = RingKeySetup.WithCipher(corosyncConf);
+            Console.Error.WriteLine($"{RingKeySetup.CipherNotice(In("corosync.conf"))} on the node");
+        }
+
+        byte[] given = File.ReadAllBytes(In("haproxy.cfg"));
+        byte[] haproxyCfg = StatisticsPassword.Replace(given, key);
+        if (!haproxyCfg.AsSpan().SequenceEqual(given))
+        {
+            Console.Error.WriteLine("the statistics page gets a password in place of admin:admin: see stats auth in "
+                + $"the output, or in the node's {NodeFiles.Balancer}");
         }
 
         Console.Write(UserData.Write(node,
         [
-            new(NodeFiles.Key, "0400", File.ReadAllBytes(In("authkey"))),
-            new(NodeFiles.Corosync, ModeFor(In("corosync.conf")), File.ReadAllBytes(In("corosync.conf"))),
-            new(NodeFiles.Balancer, ModeFor(In("haproxy.cfg")), File.ReadAllBytes(In("haproxy.cfg"))),
+            new(NodeFiles.Key, "0400", key),
+            new(NodeFiles.Corosync, ModeFor(In("corosync.conf")), corosyncConf),
+            new(NodeFiles.Balancer, ModeFor(In("haproxy.cfg")), haproxyCfg),
             new(Resources, ModeFor(In("cluster.crm")), File.ReadAllBytes(In("cluster.crm"))),
         ], Commands(package), own));
         return 0;

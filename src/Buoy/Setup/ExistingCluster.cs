@@ -43,6 +43,9 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         }
     }
 
+    /// <summary>Null if corosync.conf is missing or wrong.</summary>
+    public CorosyncConfig? Ring => ring;
+
     public bool HasBalancer => _resources.Any(static r => r.IsBalancer);
 
     public int FloatingIpCount => _resources.Sum(static r => r.Addresses.Count());

@@ -173,7 +173,8 @@ internal static class InitCommand
         string? former = floating is null || existing.HasAddress(floating) ? null : UnfinishedInit.Address(existing);
         if ((existing.RingConflict(cluster, node)
             ?? existing.AddressConflict(former is null ? wanted : [former, .. wanted[1..]], isRouted)
-            ?? existing.ServiceConflict(services)) is { } conflict)
+            ?? existing.ServiceConflict(services)
+            ?? RingKeySetup.Conflict(existing.Ring)) is { } conflict)
         {
             return Fail($"{conflict}. Nothing was changed");
         }
@@ -241,8 +242,7 @@ internal static class InitCommand
         // serve-alone is not set if the operator wrote the quorum settings, because it would change their meaning.
         bool servesAlone = !File.Exists(NodeFiles.Corosync)
             || StarterFiles.HasOwnQuorum(File.ReadAllText(NodeFiles.Corosync));
-        WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster ?? "buoy", HostName.Full, own)));
-        WriteMissing(NodeFiles.Key, NodeFiles.NewKey, NodeFiles.Secret);
+        RingKeySetup.Write(existing.Ring, () => Text(StarterFiles.CorosyncConf(cluster ?? "buoy", HostName.Full, own)));
         if (site is not null)
         {
             site.Write();

@@ -14,7 +14,7 @@ internal static class NodeFiles
     public const UnixFileMode Secret = UnixFileMode.UserRead,
         Public = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    private const int KeyLength = 256;
+    public const int KeyLength = 256;
 
     /// <summary>A fresh key, as corosync-keygen makes it.</summary>
     public static byte[] NewKey() => RandomNumberGenerator.GetBytes(KeyLength);
