@@ -21,6 +21,8 @@ internal sealed class FileStore(string directory)
     /// <summary>Where versions are laid out for candidates.</summary>
     public string Trials => Path.Combine(directory, "trial");
 
+    private string Replaced => Path.Combine(directory, "replaced");
+
     public static string VersionOf(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes));
 
     public bool Has(string version) => File.Exists(PathOf(version)) || _revisions.Has(version);
@@ -112,7 +114,7 @@ internal sealed class FileStore(string directory)
     public string KeepCopies(IEnumerable<string> files)
     {
         Directory.CreateDirectory(directory, FilePermissions.UserBits);
-        var all = Directory.CreateDirectory(Path.Combine(directory, "replaced"), FilePermissions.UserBits);
+        var all = Directory.CreateDirectory(Replaced, FilePermissions.UserBits);
         foreach (var old in all.GetDirectories().OrderByDescending(static d => d.LastWriteTimeUtc).Skip(MaxCopies - 1))
         {
             old.Delete(recursive: true);
@@ -145,6 +147,61 @@ internal sealed class FileStore(string directory)
         }
 
         _revisions.Prune(applied.Union(revisions).ToHashSet());
+    }
+
+    /// <summary>
+    /// Like <see cref="Prune"/>, but removes a deleted balancer's versions at once, and the replaced files that have
+    /// its keys. Its other replaced files may be the only copy of an edit, so they stay.
+    /// </summary>
+    /// <param name="isLast">No balancer is left, so the versions of refused applies need not wait either.</param>
+    public void Purge(
+        IReadOnlySet<string?> versions, IReadOnlySet<string?> applied, IReadOnlySet<string?> revisions, bool isLast)
+    {
+        var kept = applied.Union(revisions).ToHashSet();
+        if (Directory.Exists(Replaced))
+        {
+            var paths = PathsOf(versions.Except(kept)).Except(PathsOf(kept)).ToList();
+            var copies = Directory.GetDirectories(Replaced).SelectMany(root => paths.Select(path => root + path));
+            foreach (string copy in copies.Where(c => File.Exists(c) && FileItem.HoldsKeys(File.ReadAllBytes(c))))
+            {
+                File.Delete(copy);
+            }
+        }
+
+        foreach (string file in Directory.Exists(directory) ? Directory.GetFiles(directory) : [])
+        {
+            string version = Path.GetFileName(file);
+            if (!kept.Contains(version) && (isLast || versions.Contains(version)))
+            {
+                File.Delete(file);
+            }
+        }
+
+        // These are left only if a daemon was killed during an apply.
+        foreach (string tree in ((string[])[Staging, Trials]).Where(tree => isLast && Directory.Exists(tree)))
+        {
+            Directory.Delete(tree, recursive: true);
+        }
+
+        Prune(applied, revisions);
+    }
+
+    private HashSet<string> PathsOf(IEnumerable<string?> versions)
+    {
+        HashSet<string> paths = [];
+        foreach (string version in versions.OfType<string>().Where(Has))
+        {
+            try
+            {
+                paths.UnionWith(Outline(version).Items.Select(static item => item.Path));
+            }
+            catch (IOException)
+            {
+                // A damaged version must not keep the others on the disk.
+            }
+        }
+
+        return paths;
     }
 
     private string PathOf(string version) => version.Length == 64 && version.All(char.IsAsciiHexDigitLower)

@@ -83,8 +83,8 @@ internal sealed class RevisionList
     /// <summary>Whether a reload, a restart or a failover has loaded other files after that stamp.</summary>
     public bool HasLoadAfter(long stamp) => Current is { } current && current.Id > stamp && !IsApplied(current);
 
-    /// <summary>Returns the list with a new revision, or with news of a known one.</summary>
-    public RevisionList With(Revision revision) => new([.. _all, revision]);
+    /// <summary>Returns the list with new revisions, or with news of known ones.</summary>
+    public RevisionList With(params ReadOnlySpan<Revision> revisions) => new([.. _all, .. revisions]);
 
     /// <summary>Returns the revision with which a failure began, if another one can be brought back.</summary>
     /// <param name="onsets">When each failure began that still lasts.</param>

@@ -54,10 +54,18 @@ internal sealed class RevisionRecorder(ApplyServices services, string name)
     /// <summary>What this node's balancer serves. Null if the resource is not started here.</summary>
     public Revision? Served { get; private set; }
 
-    /// <summary>Adds a revision, or news of a known one.</summary>
-    public void Publish(Revision revision)
+    /// <summary>The resource is deleted. If it comes back, its files are recorded and stored again.</summary>
+    public void Forget()
     {
-        var list = List.With(revision);
+        _storeAt.Clear();
+        _wasStarted = false;
+        Served = null;
+    }
+
+    /// <summary>Adds revisions, or news of known ones.</summary>
+    public void Publish(params ReadOnlySpan<Revision> revisions)
+    {
+        var list = List.With(revisions);
         if (!list.All.SequenceEqual(List.All))
         {
             var stored = new StoredRevisions(StoredRevisions.CurrentFormat, list.All);

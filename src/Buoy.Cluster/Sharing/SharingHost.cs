@@ -33,11 +33,11 @@ internal sealed class SharingHost : IDisposable
     private readonly ApplyServices _services;
     private readonly FileSteps _steps;
     private readonly FileRollout _rollout;
+    private readonly StoreKeeper _keeper;
     private readonly HashSet<string> _dropped = [];
     private readonly FailureOnsets _failures = new();
     private readonly Dictionary<string, ApplyHost> _applies = [];
     private IReadOnlyList<ViewMember> _members = [];
-    private HashSet<string?> _named = [];
 
     public SharingHost(
         EventLoop loop, IClusterEngine engine, IAgentExecutor executor, ClusterController controller,
@@ -70,9 +70,10 @@ internal sealed class SharingHost : IDisposable
             NameOf = nameOf,
             LocalFilesOf = LocalFilesOf,
             Warn = Warn,
-            Prune = Prune,
+            Prune = () => _keeper!.Prune(),
             IsRingEncrypted = () => engine.IsEncrypted,
         };
+        _keeper = new StoreKeeper(_services, name => HostOf(name).Revisions);
         _rollout = new FileRollout(_services, executor)
         {
             Open = (request, setup) => _steps!.Open(request, setup),
@@ -114,6 +115,7 @@ internal sealed class SharingHost : IDisposable
     public void OnView(ClusterView view)
     {
         _members = view.Members;
+        _keeper.OnView();
         _services.Exchange.OnView();
     }
 
@@ -402,6 +404,7 @@ internal sealed class SharingHost : IDisposable
         NoteFailures();
         var setups = Setups;
         DropCopiesOfDeleted(setups.ConvertAll(static s => s.Name));
+        _keeper.Observe(_controller.Cib, setups, Cluster());
         foreach (var setup in setups)
         {
             _comparison.Look(setup, LocalFilesOf(setup));
@@ -441,10 +444,7 @@ internal sealed class SharingHost : IDisposable
     private void PruneRegularly()
     {
         _loop.ScheduleAligned(PruneMs, () => _worker.Contain(PruneRegularly));
-        Prune();
-
-        // An apply of 0.8.0 that fails names the versions from before it again, so those stay for one more round.
-        _named = AppliedVersions();
+        _keeper.PruneRegularly();
     }
 
     /// <summary>A new resource of the same name must load its own files.</summary>
@@ -471,24 +471,5 @@ internal sealed class SharingHost : IDisposable
                 }
             }, Warn);
         }
-    }
-
-    private HashSet<string?> AppliedVersions() =>
-    [
-        .. _journal.ReadAll(SharingJson.Default.AppliedFiles, ClusterJournal.Applied)
-            .SelectMany(static a => (string?[])[a.Version, a.Previous, a.Run?.WayBack]),
-    ];
-
-    private void Prune()
-    {
-        HashSet<string?> applied = [.. AppliedVersions(), .. _named];
-        var names = _journal.All(ClusterJournal.Revisions).Select(static e => e.Key.Split(Journal.Separator)[1]);
-        var revisions = names.Distinct().ToList().SelectMany(name => HostOf(name).Revisions.List.All);
-        var versions = revisions.Select(static revision => revision.Version).ToHashSet();
-        _worker.Run(() =>
-        {
-            _services.Store.Prune(applied, versions);
-            return true;
-        }, static _ => { }, Warn);
     }
 }

@@ -137,6 +137,25 @@ public sealed class RevisionTests : IDisposable
     }
 
     [Fact]
+    public void Keys_OfADeletedBalancer_AreRemovedAndOthersStay()
+    {
+        const string Key = "-----BEGIN PRIVATE KEY-----";
+        var store = new FileStore(Path.Combine(_root, "files"));
+        byte[] deleted = Pack(("gone.pem", $"{Key} gone"), ("gone.cfg", "an edit"));
+        string version = store.Keep(deleted);
+        store.Save(deleted);
+        string kept = store.Keep(Pack(("kept.pem", $"{Key} kept")));
+        string copies = store.KeepCopies(Directory.GetFiles(_root));
+
+        store.Purge(new HashSet<string?> { version }, new HashSet<string?>(), new HashSet<string?> { kept }, false);
+        var left = Directory.GetFiles(Path.Combine(_root, "files"), "*", SearchOption.AllDirectories);
+        Assert.DoesNotContain(left, static file => File.ReadAllText(file).Contains($"{Key} gone"));
+        Assert.False(store.Has(version));
+        Assert.True(store.Keep(kept));
+        Assert.Equal(["gone.cfg", "kept.pem"], Directory.GetFiles(copies + _root).Select(Path.GetFileName).Order());
+    }
+
+    [Fact]
     public void Key_ThatArrivesAfterItsRevision_IsKeptThen()
     {
         const string Key = "-----BEGIN PRIVATE KEY-----";
