@@ -230,7 +230,9 @@ def test_unencrypted_ring(start):
     pair.active.write("site.pem", pem)
     assert "the ring is not encrypted" in pair.active.refusal("apply")
     assert pair.passive.read("site.pem") != pem
-    assert not any(b"PRIVATE KEY" in f.read_bytes() for f in (pair.passive.mnt / "state" / "files").iterdir())
+    # A node keeps its own key with the revisions.
+    key = pem.split("PRIVATE KEY-----\n")[1].splitlines()[1].encode()
+    assert not any(key in f.read_bytes() for f in (pair.passive.mnt / "state" / "files").rglob("*") if f.is_file())
 
 
 def test_history(start):
