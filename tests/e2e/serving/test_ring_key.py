@@ -62,12 +62,12 @@ def own_key(node):
 
 @pytest.mark.parametrize("ring, theirs, reason", [
     ("multicast", "multicast", "authentication"), ("multicast", "multicast_none", "authentication"),
-    ("list_none", None, "unlisted")])
+    ("list_none", None, "unlisted_ip")])
 def test_other_machine_stays_out(ring, theirs, reason):
     site = Site(Ring(RINGS[ring], lambda _: bytes(256)))
     other = new_machine(site, 3)
-    with_itself = corosync_conf({**PAIR, "lb3": "10.7.0.13"}, f"transport: udp\n{GROUP}", encrypted=False)
-    other.write(COROSYNC_CONF, RINGS[theirs] if theirs else with_itself)
+    as_second = RINGS[ring].replace("lb2", "lb3").replace(PAIR["lb2"], "10.7.0.13")
+    other.write(COROSYNC_CONF, RINGS[theirs] if theirs else as_second)
     other.attempt("buoy init --no-invite")
     Stack().enable(other)
     require(30, lambda: dropped(site.nodes[0], reason), "lb1 has heard the other machine")
