@@ -18,7 +18,7 @@ internal static class NodeFiles
     /// <summary>The group that may read a new haproxy.cfg. The console finds the runtime API there.</summary>
     public const string BalancerGroup = "haproxy";
 
-    private const int KeyLength = 256;
+    public const int KeyLength = 256;
 
     /// <summary>A fresh key, as corosync-keygen makes it.</summary>
     public static byte[] NewKey() => RandomNumberGenerator.GetBytes(KeyLength);
