@@ -110,7 +110,7 @@ public sealed class SetupTests
     [InlineData("E: Unable to locate package buoy", "1 1")]
     public void CloudInit_RunsAptAgain_OnlyWhileItsLockIsHeld(string error, string statusAndRuns)
     {
-        foreach (string[] command in CloudInitCommand.Commands("buoy").SkipLast(1))
+        foreach (string[] command in CloudInitCommand.Commands("buoy").Take(2))
         {
             var directory = Directory.CreateTempSubdirectory("apt");
             string apt = Path.Combine(directory.FullName, "apt-get");

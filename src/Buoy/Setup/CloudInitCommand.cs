@@ -106,16 +106,16 @@ internal static class CloudInitCommand
         Console.Write(UserData.Write(node,
         [
             new(NodeFiles.Key, "0400", key),
-            new(NodeFiles.Corosync, ModeFor(In("corosync.conf")), corosyncConf),
-            new(NodeFiles.Balancer, ModeFor(In("haproxy.cfg")), haproxyCfg),
-            new(Resources, ModeFor(In("cluster.crm")), File.ReadAllBytes(In("cluster.crm"))),
+            new(NodeFiles.Corosync, ModeFor(In("corosync.conf"), NodeFiles.Public), corosyncConf),
+            new(NodeFiles.Balancer, ModeFor(In("haproxy.cfg"), NodeFiles.Private), haproxyCfg),
+            new(Resources, ModeFor(In("cluster.crm"), NodeFiles.Private), File.ReadAllBytes(In("cluster.crm"))),
         ], Commands(package), own));
         return 0;
     }
 
     /// <summary>A file may hold passwords, so on the node it gets no reader that its source does not have.</summary>
-    private static string ModeFor(string source) =>
-        "0" + Convert.ToString((int)(NodeFiles.ModeOf(source) & NodeFiles.Public), 8);
+    private static string ModeFor(string source, UnixFileMode widest) =>
+        "0" + Convert.ToString((int)(NodeFiles.ModeOf(source) & widest), 8);
 
     internal static IEnumerable<string[]> Commands(string package)
     {
@@ -132,6 +132,9 @@ internal static class CloudInitCommand
             "-o", "DPkg::Lock::Timeout=600", "-o", "Dpkg::Options::=--force-confold",
             remote ? "/root/buoy.deb" : package,
         ];
+
+        // The group comes with the package, after the files are written.
+        yield return ["chgrp", NodeFiles.BalancerGroup, NodeFiles.Balancer];
         yield return ["buoy", "init", "--no-invite", "--crm", Resources];
     }
 
