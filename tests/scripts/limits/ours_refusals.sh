@@ -1,6 +1,7 @@
 # Input past a limit is refused with its place, within 400 MB and without a hang (limits.md, "Sizes").
 # shellcheck shell=bash
-export DOTNET_GCHeapHardLimit=0x19000000
+# The runtime reads this number as hexadecimal, and ignores it after "0x".
+export DOTNET_GCHeapHardLimit=19000000
 buoy=$(realpath "$PROGRAM")
 check() { # check NAME <LINES, which follow two of defaults: prints the first alert
   { printf 'defaults\n  mode http\n'; cat; } >"$1"
