@@ -46,7 +46,8 @@ public sealed class ProbeVerdictTests
             Assert.Single(verdict.Problems).Text);
         var text = new Buoy.Metrics.MetricText();
         new ClusterMetrics(Of(With(Site), Ring(Site, "+-")).Facts, DateTimeOffset.UnixEpoch).Write(text);
-        Assert.Contains("buoy_probe_success{url=\"https://site.test/\",address=\"192.0.2.9\",node=\"b\"} 0\n", $"{text}");
+        Assert.Contains(
+            "buoy_probe_success{url=\"https://site.test/\",address=\"192.0.2.9\",node=\"b\"} 0\n", $"{text}");
         Assert.DoesNotContain("token", Site.DescribeFailure("b", "status 403"));
     }
 

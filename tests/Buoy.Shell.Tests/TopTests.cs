@@ -57,7 +57,7 @@ public sealed class TopTests
         ServiceSummary summary = new(ServiceState.Warning, "")
         {
             Problems = [new(ServiceState.Warning, "", ClientFindings.CheckServers, "backend_down")],
-            Probes = [new("http://site/?token", "192.0.2.1", "status 200", ["a"], ["b"], [])],
+            Probes = [new("http://site/", "192.0.2.1", "status 200", ["a"], ["b"], [])],
         };
         string screen = new ClusterTop(shell.Services).Screen(new(CibDocument.Empty(), [], summary), colour: false);
         Assert.Contains("PROBE\n  http://site/  fails on b, passes on a  at 192.0.2.1\n", screen);

@@ -4,7 +4,7 @@
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 work="$(mktemp -d)"; trap 'rm -rf "$work"' EXIT
 if [ -z "${HAPROXY:-}" ]; then mkdir "$work/bin"; ln -s "$here/../../out/buoy" "$work/bin/haproxy"; HAPROXY="$work/bin/haproxy"; fi
-# $PROGRAM is the balancer itself, and $HAPROXY runs it as deployed, unless the script has a line "# Unconfined: REASON".
+# $PROGRAM is the balancer itself. $HAPROXY runs it as deployed, unless the script says "# Unconfined: REASON".
 export PROGRAM="$HAPROXY"
 if ! grep -q '^# Unconfined: .' "$here/$1.sh"; then
   mkdir "$work/deployed"; HAPROXY="$work/deployed/haproxy"

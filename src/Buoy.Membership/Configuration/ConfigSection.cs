@@ -79,8 +79,8 @@ public sealed class ConfigSection(string name, int line)
             }
             else if (line[0] == '}' || (line.Contains('{') && (colon < 0 || colon > line.IndexOf('{'))))
             {
-                throw new CorosyncConfigException(
-                    file, number, "text beside a bracket", "nothing behind a bracket: each key stands in a line of its own");
+                throw new CorosyncConfigException(file, number, "text beside a bracket",
+                    "nothing behind a bracket: each key stands in a line of its own");
             }
             else if (colon >= 0)
             {

@@ -180,12 +180,12 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
         {
             // One command line can make several changes, so the same warning is printed only once.
             _warned = r.Error;
-            Console.Error.Write($"WARNING: {Tools.TerminalSecrets.ForErrors(r.Error)}\n");
+            Console.Error.Write($"WARNING: {Terminal.TerminalSecrets.ForErrors(r.Error)}\n");
         }
 
         if (r.Status != ControlStatus.Ok)
         {
-            throw new CibException(r.Status, Tools.TerminalSecrets.ForErrors(r.Error ?? $"{command} failed"));
+            throw new CibException(r.Status, Terminal.TerminalSecrets.ForErrors(r.Error ?? $"{command} failed"));
         }
 
         return r.Output;

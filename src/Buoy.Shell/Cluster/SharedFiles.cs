@@ -17,7 +17,7 @@ public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
         var responses = Require(Call(FileCommand.Compare, Pack(FileCommand.Pack, what).Request));
         var others = responses.FindAll(static r => r.Difference.Length > 0);
         others.ForEach(r => output.Write(
-            namesOnly ? $"{what.File} differs on {r.Node}\n" : Tools.TerminalSecrets.ForOutput(r.Difference)));
+            namesOnly ? $"{what.File} differs on {r.Node}\n" : Terminal.TerminalSecrets.ForOutput(r.Difference)));
         output.Write(others.Count > 0 ? "" : $"The files are the same on {Names(responses)}.\n");
         responses.FindAll(static r => r.Unloaded is not null).ForEach(r => output.Write($"{r.Node} {r.Unloaded}.\n"));
         Offline(what, responses).ForEach(node => output.Write($"{node} is offline and was not compared.\n"));

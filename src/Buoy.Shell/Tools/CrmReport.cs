@@ -7,6 +7,7 @@ using System.Text.RegularExpressions;
 using Buoy.Cib;
 using Buoy.Linux;
 using Buoy.Shell.Language;
+using Buoy.Shell.Terminal;
 
 namespace Buoy.Shell.Tools;
 

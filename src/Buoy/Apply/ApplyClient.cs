@@ -3,7 +3,7 @@ using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Tools;
+using Buoy.Shell.Terminal;
 
 namespace Buoy.Apply;
 

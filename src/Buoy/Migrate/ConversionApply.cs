@@ -7,7 +7,7 @@ using Buoy.Service;
 using Buoy.Service.Guessing;
 using Buoy.Service.Verdicts;
 using Buoy.Setup;
-using Buoy.Shell.Tools;
+using Buoy.Shell.Terminal;
 using Buoy.Shell;
 using Buoy.Shell.Cluster;
 using static Buoy.Daily.DailyTask;

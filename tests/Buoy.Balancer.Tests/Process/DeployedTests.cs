@@ -73,11 +73,11 @@ public sealed class DeployedTests : IDisposable
 
     [Fact]
     public void Actions_InEachRuleset_Run() => RequireResponses(
-        from action in ActionTable.Entries
-        from ruleset in action.Rulesets
-        let rule = Rules.GetValueOrDefault(action.Name, action.Name)
-        where IsPossible(ruleset, action.Name)
-        select $"{ruleset} {rule}",
+        from action in ActionTable.Table
+        from ruleset in action.Value.Rulesets
+        let name = action.Key.TrimEnd('(')
+        where IsPossible(ruleset, name)
+        select $"{ruleset} {Rules.GetValueOrDefault(name, name)}",
         status: "");
 
     [Fact]

@@ -4,7 +4,8 @@
 unset TZ
 # This is a zone without transitions, nine hours east (RFC 8536).
 mkdir etc
-python3 -c 'import struct; open("etc/localtime", "wb").write(struct.pack(">4s32x3I2B4s", b"TZif", 1, 4, 9 * 3600, 0, 0, b"JST"))'
+python3 -c 'import struct
+open("etc/localtime", "wb").write(struct.pack(">4s32x3I2B4s", b"TZif", 1, 4, 9 * 3600, 0, 0, b"JST"))'
 mount --bind etc /etc
 cat >a.lua <<'X'
 core.register_fetches("noon", function() return tostring(os.time({year = 1970, month = 1, day = 1, hour = 12})) end)

@@ -31,7 +31,7 @@ internal static class ActionTable
     private static readonly string[] Levels =
         ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug", "silent"];
 
-    private static readonly Dictionary<string, (string[] Rulesets, Func<ActionReader, RuleAction?> Parse)> Table =
+    internal static readonly Dictionary<string, (string[] Rulesets, Func<ActionReader, RuleAction?> Parse)> Table =
         new(StringComparer.Ordinal)
         {
             ["allow"] = (Http, _ => new EndAction(RuleResult.Stop)),
@@ -116,9 +116,6 @@ internal static class ActionTable
             ["expect-netscaler-cip"] = (Tcp, StreamActionParser.ExpectNetScaler),
             ["expect-proxy"] = (Tcp, StreamActionParser.ExpectProxy),
         };
-
-    public static IEnumerable<(string Name, string[] Rulesets)> Entries =>
-        Table.Select(static entry => (entry.Key.TrimEnd('('), entry.Value.Rulesets));
 
     /// <summary>Returns the parser of an action, or null if Buoy has no such action in that ruleset.</summary>
     public static Func<ActionReader, RuleAction?>? Find(string ruleset, string name)

@@ -1,6 +1,6 @@
 using Buoy.Catalog;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Terminal;
 
 /// <summary>
 /// Masks what a command prints from the configuration, unless it goes to a terminal. Elsewhere it ends up in a CI log,

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Linux;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Terminal;
 
 /// <summary>
 /// Masks the secrets in a support report. Logs and error messages quote the CIB, haproxy.cfg and corosync.conf, so each
