@@ -175,7 +175,7 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
     }
 
     private void Record(string how) =>
-        Publish(Facts().Revisions.With(new(NextStamp(), world.Time, Name, how, Disk) { Version = Disk }));
+        Publish(Facts().Revisions.With(new Revision(NextStamp(), world.Time, Name, how, Disk) { Version = Disk }));
 
     private void Publish(RevisionList list) =>
         Put(new(StoredRevisions.CurrentFormat, list.All), SharingJson.Default.StoredRevisions, "revisions", $"{id}");
