@@ -38,7 +38,7 @@ internal static partial class ReportSecrets
         ];
         var found = Parameter().Matches(text).Where(m => secret.Contains(m.Groups["name"].Value))
             .Concat(Setting().Matches(text)).Concat(Rule().Matches(text)).Concat(Credential().Matches(text))
-            .Concat(CommandArguments(text));
+            .Concat(Query().Matches(text)).Concat(CommandArguments(text));
         var masked = new StringBuilder();
         int at = 0;
         foreach (var value in found.Select(static m => m.Groups["s"]).OrderBy(static s => s.Index))
@@ -118,12 +118,15 @@ internal static partial class ReportSecrets
 
     /// <summary>
     /// Matches secrets that are recognizable by their form: credentials in a URL or an HTTP header, a JWT, a webhook, a
-    /// private key, and the query of a URL or of a logged request.
+    /// private key.
     /// </summary>
     [GeneratedRegex("""://[^\s/:@]*:(?<s>[^\s/"]+)@|\b(Basic|Bearer)\\? +(?<s>[\w+/=.~-]{4,})"""
         + """|\b(authorization|cookie|[\w]+-(key|token)):[ \t]*(?<s>[^"\n]+)|\b(?<s>eyJ[\w-]+\.[\w-]+\.[\w-]*)"""
         + """|(://hooks\.[\w.]+/|/webhook\w*/|/bot(?=\d+:))(?<s>[^\s"']+)"""
-        + """|(\bhttps?://|\b(GET|HEAD|POST) /)[^\s?"]*\?(?<s>[^\s"]*[^\s"',:])"""
         + """|PRIVATE KEY-----(?<=BEGIN [A-Z ]+-----)(?<s>[\s\S]*?)(-----END|\z)""", Lines)]
     private static partial Regex Credential();
+
+    /// <summary>Matches the query of a URL or of a logged request. The URL may hold another secret.</summary>
+    [GeneratedRegex("""(\bhttps?://|\b(GET|HEAD|POST) /)[^\s?"]*\?(?<s>[^\s"]*[^\s"',:])""", Lines)]
+    private static partial Regex Query();
 }
