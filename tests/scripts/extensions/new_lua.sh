@@ -1,5 +1,6 @@
 # Lua's API, as scripts use it.
 # Needs: liblua5.4-0 lua-cjson lua-socket
+# Unconfined: in a chroot, HAProxy finds no module that a function requires.
 # shellcheck shell=bash
 # shellcheck source=lib.bash
 . "$0/extensions/lib.bash"
