@@ -22,6 +22,7 @@ internal sealed class DatagramLink : IWitnessLink
     private UdpSocket? _socket;
     private UdpEndpoint? _address;
     private WitnessRequest? _unsent;
+    private bool _isResolving;
     private long _resolvedAt, _answeredAt, _openedAt;
     private List<UdpEndpoint> _addresses = [];
     private int _tried;
@@ -80,12 +81,19 @@ internal sealed class DatagramLink : IWitnessLink
         Close();
     }
 
-    /// <summary>Resolves the name on another thread, because a name server may take seconds.</summary>
+    /// <summary>Resolves the name on a thread of its own, because silent name servers take a minute.</summary>
     private void Resolve()
     {
-        _resolvedAt = EventLoop.Now;
-        _ = Task.Run(() => HostAddresses.Resolve(_host)).ContinueWith(found => _loop.Post(() =>
+        if (_isResolving)
         {
+            return;
+        }
+
+        _isResolving = true;
+        _resolvedAt = EventLoop.Now;
+        _ = Threads.Run("witness name", () => HostAddresses.Resolve(_host)).ContinueWith(found => _loop.Post(() =>
+        {
+            _isResolving = false;
             if (_disposed)
             {
                 return;

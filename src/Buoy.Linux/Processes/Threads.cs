@@ -146,13 +146,14 @@ public static class Threads
         _ = ThreadPool.SetMinThreads(PoolSize, 1);
         _ = ThreadPool.SetMaxThreads(PoolSize, 1);
 
-        // Each item keeps its thread until all have one.
-        var all = new Barrier(PoolSize + 1);
+        // Each item keeps its thread until all exist. A thread that is busy with earlier work counts too.
+        var full = new TaskCompletionSource();
         for (int i = 0; i < PoolSize; i++)
         {
-            _ = ThreadPool.UnsafeQueueUserWorkItem(static barrier => barrier.SignalAndWait(), all, preferLocal: false);
+            _ = ThreadPool.UnsafeQueueUserWorkItem(static task => task.Wait(), full.Task, preferLocal: false);
         }
 
-        all.SignalAndWait();
+        SpinWait.SpinUntil(static () => ThreadPool.ThreadCount >= PoolSize);
+        full.SetResult();
     }
 }

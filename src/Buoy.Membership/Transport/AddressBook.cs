@@ -48,7 +48,7 @@ internal sealed class AddressBook(EventLoop loop, Action<string> fault)
 
         _resolving = true;
         var version = _version;
-        _ = Task.Run(() =>
+        _ = Threads.StartWhenPossible("node names", () =>
         {
             var found = new List<(string Name, UdpAddress Address)>();
             string? failure = null;
