@@ -33,8 +33,49 @@ internal static class RingUpgrade
             return null;
         }
 
+        return WithCure(cause, config, daemon.NameOf(given ?? NodeFiles.Key));
+    }
+
+    /// <summary>The same for a node whose daemon was stopped for the upgrade. It asks the other nodes.</summary>
+    public static string? ObstacleWhileStopped()
+    {
+        CorosyncConfig config;
+        List<RunningMember> members;
+        try
+        {
+            config = CorosyncConfig.Load(NodeFiles.Corosync);
+            if (config.Nodes.Count == 1 || config is { IsKeyImplied: false, AdmitsAnyone: false })
+            {
+                return null;
+            }
+
+            members = RingInquiry.Ask(config with { Crypto = new CryptoSettings(0, "none") }, key: []);
+        }
+        catch (Exception e) when (e is CorosyncConfigException or IOException)
+        {
+            // This machine is no node, or Corosync has the ring's port.
+            return null;
+        }
+
+        string key = config.KeyFile ?? NodeFiles.Key;
+        if (members.Find(static member => member.Description is not null) is { } keyless)
+        {
+            return WithCure($"{keyless.Name} runs without a key, and this version uses one.", config, key);
+        }
+
+        if (members.Count == 0)
+        {
+            Console.Error.WriteLine($"WARNING: {config.File} sets no cipher, and no other node responds. Before you "
+                + $"start them, give all nodes this version, the same {key}, and crypto_cipher: aes256 with "
+                + "crypto_hash: sha256");
+        }
+
+        return null;
+    }
+
+    private static string WithCure(string cause, CorosyncConfig config, string key)
+    {
         // Up to 0.9.0 a ring splits if a reload repeats a key that only some members had at the last one.
-        string key = daemon.NameOf(given ?? NodeFiles.Key);
         return $"""
             After a restart with Buoy {Composition.Commands.VersionText}, this node would not be in the cluster:
             {cause}
@@ -44,7 +85,7 @@ internal static class RingUpgrade
               2. On all nodes, have these lines in totem of {config.File}, and no other crypto_cipher or crypto_hash:
                    crypto_cipher: aes256
                    crypto_hash: sha256
-              3. On one node: buoy corosync-cfgtool -R
+              3. On one node that runs: buoy corosync-cfgtool -R
             """;
     }
 

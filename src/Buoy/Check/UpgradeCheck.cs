@@ -1,10 +1,12 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Net;
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Shell.Terminal;
 
 namespace Buoy.Check;
 
@@ -25,13 +27,26 @@ internal static class UpgradeCheck
         try
         {
             List<string> refusals = [.. Refusals().OfType<string>().Distinct()];
-            refusals.ForEach(error.WriteLine);
+            refusals.ForEach(refusal => error.WriteLine(TerminalSecrets.ForErrors(refusal)));
+            WarnOfConsole(error);
             return refusals.Count == 0 ? 0 : 1;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CibException or Win32Exception)
         {
             error.WriteLine($"buoy check: cannot check the files of the running services: {e.Message}");
             return 1;
+        }
+    }
+
+    /// <summary>The site does not need the console, so this stops no upgrade.</summary>
+    private static void WarnOfConsole(TextWriter error)
+    {
+        var words = RunningService.Of(Property("buoy-console.service", "MainPID"))?.Arguments ?? [];
+        string? listen = words.SkipWhile(static word => word != "--listen").ElementAtOrDefault(1);
+        if (IPEndPoint.TryParse(listen ?? "", out var at) && !IPAddress.IsLoopback(at.Address))
+        {
+            error.WriteLine($"WARNING: the console will not start on {listen}, since it listens only on loopback. "
+                + "Remove LISTEN from /etc/default/buoy-console, and use ssh or the site's frontend (docs/console.md)");
         }
     }
 
@@ -48,6 +63,8 @@ internal static class UpgradeCheck
         if (!File.Exists(pidFile)
             || RunningService.Of(File.ReadAllText(pidFile)) is not { Arguments: ["cluster", ..] } daemon)
         {
+            bool hasRunHere = Directory.Exists(Path.Combine(Composition.ClusterCommand.StateDirectory, "cib"));
+            yield return hasRunHere ? RingUpgrade.ObstacleWhileStopped() : null;
             yield break;
         }
 

@@ -119,7 +119,7 @@ def cure(site, cause):
     first, second = site.nodes
     said = stop(first, cause)
     lines = "".join(re.findall(r"(?m)^ +(crypto_\w+: \w+\n)", said))
-    make_key, reload = re.findall(r"On one node: buoy (.*)", said)
+    make_key, reload = re.findall(r"On one node[a-z ]*: buoy (.*)", said)
     first.shell(f"/root/new {make_key}")
     for node in site.nodes:
         conf = node.file(COROSYNC_CONF).read_text().replace(NONE, "")
@@ -149,6 +149,18 @@ def test_upgrade_of_a_ring_without_a_key(ring, key_of, cause, tmp_path):
     print(len(answers), "requests")
     assert set(answers) == {"former"}
     site.nodes[0].shell(CHECK)
+
+
+@needs_the_release
+@pytest.mark.parametrize("ring", ["list", "multicast"])
+def test_stopped_node_is_not_upgraded_beside_a_ring_without_a_key(ring):
+    site = Site(Ring(RINGS[ring], own_key, release(LAST_WITHOUT_A_DEFAULT_KEY)))
+    first, second = site.nodes
+    second.write("/root/new", PROGRAM.read_bytes(), 0o755)
+    second.shell("systemctl stop buoy")
+    stop(second, "runs without a key")
+    first.shell("systemctl stop buoy")
+    assert "no other node responds" in second.shell(f"{CHECK} 2>&1")
 
 
 @needs_the_release
