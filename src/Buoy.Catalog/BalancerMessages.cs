@@ -47,7 +47,8 @@ public static partial class BalancerMessages
         return known.Success && known.Length == word.Length;
     }
 
-    [GeneratedRegex(@"\bconfig : |\bparsing \[")]
+    /// <summary>A message without a file and line is about names, such as that of a missing backend.</summary>
+    [GeneratedRegex(@"\b(config : |parsing )(?=.*\[[^\[\]]+:\d+\])")]
     private static partial Regex Start();
 
     /// <summary>
@@ -60,9 +61,10 @@ public static partial class BalancerMessages
     /// <summary>Matches a file's path, the name of a proxy or a host, or the keyword that the parser has understood.
     /// </summary>
     [GeneratedRegex(@"\G(['<]/(etc|var|usr|opt|srv|run|home|root|mnt|tmp)/[\w./@+*:-]*['>]"
+        + @"|(?<=\bfile )['<][\w./@+*-]+['>]|(?<=did you mean )'[a-z0-9.-]+'|'(if|unless|(mode|option) [a-z-]+)'"
         + @"|(?<=\b(frontend|backend|[pP]roxy|listen|server|section|resolve address) )'[\w.:/-]+'"
         + @"|'(server|bind) [\w.:/@*,\[\]-]+'"
-        + @"|'[a-z][a-z0-9. -]*'(?= (expects|is ignored|ignored|cannot handle|section|rule)\b))",
+        + @"|'[a-z][a-z0-9. -]*'(?= (expects|is ignored|ignored|cannot handle|section|rules?)\b))",
         RegexOptions.ExplicitCapture)]
     private static partial Regex Known();
 

@@ -6,6 +6,9 @@ namespace Buoy.Balancer.Host;
 /// <summary>Writes start-up messages as HAProxy does: the first one is preceded by the version.</summary>
 internal sealed class Messages(TextWriter output, bool quiet)
 {
+    private const int StandardError = 2;
+
+    private readonly bool _isJournal = IsJournal();
     private readonly System.Text.StringBuilder _written = new();
     private bool _headWritten;
 
@@ -89,6 +92,11 @@ internal sealed class Messages(TextWriter output, bool quiet)
     {
         string line = new Diagnostic(severity, text).Format(ProcessId);
         _written.Append(line).Append('\n');
-        output.WriteLine(line);
+        output.WriteLine(_isJournal ? Catalog.BalancerMessages.WithoutQuotedWords(line) : line);
     }
+
+    /// <summary>systemd names the journal's stream by its device and inode (systemd.exec(5)).</summary>
+    private static bool IsJournal() => Environment.GetEnvironmentVariable("JOURNAL_STREAM") is { } stream
+        && Linux.FileIdentity.Of(StandardError) is { } own
+        && stream.EndsWith($":{own.Inode}", StringComparison.Ordinal);
 }

@@ -208,7 +208,7 @@ internal static class CheckCommand
         var loaded = ConfigurationLoader.Load(files, LoadOptions.OfThisNode() with { RefusesDamagedPem = true });
         foreach (var d in loaded.Diagnostics.Where(d => d.Advisory || loaded.Config is null))
         {
-            error.WriteLine(d.Format(Environment.ProcessId));
+            error.WriteLine(Shell.Terminal.TerminalSecrets.ForErrors(d.Format(Environment.ProcessId)));
         }
 
         return loaded.Config;

@@ -59,6 +59,10 @@ public sealed class QuotedWordTests
     [InlineData("timeout connect", "cfg:4] : 'timeout connect' expects")]
     [InlineData("bind :2 ssl crt /etc/haproxy/missing.pem", "'/etc/haproxy/missing.pem'")]
     [InlineData("acl a src -f /etc/haproxy/missing.list", "/etc/haproxy/missing.list")]
+    [InlineData("bind :2 ssl crt missing.pem", "'missing.pem'")]
+    [InlineData("timeot client 1s", "did you mean 'timeout'")]
+    [InlineData("use_backend missing", "'missing'")]
+    [InlineData("mode tcp\n  option httplog", "'option httplog' not usable with proxy 'l' (needs 'mode http')")]
     public void PlaceReasonAndFile_Stay(string line, string expected) =>
         Assert.Contains(expected, BalancerMessages.WithoutQuotedWords(Messages($"{Proxy}\n  {line}\n")));
 

@@ -233,7 +233,7 @@ def test_refusals(start):
 
     refused("no earlier version", ("apply", "--undo"))
     edit(a, 1, "nonsense\n")
-    refused("unknown keyword 'nonsense'")
+    refused("unknown keyword '...'")
     edit(a, 1, '.if streq("$HAPROXY_LOCALPEER",%s)\nnonsense\n.endif\n' % b.name)
     refused(f"{b.name}: config : parsing")
     edit(a, 1, "listen more\n  bind :8099\n")
