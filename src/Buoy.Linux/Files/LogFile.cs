@@ -14,15 +14,18 @@ public sealed unsafe partial class LogFile : IDisposable
     private const int OwnerWritesGroupReads = 0b110_100_000;
 
     private readonly string _path;
+    private readonly int? _group;
     private int _fd = -1;
     private FileIdentity _file;
 
     /// <summary>
     /// Opens the file, and creates it and its directory if they are missing. It throws as <see cref="WriteLine"/> does.
     /// </summary>
-    public LogFile(string path)
+    /// <param name="group">The group of a new file, which may read it.</param>
+    public LogFile(string path, int? group = null)
     {
         _path = path;
+        _group = group;
         Open();
     }
 
@@ -69,9 +72,14 @@ public sealed unsafe partial class LogFile : IDisposable
     {
         Dispose();
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(_path))!);
+        bool isNew = !Path.Exists(_path);
         _fd = open(_path, WriteOnly | Create | Append | CloseOnExec, OwnerWritesGroupReads);
         _file = (_fd < 0 ? null : FileIdentity.Of(_fd))
             ?? throw new LinuxException("open", Marshal.GetLastPInvokeError());
+        if (isNew && _group is { } group)
+        {
+            _ = ControlSocket.ChangeOwner(_path, -1, group);
+        }
     }
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]

@@ -68,15 +68,28 @@ internal sealed class CorosyncFile(Crm crm)
                     return false;
                 }
 
-                foreach (string line in File.ReadLines(log).TakeLast(LogLines))
-                {
-                    crm.Output.Write(line + "\n");
-                }
-
-                return File.Exists(log);
+                return PrintEnd(log);
             default:
                 crm.Messages.Error($"corosync.{command}: expected {(command == "get" ? "path" : "path value")}");
                 return false;
+        }
+    }
+
+    private bool PrintEnd(string log)
+    {
+        try
+        {
+            foreach (string line in File.ReadLines(log).TakeLast(LogLines))
+            {
+                crm.Output.Write(line + "\n");
+            }
+
+            return true;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            crm.Messages.Error($"corosync.log: {log}: permission denied");
+            return false;
         }
     }
 

@@ -27,6 +27,8 @@ internal sealed class DaemonLog : IDisposable
 
     /// <summary>Opened in advance, because opening it needs a free file descriptor.</summary>
     private readonly TextWriter _error = Console.Error;
+    /// <summary>Those who may use the tools, such as <c>crm corosync log</c>.</summary>
+    private readonly int? _readers = ProcessAccounts.FindGroup("haclient");
     private LogFile? _file;
     private readonly DiskQueue? _disk;
     private bool _fileFails;
@@ -54,7 +56,7 @@ internal sealed class DaemonLog : IDisposable
         {
             try
             {
-                _file = new LogFile(path);
+                _file = new LogFile(path, _readers);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
             {

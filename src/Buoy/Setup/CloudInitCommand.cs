@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Buoy.Linux;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Transport;
 
@@ -61,7 +62,7 @@ internal static class CloudInitCommand
         CorosyncConfig ring;
         try
         {
-            own = File.Exists(In("user-data")) ? Linux.InputFile.ReadText(In("user-data")) : null;
+            own = File.Exists(In("user-data")) ? InputFile.ReadText(In("user-data")) : null;
             ring = CorosyncConfig.Load(In("corosync.conf"));
             var nodes = ring.Nodes;
             string host = node.Split('.')[0];
@@ -82,20 +83,20 @@ internal static class CloudInitCommand
         }
 
         RingKeySetup.MakeIn(directory);
-        byte[] key = File.ReadAllBytes(In("authkey"));
+        byte[] key = InputFile.ReadBytes(In("authkey"));
         if (key.Length < DatagramCrypto.MinKeySize)
         {
             return Fail($"{In("authkey")} has {key.Length} bytes, expected {DatagramCrypto.MinKeySize} or more");
         }
 
-        byte[] corosyncConf = File.ReadAllBytes(In("corosync.conf"));
+        byte[] corosyncConf = InputFile.ReadBytes(In("corosync.conf"));
         if (ring.AdmitsAnyone)
         {
             corosyncConf = RingKeySetup.WithCipher(corosyncConf);
             Console.Error.WriteLine($"{RingKeySetup.CipherNotice(In("corosync.conf"))} on the node");
         }
 
-        byte[] given = File.ReadAllBytes(In("haproxy.cfg"));
+        byte[] given = InputFile.ReadBytes(In("haproxy.cfg"));
         byte[] haproxyCfg = StatisticsPassword.Replace(given, key);
         if (!haproxyCfg.AsSpan().SequenceEqual(given))
         {
@@ -108,7 +109,7 @@ internal static class CloudInitCommand
             new(NodeFiles.Key, "0400", key),
             new(NodeFiles.Corosync, ModeFor(In("corosync.conf"), NodeFiles.Public), corosyncConf),
             new(NodeFiles.Balancer, ModeFor(In("haproxy.cfg"), NodeFiles.Private), haproxyCfg),
-            new(Resources, ModeFor(In("cluster.crm"), NodeFiles.Private), File.ReadAllBytes(In("cluster.crm"))),
+            new(Resources, ModeFor(In("cluster.crm"), NodeFiles.Private), InputFile.ReadBytes(In("cluster.crm"))),
         ], Commands(package), own));
         return 0;
     }

@@ -25,8 +25,8 @@ internal static class NodeFiles
 
     public static UnixFileMode ModeOf(string path)
     {
-        using var file = File.OpenHandle(path);
-        return File.GetUnixFileMode(file);
+        using var file = InputFile.OpenRead(path);
+        return File.GetUnixFileMode(file.SafeFileHandle);
     }
 
     /// <summary>

@@ -303,7 +303,7 @@ end)
 -- names is read before. It runs only when it is required.
 local named = {}
 local function keep_modules(source)
-  for name in source:gmatch("require[%s(,]*[\"']([%w_.-]+)[\"']") do
+  for name in source:gmatch("require[%s(,]*[\"'%[]+([%w_.-]+)[\"'%]]") do
     if not named[name] then
       named[name], old_files[name] = true, old_file(name)
       for _, search in ipairs(file_searchers) do
