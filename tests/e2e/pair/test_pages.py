@@ -78,9 +78,11 @@ def test_console(start):
     pair.move()
     pair.revive(pair.crash())
     for node in pair.nodes:
-        node.background("env", "BUOY_CONSOLE_PASSWORD=secret", "buoy", "console", "--listen", "0.0.0.0:9665",
-                        "--allow-actions")
-    headers = {"Authorization": "Basic " + base64.b64encode(b"u:secret").decode(), "X-Requested-With": "test"}
+        node.background("env", "BUOY_CONSOLE_PASSWORD=secret", "buoy", "console", "--allow-actions")
+        # This stands for a tunnel of ssh.
+        node.background("socat", f"TCP-LISTEN:9665,bind={node.address},fork", "TCP:127.0.0.1:9665")
+    headers = {"Authorization": "Basic " + base64.b64encode(b"u:secret").decode(), "X-Requested-With": "test",
+               "Host": "localhost"}
 
     def page(node):
         return get(9665, "/state", node.address, headers=headers)[1]
@@ -99,10 +101,10 @@ def test_console(start):
         connection.request("GET", "/")
     until(lambda: re.sub("<[^>]*>", " ", page(pair.active)), lambda: all(
         words in page(pair.active) for words in ("In step", "outage", "3 of 4 protected", "1 unprotected")), 15)
-    url = f"http://u:secret@{pair.active.address}:9665/"
-    screenshot(url, f"{SHOTS}/console.png", "1440,1150")
+    url, tunnel = "http://u:secret@localhost:9665/", f"--host-resolver-rules=MAP localhost {pair.active.address}"
+    screenshot(url, f"{SHOTS}/console.png", "1440,1150", tunnel)
     pair.passive.write("haproxy.cfg", SITE + "# edited\n")
     until("the difference is shown", lambda: f"Files differ on {pair.passive.name}" in page(pair.active))
-    screenshot(url, f"{SHOTS}/console-narrow-dark.png", "500,1900", "--force-dark-mode")
+    screenshot(url, f"{SHOTS}/console-narrow-dark.png", "500,1900", "--force-dark-mode", tunnel)
     press(pair.active, "server/ready/app/app2")
     until("it is ready on both", lambda: "MAINT" not in pair.passive.ask("show stat"))
