@@ -218,7 +218,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             return null;
         }
 
-        bool answersArp = _rules?.HasLeft(request.ResourceId, p.Address) != true;
+        bool answersArp = _rules?.HasLeft(p.Address) != true;
         return StartGuarded(request, p, link, there.PrefixLength, OnStarted, answersArp);
 
         void OnStarted(Outcome outcome)
@@ -408,7 +408,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             return;
         }
 
-        bool hasLeft = _rules.HasLeft(id, p.Address);
+        bool hasLeft = _rules.HasLeft(p.Address);
         if (hasLeft)
         {
             _ = Stack.EndLocal(p.Address);

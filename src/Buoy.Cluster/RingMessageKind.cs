@@ -16,7 +16,7 @@ internal enum RingMessageKind : byte
     MacAddresses = 2,
 
     /// <summary>The handover of a floating IP, as release 0.1.0 does it.</summary>
-    Handover = AddressNode.HandoverPrefix,
+    Clients = AddressNode.ClientsPrefix,
 
     /// <summary>A reload of the balancer on all nodes.</summary>
     Reload = 4,

@@ -13,10 +13,7 @@ public sealed record BackendFinding(string Section, string Front, UnprotectedRea
     /// <summary>The limit ensures that all findings fit into one message.</summary>
     public const int MaxFindings = 100;
 
-    /// <summary>
-    /// Encodes the findings as a zero byte followed by one line per finding. Earlier releases read a message of an
-    /// unknown kind as records, and no record begins with zero.
-    /// </summary>
+    /// <summary>Encodes the findings as a zero byte followed by one line per finding.</summary>
     /// <param name="findings">
     /// The findings, or null if they are unknown because no balancer has a floating IP with protection.
     /// </param>

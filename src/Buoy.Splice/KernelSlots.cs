@@ -6,8 +6,7 @@ namespace Buoy.Splice;
 /// <summary>
 /// The memory of the kernel's connection table. The kernel allocates a map in full, so the table grows by blocks as
 /// connections arrive. The first block has only <see cref="Few"/> slots. Numbering continues in the second block at the
-/// offset where the first one ends, and both share a flow table. Maps that are taken over from 0.3.0 or older have a
-/// full first block.
+/// offset where the first one ends, and both share a flow table.
 /// </summary>
 internal sealed unsafe class KernelSlots : IDisposable
 {
@@ -18,18 +17,16 @@ internal sealed unsafe class KernelSlots : IDisposable
 
     private readonly KernelConnection* _connections;
     private readonly SpliceSettings* _settings;
-    private readonly int _blockMaps, _flowMaps, _first, _gap;
+    private readonly int _blockMaps, _flowMaps;
     private readonly List<nint> _blocks = [];
 
     /// <summary>Maps the first block, and the blocks that a previous process has added.</summary>
-    public KernelSlots(int connections, int settings, int blockMaps, int flowMaps, int first)
+    public KernelSlots(int connections, int settings, int blockMaps, int flowMaps)
     {
         _blockMaps = blockMaps;
         _flowMaps = flowMaps;
-        _first = first;
-        _gap = first == Block ? 0 : Block;
-        _connections = (KernelConnection*)Bpf.Map(connections, _first * sizeof(KernelConnection));
-        _settings = (SpliceSettings*)Bpf.Map(settings, _first * sizeof(SpliceSettings));
+        _connections = (KernelConnection*)Bpf.Map(connections, Few * sizeof(KernelConnection));
+        _settings = (SpliceSettings*)Bpf.Map(settings, Few * sizeof(SpliceSettings));
         MoreFlows = Find(flowMaps, 0);
         while (Find(blockMaps, _blocks.Count + 1) is { } block)
         {
@@ -37,7 +34,7 @@ internal sealed unsafe class KernelSlots : IDisposable
         }
     }
 
-    public int Count => Math.Max(_first, ((_blocks.Count + 1) * Block) - _gap);
+    public int Count => Math.Max(Few, _blocks.Count * Block);
 
     /// <summary>
     /// The descriptor of the second flow table, for the slots that the first does not cover, or null if it does not
@@ -56,9 +53,9 @@ internal sealed unsafe class KernelSlots : IDisposable
         Bpf.CreateMap("buoy_flows_1", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * places, Bpf.WithoutReserve);
 
     /// <summary>Returns the index of the nth slot.</summary>
-    public int PlaceAt(int n) => n < _first ? n : n + _gap;
+    public static int PlaceAt(int n) => n < Few ? n : n + Block;
 
-    public bool HasMoreFlows(int index) => index >= Block + _gap;
+    public static bool HasMoreFlows(int index) => index >= 2 * Block;
 
     public ref SpliceSettings SettingsOf(int index) =>
         ref index < Block ? ref _settings[index] : ref Further(index)->Settings;
@@ -92,8 +89,8 @@ internal sealed unsafe class KernelSlots : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        Bpf.Unmap((byte*)_connections, _first * sizeof(KernelConnection));
-        Bpf.Unmap((byte*)_settings, _first * sizeof(SpliceSettings));
+        Bpf.Unmap((byte*)_connections, Few * sizeof(KernelConnection));
+        Bpf.Unmap((byte*)_settings, Few * sizeof(SpliceSettings));
         _blocks.ForEach(static block => Bpf.Unmap((byte*)block, Block * sizeof(KernelSlot)));
         if (MoreFlows is { } flows)
         {

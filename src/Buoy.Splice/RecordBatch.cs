@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Buoy.Splice;
 
 /// <summary>
-/// Encodes several records in one message: first each record as release 0.1.0 reads it, then a zero byte at which that
-/// release stops, then the remaining fields of each record.
+/// Encodes several records in one message: first the part of each record that identifies its connection, then a zero
+/// byte, then the remaining fields of each record.
 /// </summary>
 public static class RecordBatch
 {
@@ -40,7 +40,7 @@ public static class RecordBatch
         return bytes[..at];
     }
 
-    /// <summary>Decodes the records of a message from release 0.1.0 or a later one.</summary>
+    /// <summary>Decodes the records of a message.</summary>
     public static List<SpliceRecord> Read(ReadOnlySpan<byte> bytes)
     {
         var records = new List<SpliceRecord>();

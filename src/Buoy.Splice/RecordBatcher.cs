@@ -1,6 +1,6 @@
 namespace Buoy.Splice;
 
-/// <summary>What a message reports about its records. Release 0.1.0 ignores <see cref="Kept"/>.</summary>
+/// <summary>What a message reports about its records.</summary>
 public enum RecordKind : byte
 {
     None = 0,

@@ -45,9 +45,7 @@ public enum SpliceMessageKind : byte
     /// </summary>
     Census,
 
-    /// <summary>
-    /// From the balancer: lists each <see cref="BackendFinding"/>. Releases up to 0.5.0 neither send nor read it.
-    /// </summary>
+    /// <summary>From the balancer: lists each <see cref="BackendFinding"/>.</summary>
     Findings,
 }
 
@@ -80,9 +78,7 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
 
     public SpliceEntry[] Entries { get; init; } = [];
 
-    /// <summary>
-    /// In an Offer or Port message, the server and the source address. Release 0.2.0 neither sends nor reads them.
-    /// </summary>
+    /// <summary>In an Offer or Port message, the server and the source address.</summary>
     public Flow Path
     {
         get
@@ -118,14 +114,10 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
         Auto,
         Node,
         Shared,
-
-        /// <summary>Release 0.2.0 neither sends nor reads it.</summary>
         Elsewhere,
 
-        /// <summary>The entry's number is a prefix length. Releases up to 0.4.0 neither send nor read it.</summary>
+        /// <summary>The entry's number is a prefix length.</summary>
         Encrypted,
-
-        /// <summary>For a balancer up to 0.4.0 such an address has no protection.</summary>
         Kubernetes,
     }
 
@@ -146,7 +138,7 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
             Entries.Where(e => e.Kind == (int)use).Select(static e => e.Address.Address);
     }
 
-    /// <summary>Encodes a scope as a <see cref="SpliceMessageKind.Fronts"/> message.</summary>
+    /// <summary>Encodes a scope as a <see cref="SpliceMessageKind.Fronts"/> message, whose tag is always 1.</summary>
     public static SpliceMessage Of(ProtectionScope f) => new(SpliceMessageKind.Fronts, Tag: 1)
     {
         Ports = (f.FirstPort, f.LastPort), Flag = f.Paused,

@@ -12,6 +12,7 @@ public sealed unsafe class SpliceKernel : IDisposable
 {
     private const int Block = KernelSlots.Block;
     private const int EventBytes = 1 << 18, MaxDatagrams = 4096, MaxAddresses = 1024;
+    private const string ConnectionsName = "buoy_conns_2";
     private readonly int[] _maps;
     private readonly int _flows, _floating;
     private readonly HashSet<WireAddress> _addresses = [];
@@ -20,14 +21,14 @@ public sealed unsafe class SpliceKernel : IDisposable
     private readonly KernelSlots _places;
     private bool _disposed;
 
-    private SpliceKernel(int[] maps, BpfAttachments attachments, int first)
+    private SpliceKernel(int[] maps, BpfAttachments attachments)
     {
         _maps = maps;
         _flows = maps[0];
         EventsFd = maps[2];
         _floating = maps[4];
         Attachments = attachments;
-        _places = new KernelSlots(maps[1], maps[5], maps[6], maps[7], first);
+        _places = new KernelSlots(maps[1], maps[5], maps[6], maps[7]);
         _eventRead = Bpf.Map(EventsFd, Environment.SystemPageSize);
         // The kernel maps the ring buffer twice in a row, so that an entry never wraps around its end.
         _eventWritten = Bpf.Map(EventsFd, Environment.SystemPageSize + (2 * EventBytes), Environment.SystemPageSize,
@@ -50,6 +51,23 @@ public sealed unsafe class SpliceKernel : IDisposable
     public static bool IsLeft(IEnumerable<int> links) => links.Any(static l => BpfAttachments.Left(l) is not null);
 
     /// <summary>
+    /// Returns whether the programs on one of these interfaces keep their connections in another layout. Maps pass from
+    /// daemon to daemon until the machine boots, and <see cref="Open"/> cannot take such connections over.
+    /// </summary>
+    public static bool HasOtherLayout(IEnumerable<int> links)
+    {
+        if (links.Select(BpfAttachments.Left).FirstOrDefault(static id => id is not null) is not { } program)
+        {
+            return false;
+        }
+
+        List<int> maps = [.. Bpf.MapsOf(program)];
+        bool isKnown = maps.Exists(static map => Bpf.NameOf(map) == ConnectionsName);
+        maps.ForEach(static map => DataSyscalls.close(map));
+        return !isKnown;
+    }
+
+    /// <summary>
     /// Loads the programs, and takes over the connections that a previous process left on one of these interfaces.
     /// Throws <see cref="LinuxException"/> if the kernel or the process's privileges do not allow it.
     /// </summary>
@@ -62,19 +80,17 @@ public sealed unsafe class SpliceKernel : IDisposable
         try
         {
             // The number in a map's name is the version of its layout.
-            var (n, first) = opened.Exists(static m => Bpf.NameOf(m) == "buoy_conns_1") ? (1, Block)
-                : (2, KernelSlots.Few);
             int[] maps =
             [
-                Map($"buoy_flows_{n}", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * Block, Bpf.WithoutReserve),
-                Map($"buoy_conns_{n}", Bpf.Array, sizeof(uint), sizeof(KernelConnection), first, Bpf.Mappable),
+                Map("buoy_flows_2", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * Block, Bpf.WithoutReserve),
+                Map(ConnectionsName, Bpf.Array, sizeof(uint), sizeof(KernelConnection), KernelSlots.Few, Bpf.Mappable),
                 Map("buoy_events_1", Bpf.RingBuffer, 0, 0, EventBytes, 0),
                 Map("buoy_frags_1", Bpf.RecentHash, 3 * sizeof(uint), sizeof(uint), MaxDatagrams, 0),
                 Map("buoy_addrs_1", Bpf.Hash, sizeof(WireAddress), sizeof(uint), MaxAddresses, Bpf.WithoutReserve),
-                Map($"buoy_terms_{n}", Bpf.Array, sizeof(uint), sizeof(SpliceSettings), first, Bpf.Mappable),
-                Map($"buoy_blocks_{n}", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), KernelSlots.MaxBlocks + 1, 0,
+                Map("buoy_terms_2", Bpf.Array, sizeof(uint), sizeof(SpliceSettings), KernelSlots.Few, Bpf.Mappable),
+                Map("buoy_blocks_2", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), KernelSlots.MaxBlocks + 1, 0,
                     KernelSlots.CreateBlock),
-                Map($"buoy_tables_{n}", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), 1, 0, KernelSlots.CreateFlows),
+                Map("buoy_tables_2", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), 1, 0, KernelSlots.CreateFlows),
             ];
             string[] symbols =
                 ["flows", "connections", "events", "datagrams", "floating", "", "more_connections", "more_flows"];
@@ -85,7 +101,7 @@ public sealed unsafe class SpliceKernel : IDisposable
             int arriving = Load(BpfAttachments.ArrivingName, "tc/arriving");
             int leaving = Load(BpfAttachments.LeavingName, "tc/leaving");
             Bpf.BindMap(arriving, maps[5]);
-            var kernel = new SpliceKernel(maps, new BpfAttachments(arriving, leaving, classic), first);
+            var kernel = new SpliceKernel(maps, new BpfAttachments(arriving, leaving, classic));
             _ = opened.RemoveAll(fd => maps.Contains(fd) || fd == arriving || fd == leaving);
             foreach (int link in former)
             {
@@ -125,9 +141,6 @@ public sealed unsafe class SpliceKernel : IDisposable
     /// </summary>
     public ref SpliceSettings SettingsOf(int index) => ref _places.SettingsOf(index);
 
-    /// <inheritdoc cref="KernelSlots.PlaceAt"/>
-    public int PlaceAt(int n) => _places.PlaceAt(n);
-
     /// <inheritdoc cref="KernelSlots.Grow"/>
     public bool Grow() => _places.Grow();
 
@@ -152,7 +165,7 @@ public sealed unsafe class SpliceKernel : IDisposable
             // An older connection with the same flow may be in the other table.
             if (_places.MoreFlows is { } more)
             {
-                _ = Bpf.Delete(_places.HasMoreFlows(index) ? _flows : more, f);
+                _ = Bpf.Delete(KernelSlots.HasMoreFlows(index) ? _flows : more, f);
             }
 
             return Bpf.Update(FlowsOf(index), f, &value) == 0;
@@ -184,7 +197,7 @@ public sealed unsafe class SpliceKernel : IDisposable
         }
     }
 
-    private int FlowsOf(int index) => _places.HasMoreFlows(index) ? _places.MoreFlows!.Value : _flows;
+    private int FlowsOf(int index) => KernelSlots.HasMoreFlows(index) ? _places.MoreFlows!.Value : _flows;
 
     private void Sweep(int flows)
     {

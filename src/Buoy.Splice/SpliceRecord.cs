@@ -115,7 +115,7 @@ public readonly record struct SpliceRecord(
         var rest = from[at..length];
         record = new SpliceRecord(ends[0], ends[1], ends[2], ends[3], Pair(rest), Pair(rest[8..]),
             new WindowScales(rest[28] & 15, rest[28] >> 4, rest[29] & 15, rest[29] >> 4), Pair(rest[16..]),
-            SpliceSettings.OfIdleSeconds(BinaryPrimitives.ReadUInt32LittleEndian(rest[24..])));
+            default);
         from = from[length..];
         return true;
     }

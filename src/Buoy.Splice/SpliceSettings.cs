@@ -23,19 +23,12 @@ public readonly record struct SplicePeerSettings(
 /// <param name="ServerKey">
 /// The key by which another balancer finds the backend and the server, or 0 if it is unknown.
 /// </param>
-/// <param name="BegunAt">When the connection was accepted, in milliseconds since 1970, or 0 if it is unknown.</param>
+/// <param name="BegunAt">When the connection was accepted, in milliseconds since 1970.</param>
 /// <param name="StripsEcn">Whether ECN is stripped, because only one peer uses it.</param>
 [StructLayout(LayoutKind.Sequential, Pack = 1, Size = 56)]
 public readonly record struct SpliceSettings(
     SplicePeerSettings Client, SplicePeerSettings Server, ulong ServerKey, long BegunAt, bool StripsEcn = false)
 {
-    /// <summary>The one time-out that nodes of release 0.1.0 know.</summary>
+    /// <summary>The shorter of the two timeouts, or 0 if neither is set.</summary>
     public uint IdleSeconds => (uint)((Math.Min(Client.TimeoutMs - 1, Server.TimeoutMs - 1) + 1 + 999L) / 1000);
-
-    /// <summary>Returns the settings of a connection that a node of release 0.1.0 has handed over.</summary>
-    public static SpliceSettings OfIdleSeconds(uint seconds)
-    {
-        var each = new SplicePeerSettings((uint)Math.Min(seconds * 1000L, uint.MaxValue), 0);
-        return new SpliceSettings(each, each, 0, 0);
-    }
 }

@@ -17,7 +17,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
         var found = new List<int>();
         for (int n = kernel.Capacity - 1; n >= 0; n--)
         {
-            int place = kernel.PlaceAt(n);
+            int place = KernelSlots.PlaceAt(n);
             var state = kernel[place].State;
             if (state is KernelState.Spliced or KernelState.Closing or KernelState.Overlap)
             {
@@ -26,11 +26,6 @@ public sealed class SpliceTable(SpliceKernel kernel)
                 kernel.Switch(place, state == KernelState.Overlap ? KernelState.Closing : state);
                 _next = Math.Max(_next, n + 1);
                 found.Add(place);
-                if (kernel.SettingsOf(place).BegunAt == 0)
-                {
-                    Upgrade(ref kernel[place].Client, kernel[place].Server);
-                    Upgrade(ref kernel[place].Server, kernel[place].Client);
-                }
             }
             else if (_next > 0)
             {
@@ -62,7 +57,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
                 return -1;
             }
 
-            place = kernel.PlaceAt(_next++);
+            place = KernelSlots.PlaceAt(_next++);
         }
 
         kernel[place] = new KernelConnection { Tag = tag, State = KernelState.Learning };
@@ -141,8 +136,6 @@ public sealed class SpliceTable(SpliceKernel kernel)
             var c = kernel[place];
             var client = Delivered(c.Client, c.Server);
             var server = Delivered(c.Server, c.Client);
-            var settings = kernel.SettingsOf(place) is { BegunAt: > 0 } kept ? kept
-                : SpliceSettings.OfIdleSeconds(c.IdleSeconds);
             return new SpliceRecord(
                 new Endpoint(c.Server.NewTo, c.Server.NewToPortWire),
                     new Endpoint(c.Server.NewFrom, c.Server.NewFromPortWire),
@@ -152,7 +145,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
                     new PerDirection(c.Client.AddClock, c.Server.AddClock),
                 new WindowScales(c.Client.WindowScale, c.Server.WindowScale - c.Server.ShiftWindow,
                     c.Server.WindowScale, c.Client.WindowScale - c.Client.ShiftWindow),
-                new PerDirection(client.Number, server.Number), settings)
+                new PerDirection(client.Number, server.Number), kernel.SettingsOf(place))
             {
                 Bytes = (client.Bytes, server.Bytes), Ended = (client.Ended, server.Ended),
             };
@@ -167,10 +160,6 @@ public sealed class SpliceTable(SpliceKernel kernel)
         kernel.Remove(record.FromServer, place);
         _freeSlots.Push(place);
     }
-
-    /// <summary>Fills in <see cref="Side.Acked"/>, which release 0.1.0 maintained only during a handover.</summary>
-    private static void Upgrade(ref Side side, in Side other) =>
-        side.Acked = side.Has(SideFlags.Placed) ? side.Ack : other.Sent;
 
     /// <summary>
     /// Returns how much of the sender's data has arrived. It must never be more than that, because a successor node

@@ -249,7 +249,7 @@ public sealed class AddressHostTests
         {
             NetNamespace.Ip($"addr replace {other}/{(other.Contains(':') ? "64 nodad" : "24")} dev v1");
             var (told, from) = (t.Told, IPAddress.Parse(other));
-            t.Node.SetReleases(ignoreUnknown: true, areCurrent: true);
+            t.Node.SendStatuses();
             t.Take();
             using TcpListener listener = new(t.Kernel.Address, 8443), elsewhere = new(from, 8444);
             listener.Start();
@@ -317,18 +317,6 @@ public sealed class AddressHostTests
         t.Loop.Until(() => EventLoop.Now > nextLook);
         t.Host.Remove();
         Assert.Equal([FlowKey.Of([10, 9, 0, 2], 5000, 8443), t.Protected[0]], t.Stored.ToHashSet());
-    });
-
-    [Fact]
-    public void EarlierRelease_ThatLeavesOnTheRequest_HasReleasedTheAddressAndDrains() => Run(Vip, t =>
-    {
-        t.Host.Receive(
-            2, new HandoverMessage(HandoverMessageKind.Offer) { Alive = 1, LeftMs = 600_000 }, isLegacy: true);
-        t.Host.Start(static _ => { });
-        t.Loop.Until(() => t.Host.Machine!.Role == AddressRole.Requesting);
-        t.Node.SetNodes([1], [2]);
-        Assert.True(t.Host.PeerOf(2).Status.Drains);
-        t.Loop.Until(() => t.Host.AnswersArp);
     });
 
     [Theory]

@@ -496,7 +496,7 @@ public sealed class KernelForwardingTests
             {
                 Flags = AddressFlags.NoDad, PreferredLifetime = 0,
             };
-            _lease = new KernelLease(Rules, "vip", new(address) { Own = IPAddress.Parse($"10.9.0.{number}") }, this);
+            _lease = new KernelLease(Rules, new(address) { Own = IPAddress.Parse($"10.9.0.{number}") }, this);
             Change(() => _lease.Open(drains: false, 0));
             Forwarding = new KernelForwarding(Rules, "vip", address, this);
             _listener = Host.Do(() => new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp));

@@ -184,7 +184,7 @@ public sealed class KernelLeaseTests
         NetNamespace.Nft($"-f {file}");
         File.Delete(file);
         Assert.True(Answers(LongMs));
-        Assert.False(t.Rules.HasLeft("other", Address));
+        Assert.False(t.Rules.HasLeft(Address));
     });
 
     [Fact]
@@ -204,8 +204,6 @@ public sealed class KernelLeaseTests
     [Fact]
     public void PreviousDaemonsRules_StayUntilTheirAddressIsKnown() => Run(t =>
     {
-        var other = IPAddress.Parse("10.9.0.21");
-        NetNamespace.Nft("add table ip buoy-old; add table netdev buoy-old-from-1; add table netdev buoy-v0/syn4");
         using (var killed = new Daemon())
         {
             killed.Drain(killed.Open(Address));
@@ -215,9 +213,8 @@ public sealed class KernelLeaseTests
         var lease = next.Add(Six);
         next.Settle();
         Assert.False(Answers());
-        Assert.True(next.Rules.HasLeft("vip", Address) && next.Rules.HasLeft("old", other));
+        Assert.True(next.Rules.HasLeft(Address));
         next.Rules.RemoveLeft("vip", Address);
-        next.Rules.RemoveLeft("old", other);
         lease.Leave();
         next.Settle();
         Assert.Empty(NetNamespace.Nft("list ruleset"));
@@ -270,7 +267,7 @@ public sealed class KernelLeaseTests
         public KernelLease Add(IPAddress address)
         {
             var own = IPAddress.Parse(address.IsIPv4() ? "10.9.0.2" : "fd09::2");
-            return new(Rules, "vip", new(address, 1)
+            return new(Rules, new(address, 1)
             {
                 Own = own,
                 Local = new(own, Link.Index, "v0", 1500)

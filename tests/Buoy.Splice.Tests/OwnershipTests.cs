@@ -14,7 +14,7 @@ public sealed class OwnershipTests
         using var kernel = host.Do(() => SpliceKernel.Open([]));
         using var injector = new PacketInjector(kernel);
         var connections = new SplicedConnections(kernel, new SpliceTable(kernel), injector, new Nobody());
-        var record = Record(1) with { Settings = SpliceSettings.OfIdleSeconds(20) };
+        var record = Record(1) with { Settings = new(new(20_000, 0), new(20_000, 0), 0, 0) };
         Assert.True(connections.Put(record, default, now: 0));
         _ = connections.Take(record.Front.Address, now: 3_600_000);
         connections.Sweep(3_619_999);

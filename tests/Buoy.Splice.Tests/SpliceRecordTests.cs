@@ -18,7 +18,7 @@ public sealed class SpliceRecordTests
         {
             var scales = new WindowScales((int)(t.Item8 & 15), 7, 14, (int)(t.Item8 >> 28));
             var record = new SpliceRecord(t.Item1, t.Item2, t.Item3, t.Item4, t.Item5, t.Item6, scales, t.Item7,
-                SpliceSettings.OfIdleSeconds(t.Item8 % 4_000_000));
+                default);
             byte[] bytes = new byte[SpliceRecord.MaxBytes + 1];
             int length = record.Write(bytes);
             ReadOnlySpan<byte> rest = bytes.AsSpan(0, length + 1);
@@ -29,9 +29,8 @@ public sealed class SpliceRecordTests
             Assert.False(SpliceRecord.Read(ref rest, out _));
         });
 
-    /// <summary>Release 6d3d760d stops at what is no record, and writes nothing behind its own.</summary>
     [Fact]
-    public void Batch_IsReadWholeByThisRelease_AndWithOneTimeOutByTheFormer() => Gen.Bool.SelectMany(wide =>
+    public void Batch_IsReadWhole_OrIdentifiesItsConnections() => Gen.Bool.SelectMany(wide =>
         Gen.Select(Ends(wide), Ends(wide), Pairs, Gen.ULong, Gen.Bool)).Array[1, 7].SampleFixed(all =>
     {
         SpliceRecord[] records = [.. all.Select(t => new SpliceRecord(t.Item1, t.Item2, t.Item1, t.Item2, t.Item3,
@@ -41,19 +40,9 @@ public sealed class SpliceRecordTests
         })];
         byte[] bytes = RecordBatch.Write(records, whole: true);
         Assert.Equal(records, RecordBatch.Read(bytes));
-
-        ReadOnlySpan<byte> rest = bytes;
-        var former = new List<SpliceRecord>();
-        while (SpliceRecord.Read(ref rest, out var record))
-        {
-            former.Add(record);
-        }
-
         Assert.Equal(
-            records.Select(
-                r => r with { Settings = SpliceSettings.OfIdleSeconds(2), Bytes = default, Ended = default }),
-            former);
-        Assert.Equal(former, RecordBatch.Read(bytes.AsSpan(0, bytes.Length - rest.Length)));
+            records.Select(r => r with { Settings = default, Bytes = default, Ended = default }),
+            RecordBatch.Read(RecordBatch.Write(records, whole: false)));
     });
 
     /// <summary>A new daemon takes the maps of the former one.</summary>

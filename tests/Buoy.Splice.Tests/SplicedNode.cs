@@ -228,7 +228,7 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
                 Say(new SpliceMessage(SpliceMessageKind.Offer, (ulong)tag)
                 {
                     ClientFd = (int)client.Handle, ServerFd = (int)server.Handle,
-                    Settings = SpliceSettings.OfIdleSeconds(IdleSeconds) with { ServerKey = 7, BegunAt = 1 },
+                    Settings = new(new(IdleSeconds * 1000, 0), new(IdleSeconds * 1000, 0), ServerKey: 7, BegunAt: 1),
                 });
             }
         }

@@ -39,7 +39,7 @@ internal sealed class AddressClusterView
     private (CibVersion Version, bool HasWitness, int TokenMs)? _configured;
     private CibVersion? _foreseen;
     private long _foreseenAt, _viewAt;
-    private bool _quorate, _awaitsReleases;
+    private bool _quorate, _awaitsSync;
 
     public AddressClusterView(
         ClusterController controller, AddressNode node, NodeMacTable macs, IClusterScheduler scheduler,
@@ -87,7 +87,7 @@ internal sealed class AddressClusterView
         }
 
         _node.SetNodes(members, leftInOrder);
-        _awaitsReleases = true;
+        _awaitsSync = true;
         var votes = _votes();
         if (!_node.HasWitness && members.Any(id => id != _node.Node && !votes.IsQuorateWithout(id)))
         {
@@ -96,10 +96,7 @@ internal sealed class AddressClusterView
             PlanEarlyTakeovers();
         }
 
-        if (members.All(id => id == _node.Node || _macs.Knows(id)))
-        {
-            _node.SendStatuses();
-        }
+        _node.SendStatuses();
     }
 
     /// <summary>Called with each new quorum state.</summary>
@@ -126,10 +123,10 @@ internal sealed class AddressClusterView
             return;
         }
 
-        if (_awaitsReleases)
+        if (_awaitsSync)
         {
-            _awaitsReleases = false;
-            _node.SetReleases(_controller.AllKnow, _controller.AllExchangeStatuses);
+            _awaitsSync = false;
+            _node.OnMembersSynced();
         }
 
         var configured = (_controller.Version with { NumUpdates = 0 }, _node.HasWitness, _node.TokenMs);

@@ -49,8 +49,6 @@ public readonly record struct AddressFacts
 
     public bool IsRingSilent { get; init; }
 
-    public bool HasLegacyMembers { get; init; }
-
     /// <summary>True if the cluster has just stopped the address on the only node that had it.</summary>
     public bool WasReleased { get; init; }
 

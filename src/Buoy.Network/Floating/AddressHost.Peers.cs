@@ -7,7 +7,6 @@ namespace Buoy.Network.Floating;
 public sealed partial class AddressHost
 {
     private const int CountMs = 1000, LostCountMs = 10_000;
-    private readonly LegacyHandover _legacy;
     private readonly ServiceWait _serviceWait = new();
     private readonly SplitBrainWatch _split = new();
     private AddressDetails _details = AddressDetails.None;
@@ -51,15 +50,6 @@ public sealed partial class AddressHost
 
     internal void OnView(IReadOnlyCollection<uint> members, IReadOnlyCollection<uint> leftInOrder)
     {
-        // Treat the owner's clean exit as its release of the address. A node of an earlier Buoy release that shuts down
-        // stops answering ARP when it gets the request, and can leave before it has reported that.
-        if (Machine is { Role: AddressRole.Requesting, CurrentOwner: { IsLegacy: true } giver }
-            && leftInOrder.Contains(giver.Node))
-        {
-            Receive(giver.Node, new(HandoverMessageKind.Muted) { Last = true, Alive = giver.Details.Connections },
-                true);
-        }
-
         _peers.ForEach(
             p => p.OnView(members.Contains(p.Node), leftInOrder.Contains(p.Node), Plan.NoEarly is null, Now));
         Turn();
@@ -68,7 +58,7 @@ public sealed partial class AddressHost
     /// <summary>Called when a node's daemon has restarted.</summary>
     internal void OnNewDaemon(uint node)
     {
-        PeerOf(node).Forget(drains: true);
+        PeerOf(node).Forget();
         Clients.OnNewDaemon(PeerOf(node));
     }
 
@@ -77,21 +67,7 @@ public sealed partial class AddressHost
     {
         _published = null;
         Clients.Repeat();
-        _legacy.Restart();
         Turn();
-    }
-
-    internal void Receive(uint from, HandoverMessage word, bool isLegacy)
-    {
-        if (word.Kind is HandoverMessageKind.Clients or HandoverMessageKind.ClientsLeft)
-        {
-            ClientLedger.Receive(PeerOf(from).Clients, word);
-        }
-        else if (isLegacy)
-        {
-            _legacy.Receive(PeerOf(from), word, Now);
-            Turn();
-        }
     }
 
     private void CheckPeers(Parts p)
@@ -251,11 +227,6 @@ public sealed partial class AddressHost
             _node.Publish(this);
         }
 
-        if (_node.HasLegacyMembers)
-        {
-            _legacy.SendStatus(m, status, Details, _peers, Now);
-        }
-
         _node.OnTurn(this, changed || IsHandingOver != _wasHandingOver);
         _wasHandingOver = IsHandingOver;
     }
@@ -271,19 +242,4 @@ public sealed partial class AddressHost
             _node.ReportOutage(Resource, began, Now);
         }
     }
-
-    private IReadOnlyList<FlowKey> AllFlows()
-    {
-        IReadOnlyList<FlowKey> all = [];
-        if (_parts is { } p)
-        {
-            Try("connections",
-                () => all = [.. p.Kernel.Connections().All, .. p.Agent.Spliced?.Of(p.Kernel.Address) ?? []]);
-        }
-
-        return all;
-    }
-
-    internal void SendHandover(HandoverMessage word) => _node.SendHandover(HandoverCodec.Encode(
-        Resource, word with { Mac = Kernel!.Mac }, Kernel.Address.IsIPv4()));
 }

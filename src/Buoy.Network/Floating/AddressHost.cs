@@ -35,7 +35,6 @@ public sealed partial class AddressHost
         _node = node;
         Resource = resource;
         Name = AddressStatus.NameOf(resource);
-        _legacy = new LegacyHandover(node.Node, AllFlows, SendHandover);
         Clients = new(this, node);
         _forwarder = new(this, node);
         _local = new(this);
@@ -427,7 +426,6 @@ public sealed partial class AddressHost
             HasWitness = _node.HasWitness,
             HasShortLease = _node.HasShortLease,
             IsRingSilent = _node.Suspicious,
-            HasLegacyMembers = _node.HasLegacyMembers,
             WasReleased = starts && _node.Cluster?.WasReleased(Resource) == true,
             RunsElsewhere = decides && machine.Role == AddressRole.Active && RunsElsewhere,
             IsShared = p.Settings.Announce == AnnounceKind.Route ? plan.IsShared : null,

@@ -53,7 +53,7 @@ public sealed partial class AddressMachine
     /// Whether a successor is still taking the address. The successor would have to probe if it saw this node leave the
     /// cluster before it has read that this node released the address.
     /// </summary>
-    public bool AwaitsSuccessor => Drains && peers.Any(static p => p is { IsInView: true, IsLegacy: false }
+    public bool AwaitsSuccessor => Drains && peers.Any(static p => p.IsInView
         && p.Status is { IsStarted: true, Role: AddressRole.Requesting or AddressRole.Taking });
 
     /// <summary>Whether this node has or is taking the address with epoch 0.</summary>
@@ -71,7 +71,7 @@ public sealed partial class AddressMachine
         get
         {
             // Without probes no other owner would be found, and a router goes by the epoch alone.
-            if (_facts is not { IsUnprobed: false, HasLegacyMembers: false, Members.Count: > 0 })
+            if (_facts is not { IsUnprobed: false, Members.Count: > 0 })
             {
                 return false;
             }
@@ -159,17 +159,8 @@ public sealed partial class AddressMachine
 
     private void RaiseEpoch(in PeerSummary seen)
     {
-        if (_facts.HasLegacyMembers)
-        {
-            // An earlier release compares ring numbers, and would yield to a late announcement with a higher one.
-            _epoch = _facts.Ring;
-        }
-        else
-        {
-            ulong highest = Math.Max(Math.Max(_epoch, _highestEpoch), seen.Epoch);
-            _epoch = Math.Max(highest + 1, _facts.Ring);
-        }
-
+        ulong highest = Math.Max(Math.Max(_epoch, _highestEpoch), seen.Epoch);
+        _epoch = Math.Max(highest + 1, _facts.Ring);
         _isUnproven = false;
     }
 

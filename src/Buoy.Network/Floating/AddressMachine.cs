@@ -279,7 +279,7 @@ public sealed partial class AddressMachine(
             return rival.Node > node;
         }
 
-        return !_facts.HasLegacyMembers && rival.Status.Mac.CompareTo(_facts.Mac) > 0;
+        return rival.Status.Mac.CompareTo(_facts.Mac) > 0;
     }
 
     private void WhileActive(in PeerSummary seen, bool isStoppedElsewhere)

@@ -9,11 +9,8 @@ namespace Buoy.Network.Floating;
 // it.
 public sealed partial class AddressNode
 {
-    /// <summary>
-    /// The first bytes of this class's messages in the ring. Release 0.1.0 ignores messages that begin with
-    /// StatusPrefix.
-    /// </summary>
-    public const byte HandoverPrefix = 3, StatusPrefix = 6;
+    /// <summary>The first bytes of this class's messages in the ring.</summary>
+    public const byte ClientsPrefix = 3, StatusPrefix = 6;
 
     private const byte KeyKind = 1, StatusKind = 2, HealthKind = 3, PortsKind = 4;
 
@@ -50,9 +47,6 @@ public sealed partial class AddressNode
 
     /// <summary>Heartbeats are being sent.</summary>
     public bool SendsHeartbeats { get; private set; }
-
-    /// <summary>A member runs an earlier release.</summary>
-    public bool HasLegacyMembers { get; private set; }
 
     /// <summary>
     /// True if this node has promised, or is about to promise, that its lease expires soon after the other node last
@@ -109,39 +103,24 @@ public sealed partial class AddressNode
     internal bool SendsClients => _sendsStatuses && Nodes.Count > 1;
 
     /// <summary>Returns true if a message of the ring is for this class.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [HandoverPrefix or StatusPrefix, ..];
-
-    /// <summary>Called when the members of a new view have reported which release they run.</summary>
-    /// <param name="ignoreUnknown">
-    /// True if no member runs the first release, which logs messages that it does not know.
-    /// </param>
-    /// <param name="areCurrent">True if all members run a release that exchanges statuses.</param>
-    public void SetReleases(bool ignoreUnknown, bool areCurrent)
-    {
-        HasLegacyMembers = !areCurrent;
-        BeginStatuses(ignoreUnknown);
-        Array.ForEach(_all, static h => h.Repeat());
-        Health.OnMembers(Nodes);
-    }
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [ClientsPrefix or StatusPrefix, ..];
 
     /// <summary>
-    /// Called when no member of a new view runs the first release. The statuses are then sent before the members'
-    /// state, so that the cluster's first decision knows which node has the clients.
+    /// Called with each new view. The statuses are sent before the members' state, so that the cluster's first decision
+    /// knows which node has the clients.
     /// </summary>
     public void SendStatuses()
     {
-        BeginStatuses(true);
+        _sendsStatuses = true;
+        SendToMembers(KeyKind, Heartbeats.Key);
         Array.ForEach(Array.FindAll(_all, static h => h.Machine is not null), Publish);
     }
 
-    private void BeginStatuses(bool may)
+    /// <summary>Called when the members of a new view have exchanged their state. Sends them the rest.</summary>
+    public void OnMembersSynced()
     {
-        bool begins = may && !_sendsStatuses;
-        _sendsStatuses = may;
-        if (begins && Nodes.Count > 1)
-        {
-            Cluster?.SendOrdered([StatusPrefix, KeyKind, .. Heartbeats.Key]);
-        }
+        Array.ForEach(_all, static h => h.Repeat());
+        Health.OnMembers(Nodes);
     }
 
     /// <summary>Handles a message from the ring. Returns false if it is malformed.</summary>
@@ -152,14 +131,14 @@ public sealed partial class AddressNode
             return true;
         }
 
-        if (message[0] == HandoverPrefix)
+        if (message[0] == ClientsPrefix)
         {
-            if (HandoverCodec.Decode(message[1..]) is not var (resource, word))
+            if (ClientListMessage.Read(message[1..]) is not var (resource, list))
             {
                 return false;
             }
 
-            Host(resource).Receive(sender, word, isLegacy: !_current.Contains(sender));
+            ClientLedger.Receive(Host(resource).PeerOf(sender).Clients, list);
         }
         else if (message is [_, KeyKind, .. { Length: Heartbeats.KeyBytes } key])
         {
@@ -262,7 +241,7 @@ public sealed partial class AddressNode
 
     internal void ReportPorts(byte[] report) => SendToMembers(PortsKind, report);
 
-    private void SendToMembers(byte kind, byte[] message)
+    private void SendToMembers(byte kind, ReadOnlySpan<byte> message)
     {
         if (SendsClients)
         {
@@ -270,7 +249,7 @@ public sealed partial class AddressNode
         }
     }
 
-    internal void SendHandover(byte[] word) => Cluster?.SendOrdered([HandoverPrefix, .. word]);
+    internal void SendClients(byte[] list) => Cluster?.SendOrdered([ClientsPrefix, .. list]);
 
     /// <summary>
     /// Called when an <see cref="AddressHost"/> has processed its pending events and published its status.
@@ -365,7 +344,7 @@ public sealed partial class AddressNode
 
         _isAlarmed = _suspects || (silentMs >= SuspectMs && silentMs <= TokenMs);
         bool isHeartbeatLate = Math.Max(silentMs, now - _heartbeatAt) >= LateMs;
-        bool lacksPeers = HasLegacyMembers || _current.Count == 0 || _isNodeMissing;
+        bool lacksPeers = _current.Count == 0 || _isNodeMissing;
         if (isHeartbeatLate || Suspicious || _suspects || lacksPeers)
         {
             _calmAt = now + CalmAfterMs;
@@ -486,7 +465,7 @@ public sealed partial class AddressNode
         _shortUntil = long.MaxValue;
     }
 
-    private bool Promises => _allowsEarly && HasWitness && !HasLegacyMembers && TokenMs > WitnessTakeMs && !IsUnheard;
+    private bool Promises => _allowsEarly && HasWitness && TokenMs > WitnessTakeMs && !IsUnheard;
 
     /// <summary>
     /// True if the ring works but heartbeats no longer get through. The promise of a short lease would then leave this

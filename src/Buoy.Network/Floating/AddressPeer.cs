@@ -20,21 +20,12 @@ public sealed class AddressPeer(uint node, PeerContact contact)
     /// <summary>The time at which the peer's drain ends at the latest.</summary>
     public long DrainsUntil { get; private set; } = long.MaxValue;
 
-    /// <summary>
-    /// The time until which packets are forwarded to a draining peer that runs an earlier release and takes the address
-    /// back. Clients send the packets of its old connections here until they have learned of the move.
-    /// </summary>
-    public long ForwardUntil { get; set; } = long.MinValue;
-
     public bool IsInView { get; set; }
 
     /// <summary>
     /// Whether the peer fails a check for the address or its balancer. Maintained only while all nodes are active.
     /// </summary>
     public bool IsImpaired { get; set; }
-
-    /// <summary>Whether the peer's status is translated from the messages of an earlier release.</summary>
-    public bool IsLegacy { get; private set; }
 
     /// <summary>The peer's connections that have sockets. Their clients are reset when the peer is lost.</summary>
     public HashSet<FlowKey> Clients { get; } = [];
@@ -83,13 +74,7 @@ public sealed class AddressPeer(uint node, PeerContact contact)
         }
 
         _number = number;
-        bool news = status != Status || IsLegacy;
-        Set(status, isLegacy: false);
-        return news;
-    }
-
-    public void Set(AddressStatus status, bool isLegacy)
-    {
+        bool isNew = status != Status;
         if (status.Drains != Status.Drains || status.Epoch != Status.Epoch)
         {
             Misses = 0;
@@ -101,7 +86,7 @@ public sealed class AddressPeer(uint node, PeerContact contact)
         }
 
         Status = status;
-        IsLegacy = isLegacy;
+        return isNew;
     }
 
     public void Set(AddressDetails details, long now)
@@ -117,7 +102,7 @@ public sealed class AddressPeer(uint node, PeerContact contact)
     {
         if (IsInView != isMember && !(isRepeated && HasHeartbeat(now) && !hasLeftInOrder))
         {
-            Forget(drains: !IsInView || !IsLegacy || hasLeftInOrder);
+            Forget();
         }
 
         // Resume probing a peer that was given up, because it may be reachable again. It needs its clients' resets to
@@ -130,10 +115,10 @@ public sealed class AddressPeer(uint node, PeerContact contact)
     /// Forgets the peer's status, because its daemon has left the view or has restarted. Its kernel may still be
     /// draining.
     /// </summary>
-    public void Forget(bool drains)
+    public void Forget()
     {
         _number = 0;
-        Status = new AddressStatus { Drains = drains && Status.Drains, Epoch = Status.Epoch, Mac = Status.Mac };
+        Status = new AddressStatus { Drains = Status.Drains, Epoch = Status.Epoch, Mac = Status.Mac };
         Details = Details with { Outlook = default };
     }
 }

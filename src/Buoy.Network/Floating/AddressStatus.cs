@@ -179,10 +179,8 @@ public sealed record StatusMessage(string Resource, ulong Number, AddressStatus 
                 Outlook = new(r.ReadInt32(), r.ReadString() is { Length: > 0 } obstacle ? obstacle : null),
                 Ports = [.. Enumerable.Range(0, r.ReadUInt16()).Select(_ => r.ReadUInt16())],
                 Clients = [.. Enumerable.Range(0, r.ReadByte()).Select(_ => FlowKey.Read(Next(FlowKey.Bytes(false))))],
-
-                // Release 0.2.0 sends no neighbours.
-                Neighbours = r.BaseStream.Position == r.BaseStream.Length ? []
-                    : [.. r.ReadString().Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(IPAddress.Parse)],
+                Neighbours =
+                    [.. r.ReadString().Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(IPAddress.Parse)],
             });
         }
         catch (Exception e) when (e is IOException or FormatException)

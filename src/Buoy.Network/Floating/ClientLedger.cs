@@ -77,12 +77,9 @@ public sealed class ClientLedger
 
             // Closed connections are sent first, so that the receiver has space for the new ones.
             return new ClientScan(version, now, [.. lasting], [
-                .. gone.Chunk(AtOnce)
-                .Select(static f => new HandoverMessage(HandoverMessageKind.ClientsLeft) { Flows = f }),
+                .. gone.Chunk(AtOnce).Select(static f => new ClientListMessage(ClientListKind.Closed, f)),
                 .. (sendsFullList && more.Length == 0 ? [more] : more.Chunk(AtOnce))
-                    .Select((f, i) =>
-                        new HandoverMessage(
-                            HandoverMessageKind.Clients) { Flows = f, IsFullList = sendsFullList && i == 0 }),
+                    .Select((f, i) => new ClientListMessage(ClientListKind.Open, f, sendsFullList && i == 0)),
             ]);
         };
     }
@@ -91,7 +88,7 @@ public sealed class ClientLedger
     /// Ends a scan and returns the messages for the other nodes. The scan is discarded if a later one has begun or
     /// <see cref="Restart"/> was called.
     /// </summary>
-    public IReadOnlyList<HandoverMessage> End(ClientScan scan)
+    public IReadOnlyList<ClientListMessage> End(ClientScan scan)
     {
         if (scan.Version != _version)
         {
@@ -105,17 +102,17 @@ public sealed class ClientLedger
     }
 
     public sealed record ClientScan(
-        int Version, Dictionary<FlowKey, bool> Seen, FlowKey[] Sent, HandoverMessage[] Messages);
+        int Version, Dictionary<FlowKey, bool> Seen, FlowKey[] Sent, ClientListMessage[] Messages);
 
     /// <summary>Applies a node's message to what is known of its clients.</summary>
-    public static void Receive(HashSet<FlowKey> known, HandoverMessage message)
+    public static void Receive(HashSet<FlowKey> known, ClientListMessage message)
     {
         if (message.IsFullList)
         {
             known.Clear();
         }
 
-        if (message.Kind == HandoverMessageKind.ClientsLeft)
+        if (message.Kind == ClientListKind.Closed)
         {
             known.ExceptWith(message.Flows);
         }

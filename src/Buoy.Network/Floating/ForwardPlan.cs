@@ -94,13 +94,12 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
     }
 
     /// <summary>
-    /// Returns whether a peer's forwarding rule is probed. A node of an earlier release has no rule that returns
-    /// probes, and is trusted until its drain limit. One of several active nodes is probed only while it is out of
-    /// contact, because its kernel may keep serving without its daemon.
+    /// Returns whether a peer's forwarding rule is probed. One of several active nodes is probed only while it is out
+    /// of contact, because its kernel may keep serving without its daemon.
     /// </summary>
     internal static bool IsProbed(AddressMachine machine, AddressPeer peer, long now)
     {
-        if (peer.IsLegacy || peer.Misses >= HopelessMisses)
+        if (peer.Misses >= HopelessMisses)
         {
             return false;
         }
@@ -128,12 +127,12 @@ public sealed record ForwardPlan(MacAddress? Next, int Hops, bool IsActive, IRea
         }
 
         bool isAskedForAddress = machine.Role == AddressRole.Requesting && peer == machine.CurrentOwner;
-        if (isAskedForAddress || now < peer.ForwardUntil)
+        if (isAskedForAddress)
         {
             return true;
         }
 
-        return machine.Drains && !peer.IsLegacy && peer.IsInContact(now) && peer.Status.Role != AddressRole.Passive;
+        return machine.Drains && peer.IsInContact(now) && peer.Status.Role != AddressRole.Passive;
     }
 
     /// <summary>

@@ -52,8 +52,7 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
             // A node that requests the address has its own rule, so unknown packets can already be forwarded to it.
             var taker = m is { Role: AddressRole.Active, IsStarted: false }
                 ? new PeerSummary(host.Peers, Now).Taker : null;
-            MacAddress? next = taker is { IsLegacy: false, Status.Role: AddressRole.Requesting }
-                ? taker.Status.Mac : null;
+            MacAddress? next = taker is { Status.Role: AddressRole.Requesting } ? taker.Status.Mac : null;
             return !kernel.PrepareForwarding(taker is null ? null : new(next, 2, false, []) { Node = node.Node });
         }
         catch (LinuxException e)

@@ -35,10 +35,7 @@ public sealed class PeerContact
     /// </summary>
     public bool Promises { get; internal set; }
 
-    /// <summary>
-    /// Whether the node is idle, so that one heartbeat per tick is enough for it. Releases up to 0.3.0 never report
-    /// this.
-    /// </summary>
+    /// <summary>Whether the node is idle, so that one heartbeat per tick is enough for it.</summary>
     public bool Rests { get; internal set; }
 
     public bool HadContact => ContactAt > Never;

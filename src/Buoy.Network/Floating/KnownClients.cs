@@ -231,7 +231,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     {
         foreach (var message in _ledger.End(scan).Where(_ => node.SendsClients))
         {
-            host.SendHandover(message);
+            node.SendClients(message.Write(host.Resource, host.Kernel!.Address.IsIPv4()));
         }
 
         bool isFull = scan.Sent.Length == ClientLedger.MaxCount;
@@ -326,7 +326,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
             return !ForwardPlan.IsInCircle(m, peer, Now) && peer.Status.Epoch <= server.Epoch && !IsSpared(peer);
         }
 
-        if (peer.Node == server.Node || peer.Status.Drains || peer.IsLegacy)
+        if (peer.Node == server.Node || peer.Status.Drains)
         {
             return false;
         }

@@ -39,7 +39,7 @@ internal sealed class SharedRoutes
             return null;
         }
 
-        // A live node of release 0.5.0 matches each bid, so one more bid is reserved for when its heartbeats stop.
+        // A live node may match each bid, so one more bid is reserved for when its heartbeats stop.
         int maxBids = peer.HasHeartbeat(now) ? MaxBids : MaxBids + 1;
         if (isLost && route.Bids < maxBids && epoch <= peer.Status.Epoch)
         {

@@ -53,9 +53,6 @@ public sealed class NodeMacTable
         return news || formerIds.Count > 0;
     }
 
-    /// <summary>Returns whether a node has ever reported its MAC addresses. The first release reports none.</summary>
-    public bool Knows(uint node) => _nodes.ContainsKey(node);
-
     /// <summary>Returns the MAC addresses of all nodes, for each <see cref="AddressGuard"/>.</summary>
     /// <param name="view">The nodes in the current view.</param>
     public Dictionary<MacAddress, GuardMember> Members(IReadOnlyCollection<uint> view)

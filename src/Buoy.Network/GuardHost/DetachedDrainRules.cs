@@ -42,7 +42,7 @@ public sealed class DetachedDrainRules : IDisposable, ILeaseOwner, IForwardingOw
             rules = rules with { Local = local };
         }
 
-        _lease = new(_ruleset, resource, rules, this);
+        _lease = new(_ruleset, rules, this);
         _forwarding = new(_ruleset, resource, address, this);
         _lease.Open(drains: true, 0);
         _lease.Set(LeaseState.Forwards, true);
@@ -56,7 +56,7 @@ public sealed class DetachedDrainRules : IDisposable, ILeaseOwner, IForwardingOw
 
     (int First, int Last)? IForwardingOwner.OwnPorts => (0, ushort.MaxValue);
 
-    IEnumerable<MacAddress> IForwardingOwner.Peers => NextHops.Entries(_stack, []).Select(static n => n.Station);
+    IEnumerable<MacAddress> IForwardingOwner.Peers => NextHops.Entries(_stack).Select(static n => n.Station);
 
     /// <summary>Removes the rules when the drain is over.</summary>
     public void End()

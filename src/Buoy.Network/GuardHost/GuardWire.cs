@@ -40,9 +40,7 @@ internal abstract class GuardWire
     public virtual byte[] Group => [];
 
     /// <summary>Builds a packet of the given kind.</summary>
-    /// <param name="cannotServe">
-    /// Sent as a byte after the tag, or before it in the IPv6 option. Release 0.3.0 sends 0 there.
-    /// </param>
+    /// <param name="cannotServe">Sent as a byte after the tag, or before it in the IPv6 option.</param>
     public abstract byte[] Encode(AddressPacketKind kind, ulong term, bool cannotServe = false);
 
     /// <summary>A request for a neighbour's MAC address, with the floating IP as its sender.</summary>

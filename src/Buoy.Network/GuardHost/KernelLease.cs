@@ -18,18 +18,16 @@ internal sealed class KernelLease : IAddressLease
     private readonly Ruleset _ruleset;
     private readonly LeaseCommands _commands;
     private readonly ILeaseOwner _owner;
-    private readonly string _resource;
     private readonly byte[] _key;
     private (byte[]? Key, long Until) _ticket;
     private long _leaseUntil;
     private LeaseState _state;
     private bool _isDue;
 
-    public KernelLease(Ruleset ruleset, string resource, AddressRules rules, ILeaseOwner owner)
+    public KernelLease(Ruleset ruleset, AddressRules rules, ILeaseOwner owner)
     {
         _ruleset = ruleset;
         _commands = ruleset.Commands;
-        _resource = resource;
         _owner = owner;
         _key = rules.Address.GetAddressBytes();
         Rules = rules;
@@ -291,10 +289,6 @@ internal sealed class KernelLease : IAddressLease
         }
 
         SendState();
-        if (IsInstalled)
-        {
-            _ruleset.Retire(_resource);
-        }
     }
 
     private void SendState()

@@ -42,7 +42,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         _idle = new(loop, options.Sockets);
         if (options.Rules is { } rules)
         {
-            Lease = new(rules, options.Resource, new(Address, options.Node.Node) { PortMaps = PortMaps }, this);
+            Lease = new(rules, new(Address, options.Node.Node) { PortMaps = PortMaps }, this);
             _forwarding = new(rules, options.Resource, Address, this);
             _local = new(options, rules, Lease);
         }

@@ -12,12 +12,9 @@ namespace Buoy.Network.GuardHost;
 /// </summary>
 internal static class NextHops
 {
-    /// <param name="floating">
-    /// The floating IP, to get an entry of the releases up to 0.3.0, in which each floating IP had its own.
-    /// </param>
-    public static IPAddress AddressOf(bool v4, MacAddress node, IPAddress? floating = null)
+    public static IPAddress AddressOf(bool v4, MacAddress node)
     {
-        byte[] hash = SHA256.HashData([.. floating?.GetAddressBytes() ?? [], .. node.ToBytes()]);
+        byte[] hash = SHA256.HashData(node.ToBytes());
         byte[] bytes = v4 ? [(byte)(240 | (hash[0] & 7)), .. hash[1..4]] : [1, 0, 0, 0, 0, 0, 0, 0, .. hash[..8]];
         return new IPAddress(bytes);
     }
@@ -30,13 +27,13 @@ internal static class NextHops
         .Where(e => stack.Link(e.Exit) is not null).ToList()
         .ForEach(e => stack.SetNeighbour(e.Exit, AddressOf(e.IsV4, e.node), e.node));
 
-    public static void Remove(NetworkStack stack, IEnumerable<IPAddress?> floating) =>
-        Entries(stack, floating).ForEach(n => stack.SetNeighbour(n.Interface, n.Address, null));
+    public static void Remove(NetworkStack stack) =>
+        Entries(stack).ForEach(n => stack.SetNeighbour(n.Interface, n.Address, null));
 
     /// <summary>Returns the entries in the kernel, including those of a previous daemon.</summary>
-    public static List<NeighbourInfo> Entries(NetworkStack stack, IEnumerable<IPAddress?> floating) =>
+    public static List<NeighbourInfo> Entries(NetworkStack stack) =>
     [
         .. stack.Neighbours().Where(n => n.Address.GetAddressBytes()[0] is >= 240 or 1
-            && floating.Prepend(null).Any(f => n.Address.Equals(AddressOf(n.Address.IsIPv4(), n.Station, f)))),
+            && n.Address.Equals(AddressOf(n.Address.IsIPv4(), n.Station))),
     ];
 }

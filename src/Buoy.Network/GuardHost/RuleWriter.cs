@@ -8,12 +8,11 @@ namespace Buoy.Network.GuardHost;
 
 /// <summary>The desired state of the kernel's nf_tables rules.</summary>
 /// <param name="Flows">Connections to enter in sets that an earlier job has made.</param>
-/// <param name="Retired">Resources whose lease tables from 0.3.0 and earlier can be removed.</param>
 /// <param name="Replaced">Resources for which no previous daemon's rule shall forward any more.</param>
 /// <param name="Marks">The tables of <see cref="Local.AcceptLocal"/>.</param>
 /// <param name="Restarts">Whether the tables do not react to commands, and are to be replaced.</param>
 internal sealed record RuleJob(AddressRules[] Addresses, DrainRules[] Drains,
-    (string Set, IPAddress Address, IReadOnlyList<FlowKey> Flows)[] Flows, HashSet<string> Retired,
+    (string Set, IPAddress Address, IReadOnlyList<FlowKey> Flows)[] Flows,
     Dictionary<string, IPAddress> Replaced, string[] Marks, bool Restarts);
 
 /// <param name="WasRemoved">Another program had changed the tables. Their sets are empty now.</param>
@@ -26,9 +25,6 @@ internal readonly record struct RuleResult(bool IsWritten = false, bool WasRemov
 /// <param name="adopts">Whether tables that a daemon has written stay as they are.</param>
 internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials, NetworkStack stack, bool adopts)
 {
-    /// <summary>Up to 0.3.0 each resource had the tables buoy-ID, buoy-ID/tunnel and buoy-ID-from-N.</summary>
-    public const string OldPrefix = "buoy-", OldDrain = "-from-";
-
     /// <summary>
     /// The number of connections in one transaction. This many nftables set elements fit into the socket's buffer in a
     /// user namespace.
@@ -86,7 +82,7 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
         job.Marks.Select(static mark => new TableName(NftFamily.Netdev, mark))
             .Where(t => (!adopts || wasRemoved) && !present.Contains(t)).ToList()
             .ForEach(t => batch.Add(NftMessage.NewTable, t));
-        present.FindAll(t => IsObsolete(t, job)).ForEach(t => batch.Remove(t));
+        present.FindAll(t => IsUnneededMark(t, job)).ForEach(t => batch.Remove(t));
         Run(batch, "rules of the floating IPs");
         _written.ExceptWith(AddressRules.Names);
         _written.UnionWith(tables.Where(static t => t.HasRules).Select(static t => t.Name));
@@ -109,16 +105,9 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
         return users.All(n => session.IsEmpty(n, LeaseRules.Guarded));
     }
 
-    private static bool IsObsolete(TableName table, RuleJob job)
-    {
-        if (!table.Name.StartsWith(OldPrefix, StringComparison.Ordinal) || job.Marks.Contains(table.Name))
-        {
-            return false;
-        }
-
-        string[] parts = table.Name[OldPrefix.Length..].Split('/');
-        return parts is [_, "syn4" or "syn6" or "hold"] or ["accept_local", _] || job.Retired.Contains(parts[0]);
-    }
+    private static bool IsUnneededMark(TableName table, RuleJob job) =>
+        table.Name.StartsWith(Local.AcceptLocal.TablePrefix, StringComparison.Ordinal)
+        && !job.Marks.Contains(table.Name);
 
     private RuleResult WriteDrains(RuleJob job)
     {
@@ -163,7 +152,7 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
             && session.Stamp(t) is not null).Aggregate(new NftBatch(), static (b, t) => b.Remove(t)), "forwarding");
         if (!trials.Rewrites && !batch.IsEmpty && !session.Tables().Exists(Ruleset.IsDrainTable))
         {
-            NextHops.Remove(stack, job.Replaced.Values);
+            NextHops.Remove(stack);
         }
 
         return new(!batch.IsEmpty, drains != job.Drains);
@@ -183,15 +172,14 @@ internal sealed class RuleWriter(NftSession session, RuleFeatureDetector trials,
 
     private void Replace(NftBatch batch, TableName table, Dictionary<string, IPAddress> replaced)
     {
-        int old = table.Name.LastIndexOf(OldDrain, StringComparison.Ordinal);
-        if (old > 0 ? replaced.ContainsKey(table.Name[OldPrefix.Length..old]) : session.Stamp(table) is null)
+        if (session.Stamp(table) is null)
         {
             batch.Remove(table);
             return;
         }
 
         foreach (var gate in replaced.Values.Distinct().Select(static a => a.GetAddressBytes())
-            .GroupBy(static key => DrainRules.Gate(key.Length == 4)).Where(_ => old < 0))
+            .GroupBy(static key => DrainRules.Gate(key.Length == 4)))
         {
             batch.Elements(NftMessage.DeleteElement, table, gate.Key,
                 gate.Where(key => session.Find(table, gate.Key, key) is not null));

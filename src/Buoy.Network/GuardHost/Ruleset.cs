@@ -29,7 +29,6 @@ public sealed class Ruleset : IDisposable
     private readonly RuleWriter _writer;
     private readonly BlockingCollection<Action> _jobs = [];
     private readonly Task _thread;
-    private readonly HashSet<string> _retired = [], _old;
     private readonly Dictionary<string, IPAddress> _replaced = [];
     private readonly List<(string, IPAddress, IReadOnlyList<FlowKey>)> _flows = [];
     private readonly List<Action> _waiting = [];
@@ -51,12 +50,11 @@ public sealed class Ruleset : IDisposable
     {
         _loop = loop;
         Reader = new();
-        _old = [.. Reader.Tables().Select(static t => t.Name)];
         _writing = new();
         Commands = new(Reader, _stack);
         Trials = new(_writing, without);
         _writer = new(_writing, Trials, _writersStack, adopts);
-        AcceptLocal = new(_stack, _old);
+        AcceptLocal = new(_stack, [.. Reader.Tables().Select(static t => t.Name)]);
         if (_stack.Link(LocalRules.LoopbackIndex) is { } lo && (!lo.IsUp || lo.Flags.HasFlag(LinkFlags.NoArp)))
         {
             // Bring lo up and clear its NOARP flag, because lo would otherwise drop the lease's command packets.
@@ -107,27 +105,25 @@ public sealed class Ruleset : IDisposable
     public string? Problem(IPAddress address) => Trials.Problem(address.IsIPv4());
 
     /// <summary>Returns whether a previous daemon has left rules that keep the address muted.</summary>
-    public bool HasLeft(string resource, IPAddress address)
+    public bool HasLeft(IPAddress address)
     {
         if (Leases.Exists(l => l.IsOpen && l.Rules.Address.Equals(address)))
         {
             return false;
         }
 
-        bool isGuarded = Commands.IsGuarded(address)
+        return Commands.IsGuarded(address)
             && Reader.Sets(AddressRules.LeaseTables(address.IsIPv4())[0]).Contains(NftTable.Bypass);
-        return isGuarded || (_old.Contains(RuleWriter.OldPrefix + resource) && !_retired.Contains(resource));
     }
 
     /// <summary>Ends what a previous daemon's rules do to an address.</summary>
     public void RemoveLeft(string resource, IPAddress address)
     {
-        if (HasLeft(resource, address))
+        if (HasLeft(address))
         {
             _ = Commands.SetState(address, default);
         }
 
-        Retire(resource);
         Replace(resource, address);
     }
 
@@ -162,13 +158,8 @@ public sealed class Ruleset : IDisposable
         Array.ForEach<IDisposable>([_jobs, Commands, Reader, _writing, _stack, _writersStack], static d => d.Dispose());
     }
 
-    internal static bool IsDrainTable(TableName t) => t.Family == NftFamily.Netdev
-        && (t.Name.StartsWith(DrainRules.Prefix, StringComparison.Ordinal)
-            || (t.Name.StartsWith(RuleWriter.OldPrefix, StringComparison.Ordinal)
-                && t.Name.LastIndexOf(RuleWriter.OldDrain, StringComparison.Ordinal) > RuleWriter.OldPrefix.Length));
-
-    /// <inheritdoc cref="RuleJob"/>
-    internal void Retire(string resource) => ChangeIf(_retired.Add(resource));
+    internal static bool IsDrainTable(TableName t) =>
+        t.Family == NftFamily.Netdev && t.Name.StartsWith(DrainRules.Prefix, StringComparison.Ordinal);
 
     /// <inheritdoc cref="RuleJob"/>
     internal void Replace(string resource, IPAddress address) => ChangeIf(_replaced.TryAdd(resource, address));
@@ -266,7 +257,7 @@ public sealed class Ruleset : IDisposable
     {
         DrainRules[] drains = [.. Drains.Select(static d => d.Rules!)];
         FlowSets.Keys.Except(drains.SelectMany(static d => d.Sets)).ToList().ForEach(set => FlowSets.Remove(set));
-        var job = new RuleJob([.. Leases.Select(static l => l.Rules)], drains, [.. _flows], [.. _retired],
+        var job = new RuleJob([.. Leases.Select(static l => l.Rules)], drains, [.. _flows],
             new(_replaced), AcceptLocal.Marks(Leases.Exists(static l => l.Rules.IsV4)), _restarts);
         _flows.Clear();
         _waiting.Clear();

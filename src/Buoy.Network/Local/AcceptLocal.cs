@@ -11,7 +11,7 @@ namespace Buoy.Network.Local;
 /// <param name="tables">The names of the tables that a previous daemon has left.</param>
 internal sealed class AcceptLocal(NetworkStack stack, HashSet<string> tables)
 {
-    public const string TablePrefix = RuleWriter.OldPrefix + "accept_local/";
+    public const string TablePrefix = "buoy-accept_local/";
 
     /// <summary>The interfaces on which Buoy has turned accept_local on.</summary>
     private readonly HashSet<int> _on = [.. stack.View.Links()

@@ -45,9 +45,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     private readonly HashSet<HealthRequirement> _asked = [], _passed = [], _everPassed = [];
     private readonly List<long> _provedAt = [];
 
-    /// <summary>
-    /// The digest of each balancer's configuration files, here and on each other node. Release 0.3.0 sends none.
-    /// </summary>
+    /// <summary>The digest of each balancer's configuration files, here and on each other node.</summary>
     private readonly Dictionary<string, string> _loaded = [];
     private readonly Dictionary<uint, List<HealthRequirement>> _loadedThere = [];
     private bool _asks, _sendsLoaded, _isFlushing;

@@ -33,7 +33,7 @@ internal sealed class HeartbeatTarget : IFuzzTarget
         Assert.False(Read(signed) && Read(signed), "a recording counts");
         Assert.False(NewClients.Read(signed, _receiver)?.Flows.Length > input.Length);
         _ = StatusMessage.Read(plain);
-        _ = HandoverCodec.Decode(plain);
+        _ = ClientListMessage.Read(plain);
     }
 
     private bool Read(ReadOnlySpan<byte> datagram) =>

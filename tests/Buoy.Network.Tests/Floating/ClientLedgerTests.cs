@@ -58,18 +58,24 @@ public sealed class ClientLedgerTests
     }
 
     [Fact]
-    public void Words_SurviveTheWire()
+    public void Message_HasItsFormatOnTheRing()
     {
-        var word = new HandoverMessage(HandoverMessageKind.Clients) { Flows = [Flow(1)], IsFullList = true };
-        var (resource, read) = HandoverCodec.Decode(HandoverCodec.Encode("vip", word, v4: true))!.Value;
+        var flow = FlowKey.Of([10, 9, 0, 2], 5000, 80);
+        byte[] bytes = [11, 9, .. new byte[24], 0, 3, .. "vip"u8, 0, 0, 0, 0, 0, 1, .. flow.ToBytes(true)];
+        Assert.Equal(bytes, new ClientListMessage(ClientListKind.Open, [flow], IsFullList: true).Write("vip", true));
+
+        // A peer may put anything into the unused bytes and flags.
+        bytes[1] |= 2;
+        bytes[9] = 7;
+        var (resource, read) = ClientListMessage.Read(bytes)!.Value;
         Assert.Equal(
-            ("vip", HandoverMessageKind.Clients, true, Flow(1)),
-            (resource, read.Kind, read.IsFullList, read.Flows.Single()));
+            ("vip", ClientListKind.Open, true, flow), (resource, read.Kind, read.IsFullList, read.Flows.Single()));
+        Assert.All(Enumerable.Range(0, bytes.Length), n => Assert.Null(ClientListMessage.Read(bytes.AsSpan(0, n))));
     }
 
     private static FlowKey Flow(int number) => new(UInt128.One + (UInt128)(number >> 16), (ushort)number, 80);
 
-    private IReadOnlyList<HandoverMessage> Tell(int[] open)
+    private IReadOnlyList<ClientListMessage> Tell(int[] open)
     {
         var words = _holder.End(_holder.Begin()([.. open.Select(Flow)]));
         foreach (var word in words)

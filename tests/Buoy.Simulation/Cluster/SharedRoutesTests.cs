@@ -2,18 +2,17 @@ using Buoy.Network.Floating;
 
 namespace Buoy.Simulation.Cluster;
 
-/// <summary>What the simulated nodes cannot show, because all of them are of this release.</summary>
 public sealed class SharedRoutesTests
 {
-    /// <summary>Release 0.5.0 follows the others' epoch also without a lease.</summary>
     [Fact]
     public void Peer_ThatMatchesEachBidAndThenDies_IsOutbidOnceMore()
     {
         var routes = new SharedRoutes();
         var peer = new AddressPeer(2, new PeerContact { ReceivedAt = 0, ContactAt = 0 }) { IsInView = true };
+        ulong number = 0;
         bool IsOutbid(ulong epoch, long now)
         {
-            peer.Set(new AddressStatus { Role = AddressRole.Active, Epoch = epoch }, isLegacy: false);
+            peer.Receive(++number, new AddressStatus { Role = AddressRole.Active, Epoch = epoch });
             return routes.Check(peer, epoch, now) is not null;
         }
 
