@@ -1,6 +1,7 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Scheduler;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Language;
 using Buoy.Shell.Levels;
@@ -113,9 +114,8 @@ public sealed class Crm : IDisposable
     {
         if (e.Status == ControlStatus.NotConnected)
         {
-            Messages.Error("running cibadmin -Ql: Could not connect to the CIB: Transport endpoint is not connected");
-            Messages.ErrorOutput.Write("Init failed, could not perform requested operations\n" + Services.Absence()
-                + "\n");
+            Messages.Error(PacemakerTexts.NoCib);
+            Messages.ErrorOutput.Write(Services.Absence() + "\n");
         }
         else
         {
@@ -465,7 +465,7 @@ public sealed class Crm : IDisposable
     {
         if (word != newer)
         {
-            Messages.Warning($"This command '{word}' is deprecated, please use '{newer}'");
+            Messages.Warning($"'{word}' is an old name of '{newer}'");
             Messages.Info($"\"{word}\" is accepted as \"{newer}\"");
         }
     }

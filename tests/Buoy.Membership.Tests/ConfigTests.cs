@@ -129,7 +129,7 @@ public sealed class ConfigTests
     [InlineData("nodelist {\n node {\n ring0_addr: 10.0.0.1\n ring1_addr: 10.1.0.1\n nodeid: 1\n }\n"
         + " node {\n ring0_addr: 10.0.0.2\n nodeid: 2\n }\n}\n", "not all nodes have the same number of links")]
     [InlineData("nodelist {\n node {\n ring0_addr: 10.0.0.1\n nodeid: 1\n }\n"
-        + " node {\n ring0_addr: fe80::1\n nodeid: 2\n }\n}\n", "different IP families")]
+        + " node {\n ring0_addr: fe80::1\n nodeid: 2\n }\n}\n", "mixes IPv4 and IPv6")]
     [InlineData("quorum {\n provider: corosync_votequorum\n device {\n model: net\n }\n}\n" + Nodes,
         "a device without net")]
     [InlineData("quorum {\n provider: corosync_votequorum\n two_node: 1\n" + Device + "}\n" + Nodes, "two_node beside")]

@@ -177,7 +177,7 @@ public sealed class ReloadTests
     [Theory]
     [InlineData("token: 3000", "token: 10", "token: 10")]
     [InlineData("  nodeid: 2", "  nodeid: 1", "a second time")]
-    [InlineData("  ring0_addr: ", "  ring0_addr: 127.1.1.1\n#", "different address for link 0")]
+    [InlineData("  ring0_addr: ", "  ring0_addr: 127.1.1.1\n#", "a reload cannot move it to")]
     [InlineData("transport: udpu", "transport: tcp", "transport: tcp")]
     public void Reload_OfWhatCannotBe_RefusedAndNothingChanged(string before, string after, string why)
     {
@@ -225,7 +225,7 @@ public sealed class ReloadTests
         lab.Until(() => lab.Fatal.Count == 1 && lab.Nodes.Take(2).All(n => n.Sees(two)), "the old one gone");
         Assert.Equal(3u, lab.Fatal[0].Node);
         Assert.Contains(
-            "config version (5) is different than my config version (4)", lab.Fatal[0].Why, StringComparison.Ordinal);
+            "config_version is 4, and a member has 5", lab.Fatal[0].Why, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -63,7 +63,11 @@ internal sealed partial record SchedulerCase(string Name, string Folder)
     private string Read(string kind) => File.ReadAllText(Path.Combine(Folder, kind, $"{Name}.{kind}"));
 
     private static List<string> Squeeze(string text) =>
-        [.. text.Split('\n').Select(l => Blanks().Replace(l, "")).Where(l => l.Length > 0)];
+        [.. text.Split('\n').Select(WithoutWording).Select(l => Blanks().Replace(l, "")).Where(l => l.Length > 0)];
+
+    /// <summary>This warning is in each program's own words.</summary>
+    private static string WithoutWording(string line) =>
+        line.StartsWith("Schema validation", StringComparison.Ordinal) ? "Schema validation" : line;
 
     /// <summary>The actions of a transition graph, and who waits for whom.</summary>
     public static (List<string> Nodes, List<string> Edges) Graph(XElement graph)

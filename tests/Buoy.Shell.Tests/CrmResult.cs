@@ -7,7 +7,7 @@ namespace Buoy.Shell.Tests;
 /// <c>configure show</c> prints.</summary>
 internal sealed partial record CrmResult(int Status, string Said, string Cib, string Show)
 {
-    /// <summary>How another result differs, in what crmsh itself words and means.</summary>
+    /// <summary>How another result differs in what it means.</summary>
     public List<string> Differences(CrmResult found)
     {
         var problems = new List<string>();
@@ -26,11 +26,16 @@ internal sealed partial record CrmResult(int Status, string Said, string Cib, st
         }
     }
 
-    /// <summary>What crmsh itself words, without what it passes on from crm_verify.</summary>
+    /// <summary>
+    /// The level of each message, and its line of the input if it names one. The words are each program's own. What
+    /// crmsh passes on from crm_verify does not count.
+    /// </summary>
     public static string Messages(string text) => string.Join("\n", text.Split('\n')
-        .Where(l => l.StartsWith("ERROR:", StringComparison.Ordinal) || l.StartsWith("WARNING:",
-            StringComparison.Ordinal))
-        .Where(l => !PassedOn().IsMatch(l)).Order(StringComparer.Ordinal));
+        .Where(l => !PassedOn().IsMatch(l)).Select(l => LevelAndLine().Match(l).Value).Where(l => l.Length > 0)
+        .Order(StringComparer.Ordinal));
+
+    [GeneratedRegex(@"^(ERROR|WARNING)(: \d+(?=:))?")]
+    private static partial Regex LevelAndLine();
 
     [GeneratedRegex(@"^\w+: +(\(\w+\) \t|crm_verify:|\w+ \(\d+\):|element \S+:|Entity:|Relax-NG|Reference not found)"
         + "|got no meta-data")]

@@ -21,7 +21,7 @@ public sealed class EditTests
     {
         using var shell = new OfflineShell(Start);
         (int status, string said) = Edit(shell, Editor, keys);
-        Assert.Contains("Edit or discard changes", said);
+        Assert.Contains("Correct the text?", said);
         Assert.Equal((kept, kept), (status == 0, shell.CibText.Contains("id=\"good\"", StringComparison.Ordinal)));
     }
 

@@ -122,7 +122,7 @@ public sealed class FencingToolTests
         // Pacemaker 2.1.5 alone prints all nodes here, and with it PostgreSQL's agent pgsqlms never promotes.
         Assert.Matches("^name=\"x\" host=\"[^\n]*\n$", d.Run("attrd_updater", "-n", "x", "-Q").Output);
         Assert.Equal((0, "name=\"x\" host=\"c\" value=\"\"\n", ""), d.Run("attrd_updater", "-Q", "-n", "x", "-N", "c"));
-        Assert.Equal((105, "", "attrd_updater: Could not query value of none: attribute does not exist\n"),
+        Assert.Equal((105, "", "attrd_updater: the attribute none is not set\n"),
             d.Run("attrd_updater", "-n", "none", "-Q"));
         d.Run("attrd_updater", "-n", "x", "-B", "7", "-d", "5s", "-p");
         Assert.Equal(("7", "5000", true), (asked!.Arguments["value"], asked.Arguments["delay"],

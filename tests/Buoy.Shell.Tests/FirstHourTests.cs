@@ -19,7 +19,7 @@ public sealed class FirstHourTests
     [InlineData("node standby lb3", "ERROR: node.standby: Node \"lb3\" is not a cluster node\nINFO: did you mean lb1 "
         + "or lb2?\n")]
     [InlineData("explain haproxy", "ERROR: Resource not found: haproxy\nINFO: did you mean haproxy-resource?\n")]
-    [InlineData("explain", "ERROR: explain: Expected (rsc), takes at least 1 arguments (0 given)\n")]
+    [InlineData("explain", "ERROR: explain: expected rsc; found 0 arguments\n")]
     public void Mistake_IsAnsweredWithWhatMayBeMeant(string command, string answer)
     {
         using var shell = new OfflineShell(Cib);

@@ -47,8 +47,8 @@ public sealed class LiveTests
         using var daemon = new FakeDaemon(Base);
         (int status, string output, _) = daemon.Run("crm", "resource", "move", "vip", "hapx-node02");
         Assert.Equal(0, status);
-        Assert.Equal("INFO: Move constraint created for vip to hapx-node02\nINFO: Use `crm resource clear vip` to "
-            + "remove this constraint\n", output);
+        Assert.Equal("INFO: Move constraint created for vip to hapx-node02\nINFO: The constraint stays until you "
+            + "run: crm resource clear vip\n", output);
         Assert.Equal("<rsc_location id=\"cli-prefer-vip\" rsc=\"vip\" role=\"Started\" node=\"hapx-node02\" "
             + "score=\"INFINITY\"/>",
             CibText.Compact(daemon.Cib.Section("constraints")!.Elements().Single()));
@@ -86,7 +86,7 @@ public sealed class LiveTests
         (int status, _, string error) = daemon.Run("crm", "configure", "rename", "vip", "address");
         Assert.Equal((1, "ERROR: cannot rename a running resource (vip)\n"), (status, error));
         (status, _, error) = daemon.Run("crm", "configure", "delete", "vip");
-        Assert.Equal((1, "ERROR: resource vip is running, can't delete it\n"), (status, error));
+        Assert.Equal((1, "ERROR: vip is running: stop it before you delete it\n"), (status, error));
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public sealed class LiveTests
         (int status, _, string error) = daemon.Run("crm", "configure", "primitive", "v", "IPaddr2", "params",
             "ip=192.0.2.9");
         Assert.Equal(1, status);
-        Assert.Contains("disable STONITH with the stonith-enabled option", error);
+        Assert.Contains("set stonith-enabled=false", error);
         Assert.Equal(0, daemon.Run("crm", "configure", "property", "stonith-enabled=no").Status);
         Assert.Equal(0, daemon.Run("crm", "configure", "primitive", "v", "IPaddr2", "params", "ip=192.0.2.9").Status);
     }

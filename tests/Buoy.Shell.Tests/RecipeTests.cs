@@ -101,7 +101,7 @@ public sealed class RecipeTests
     {
         using var shell = Shell();
         Assert.Equal(1, shell.Crm(["site", "ticket", "grant", "t"]).Status);
-        Assert.Equal((1, "ERROR: site.ticket: apparently nothing to show for ticket t\n"),
+        Assert.Equal((1, "ERROR: site.ticket: the cluster has no state of the ticket t\n"),
             Said(shell, "site ticket show t"));
         Assert.Equal(0, shell.Crm(["-F", "site", "ticket", "grant", "t"]).Status);
         Assert.Equal("ticket t is granted\n", shell.Crm(["site", "ticket", "show", "t"]).Output);

@@ -8,10 +8,10 @@ using Buoy.Tests;
 namespace Buoy.Shell.Tests;
 
 /// <summary>
-/// Sessions of <c>crm configure</c> in configure/*.txt, each with what crmsh 4.4.1 made of it: exit status, messages,
-/// the CIB (as a digest) and what <c>show</c> prints then; SCRATCH stands for a file that it may write. Those that
-/// differ on purpose stand in configure/differences.tsv with their reason. BUOY_REWRITE=1 asks the installed crm anew
-/// and writes the files; BUOY_REWRITE=new asks it only about sessions that have no result yet.
+/// Sessions of <c>crm configure</c> in configure/*.txt, each with what crmsh 4.4.1 made of it: exit status, the level
+/// and line of each message, the CIB (as a digest) and what <c>show</c> prints then; SCRATCH stands for a file that it
+/// may write. Those that differ on purpose stand in configure/differences.tsv with their reason. BUOY_REWRITE=1 asks
+/// the installed crm anew and writes the files; BUOY_REWRITE=new asks it only about sessions that have no result yet.
 /// </summary>
 public sealed partial class RecordedSessions
 {

@@ -17,8 +17,8 @@ public sealed class RenamedOptionTests
     }
 
     [Theory]
-    [InlineData("fencing-action=burn", "option 'fencing-action' because 'burn' is invalid")]
-    [InlineData("stonith-action=burn", "option 'stonith-action' because 'burn' is invalid")]
+    [InlineData("fencing-action=burn", "fencing-action=burn: expected one of")]
+    [InlineData("stonith-action=burn", "stonith-action=burn: expected one of")]
     [InlineData("fencing-action=poweroff", "fencing-action 'poweroff' is deprecated")]
     public void Verify_OfAWrongValue_NamesTheOptionAsItWasWritten(string set, string said)
     {

@@ -34,8 +34,10 @@ public sealed partial class SampleTests
         Assert.Equal("", error);
         Assert.Equal(0, status);
         string expected = File.ReadAllText(Path.Combine(folder, sample));
-        Assert.Equal(Normal(expected), Normal(output));
+        Assert.Equal(Normal(WithoutWording(expected)), Normal(WithoutWording(output)));
     }
+
+    private static string WithoutWording(string text) => Regex.Replace(text, "WARNING.*", "WARNING");
 
     /// <summary>Without colours, and with the times of the moment made equal.</summary>
     private static string Normal(string text)

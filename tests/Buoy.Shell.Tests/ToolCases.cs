@@ -7,9 +7,9 @@ using Buoy.Tests;
 namespace Buoy.Shell.Tests;
 
 /// <summary>
-/// Command lines of tools/*.txt, run by the original tools and by ours on copies of the same CIB: exit status, output,
-/// complaints and the CIB afterwards must be the same. A line that differs with a reason stands in
-/// tools/differences.tsv; BUOY_REWRITE=1 prints all that differ.
+/// Command lines of tools/*.txt, run by the original tools and by ours on copies of the same CIB: exit status, results,
+/// whether there is a complaint, and the CIB afterwards must be the same. Errors and advice are in each program's own
+/// words. A line that differs with a reason stands in tools/differences.tsv; BUOY_REWRITE=1 prints all that differ.
 /// </summary>
 public sealed partial class ToolCases
 {
@@ -82,16 +82,10 @@ public sealed partial class ToolCases
                 foreach (string command in line.Split(" && "))
                 {
                     (int status, string output, string error) = Command(Words(command));
-                    said.Append(output).Append(output.Length > 0 && !output.EndsWith('\n') ? "\n" : "");
-                    // How to call a tool, and what breaks the schema, is said in own words.
-                    bool free = status is 64 or 78;
-                    foreach (string e in error.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(e => !free
-                        || e.StartsWith(Words(command)[0] + ":", StringComparison.Ordinal)
-                        || e.StartsWith("Call failed", StringComparison.Ordinal)).Take(free ? 1 : int.MaxValue))
-                    {
-                        said.Append("! ").Append(e).Append('\n');
-                    }
-
+                    string results = Results(command, status, output);
+                    said.Append(results).Append(results.Length > 0 && !results.EndsWith('\n') ? "\n" : "");
+                    bool hasComplaint = error.Trim().Length > 0 || (status != 0 && results != output);
+                    said.Append(hasComplaint ? "complains\n" : "");
                     said.Append("= ").Append(status).Append('\n');
                 }
 
@@ -102,6 +96,25 @@ public sealed partial class ToolCases
                 Directory.Delete(_folder, recursive: true);
             }
         }
+
+        /// <summary>A tool's output without its errors and advice.</summary>
+        private static string Results(string command, int status, string output)
+        {
+            if (command.Contains("crm_ticket", StringComparison.Ordinal) && status == 4)
+            {
+                return "";
+            }
+
+            if (output.Contains("CIB_shadow", StringComparison.Ordinal))
+            {
+                return output[output.LastIndexOf("\n  ", StringComparison.Ordinal)..];
+            }
+
+            return Sentences().Replace(output, "");
+        }
+
+        [GeneratedRegex(@"^WARNING: .*\n(\t.*\n)*|(?<=<errors>)(?s:.*?)(?=</errors>)", RegexOptions.Multiline)]
+        private static partial Regex Sentences();
 
         /// <summary>The configuration and status afterwards, where they changed.</summary>
         private static string Changes(string before, string after)

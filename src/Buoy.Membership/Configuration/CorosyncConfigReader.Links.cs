@@ -73,7 +73,7 @@ internal sealed partial class CorosyncConfigReader
         {
             if (nodes.FirstOrDefault(n => n.Addresses.Count > 1) is { } several)
             {
-                throw Error(several.Line, $"{count} is too many configured interfaces for non-Knet transport",
+                throw Error(several.Line, $"this transport has one link, and the node has {count}",
                     "ring0_addr alone, or transport: knet");
             }
 
@@ -100,7 +100,7 @@ internal sealed partial class CorosyncConfigReader
                     && a.IsV6 != b.IsV6)
                 {
                     throw Error(node.Line,
-                        $"nodes for link {link} have different IP families (compared {a} with {b})",
+                        $"link {link} mixes IPv4 and IPv6: {a} and {b}",
                         "one family per link");
                 }
             }

@@ -40,9 +40,9 @@ internal sealed class RingFiles(RingNode node)
                 if (entry.Addresses[link] != before!.Addresses[link] && entry.Addresses[link].Length > 0
                     && before.Addresses[link].Length > 0)
                 {
-                    return $"{fresh.File}:{entry.Line}: new config has different address for link {link} (addr changed "
-                        + $"from {before.Addresses[link]} to {entry.Addresses[link]}); expected the same: to "
-                        + "reconfigure a link it must be deleted and recreated. Nothing was reloaded";
+                    return $"{fresh.File}:{entry.Line}: link {link} runs on {before.Addresses[link]}, and a reload "
+                        + $"cannot move it to {entry.Addresses[link]}. Remove the link, reload, and add it again. "
+                        + "Nothing was reloaded";
                 }
             }
         }

@@ -127,8 +127,8 @@ internal sealed class ViewHost(
             return false;
         }
 
-        leaveFor($"Received config version ({highest}) is different than my config version ({own})! "
-            + $"Exiting: {node.Config.File} of this node is older than the cluster's");
+        leaveFor($"{node.Config.File} of this node is older than the cluster's: its config_version is {own}, "
+            + $"and a member has {highest}. Copy the newer file here, and start again");
         return true;
     }
 

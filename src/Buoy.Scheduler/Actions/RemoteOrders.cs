@@ -82,7 +82,7 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderingTab
             case "stop" or "migrate_to" or "migrate_from":
                 if (state == Connection.Failed)
                 {
-                    fencing.FenceNode(node, "resources are active but connection is unrecoverable");
+                    fencing.FenceNode(node, PacemakerTexts.FenceActiveRemote);
                 }
 
                 if (state is Connection.Alive or Connection.Going)
@@ -114,7 +114,7 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderingTab
 
         if (action.Task == "monitor" && state == Connection.Failed)
         {
-            fencing.FenceNode(node, "resources are in unknown state and connection is unrecoverable");
+            fencing.FenceNode(node, PacemakerTexts.FenceUnknownRemote);
         }
 
         if (connection.NextRole == ResourceRole.Stopped && connection.CurrentNode is not null)

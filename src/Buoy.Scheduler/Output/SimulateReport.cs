@@ -160,8 +160,7 @@ public sealed class SimulateReport
 
         var report = new SimulateReport(cib, now, patterns, parts ?? SimulateParts.All, timeLine);
         string first = (string?)cib.Attribute("validate-with") == "none"
-            ? "Schema validation of configuration is disabled (support for validate-with set to \"none\" is "
-                + "deprecated and will be removed in a future release)\n"
+            ? "Schema validation is off, because this CIB has validate-with=none.\n"
             : "";
         report._text.Insert(0, first + (timeLine is null ? "" : timeLine + "\n"));
         return report;
@@ -234,8 +233,7 @@ public sealed class SimulateReport
     {
         if (cluster.Options.MaintenanceMode)
         {
-            text.Append("\n              *** Resource management is DISABLED ***\n"
-                + "  The cluster will not attempt to start, stop or recover services\n\n");
+            text.Append($"\n{PacemakerTexts.Unmanaged}\n{PacemakerTexts.UnmanagedDetail}\n\n");
         }
 
         if (cluster.DisabledCount > 0 || cluster.BlockedCount > 0)

@@ -131,7 +131,7 @@ internal static class NodeReader
 
         if (seen is null)
         {
-            fencing.FenceNode(node, "peer has not been seen by the cluster");
+            fencing.FenceNode(node, PacemakerTexts.FenceUnseen);
             return;
         }
 
@@ -140,7 +140,7 @@ internal static class NodeReader
             ?? node.Attributes.GetValueOrDefault("terminate");
         if (join == "banned")
         {
-            fencing.FenceNode(node, "peer failed Pacemaker membership criteria");
+            fencing.FenceNode(node, PacemakerTexts.FenceBanned);
         }
         else if (terminate is not null && (CibBoolean.Parse(terminate) == true || Values.Number(terminate) > 0))
         {
@@ -155,11 +155,11 @@ internal static class NodeReader
         }
         else if (!member)
         {
-            fencing.FenceNode(node, "peer is no longer part of the cluster", priorityDelay: true);
+            fencing.FenceNode(node, PacemakerTexts.FenceLost, priorityDelay: true);
         }
         else if (!peer)
         {
-            fencing.FenceNode(node, "peer process is no longer available");
+            fencing.FenceNode(node, PacemakerTexts.FenceWithoutController);
         }
         else if (join is "pending" or "down")
         {
@@ -167,7 +167,7 @@ internal static class NodeReader
         }
         else if (join != "member")
         {
-            fencing.FenceNode(node, "peer was in an unknown state");
+            fencing.FenceNode(node, PacemakerTexts.FenceUnknown);
         }
     }
 
@@ -180,7 +180,7 @@ internal static class NodeReader
             DateTimeOffset limit = CibTime.Add(from, timeout / 1000.0);
             if (cluster.Now >= limit)
             {
-                fencing.FenceNode(node, "peer pending timed out on joining the process group");
+                fencing.FenceNode(node, PacemakerTexts.FencePending);
                 return;
             }
 

@@ -22,9 +22,7 @@ internal static class RemoteState
             {
                 // Unless the connection can be started somewhere, it is unknown whether the node's resources still run.
                 node.Unclean = true;
-                fencing.Explain(
-                    node, $"{active.Id} is active there (fencing will be revoked if remote connection can be "
-                        + $"re-established elsewhere)");
+                fencing.Explain(node, PacemakerTexts.FenceUnlessReconnected(active.Id));
             }
         }
     }

@@ -329,7 +329,7 @@ public sealed class CibEdits(ICibSource source, string client)
             || n.Id == name)
             ?? cib.Section("nodes")?.Elements("node").FirstOrDefault(n =>
                 name.Equals(n.NodeName, StringComparison.OrdinalIgnoreCase))
-            ?? throw new CibException(105, $"Could not map name={name} to a UUID");
+            ?? throw new CibException(105, $"the cluster has no node '{name}'");
 
     /// <summary>
     /// Adds an ISO 8601 duration (P1DT2H, PT5M) to a time. Returns null if the text is not a duration.

@@ -21,12 +21,8 @@ public static class ResourceQueries
         (IEnumerable<ResourceView>)[r, .. All(r.Children)]);
 
     public static string BanWarning(string rsc, string node, bool promoted = false) =>
-        $"WARNING: Creating rsc_location constraint 'cli-ban-{rsc}-on-{node}' with a score of -INFINITY for resource "
-            + $"{rsc} on {node}.\n"
-        + $"\tThis will prevent {rsc} from {(promoted ? "being promoted" : "running")} on {node} until the constraint "
-        + $"is removed using the clear option "
-            + $"or by editing the CIB with an appropriate tool\n"
-        + $"\tThis will be the case even if {node} is the last node in the cluster\n";
+        $"WARNING: {rsc} cannot {(promoted ? "be promoted" : "run")} on {node} now, even if no other node is left.\n"
+        + $"\tThe constraint cli-ban-{rsc}-on-{node} does that. End it with: crm resource clear {rsc}\n";
 
     /// <summary>
     /// Returns the nodes on which a resource runs, and whether it is promoted there. Clone instances are listed in

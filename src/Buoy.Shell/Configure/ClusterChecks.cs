@@ -33,6 +33,10 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
     private bool Fencing => ClusterProperties.Fences(cib.Root);
 
+    /// <summary>Returns the last line of a check that has found something.</summary>
+    public static string Conclusion(bool hasErrors) =>
+        hasErrors ? "crm_verify: the configuration has errors" : "crm_verify: the configuration has warnings";
+
     public IReadOnlyList<string> Find()
     {
         Options();
@@ -70,7 +74,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             (string name, string value) = property;
             if (!IsValid(o, value))
             {
-                Error("options", $"Using default value for cluster option '{name}' because '{value}' is invalid");
+                Error("options", $"{name}={value}: expected {Expected(o)}; the default applies");
             }
         }
     }
@@ -89,7 +93,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
 
         if (!Fencing && cib.Property("no-quorum-policy") == "suicide")
         {
-            Error("options", "Resetting no-quorum-policy to 'stop' because fencing is disabled");
+            Error("options", "no-quorum-policy=suicide needs stonith-enabled=true; stop applies");
         }
     }
 
@@ -104,15 +108,22 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         _ => true,
     };
 
+    private static string Expected(ClusterOption o) => o.Type switch
+    {
+        "boolean" => "true or false",
+        "select" => "one of " + string.Join(", ", o.Values),
+        "integer" => "a number",
+        _ => "a time, such as 30s",
+    };
+
     private void Devices()
     {
         bool any = cib.Section("resources")?.HasElements ?? false;
         if (any && Fencing && !cib.Section("resources")!.Descendants("primitive")
             .Any(p => p.AgentClass == "stonith"))
         {
-            Error("unpack_resources", "Resource start-up disabled since no STONITH resources have been defined");
-            Error("unpack_resources", "Either configure some or disable STONITH with the stonith-enabled option");
-            Error("unpack_resources", "NOTE: Clusters with shared data need STONITH to ensure data integrity");
+            Error("fencing", "nothing can start, because fencing is on and there is no fence device. Add one, or set "
+                + "stonith-enabled=false if the nodes share no data");
         }
     }
 
@@ -135,11 +146,11 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         {
             if (fenced.Contains(n.Name))
             {
-                Warning("schedule_fencing", $"Scheduling node {n.Name} for fencing");
+                Warning("fencing", $"{n.Name} will be fenced");
             }
             else if (n is { Unclean: true, Kind: "cluster" })
             {
-                Warning("schedule_fencing_and_shutdowns", $"Node {n.Name} is unclean but cannot be fenced");
+                Warning("fencing", $"{n.Name} must be fenced, and the cluster cannot do that now");
             }
         }
     }
@@ -153,7 +164,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             {
                 foreach (string node in r.ActiveOn)
                 {
-                    Warning("process_rsc_state", $"Detected active orphan {r.Id} running on {node}");
+                    Warning("resources", $"{r.Id} runs on {node}, and is not in the configuration");
                 }
             }
         }
@@ -171,8 +182,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         foreach (XElement r in all.Where(p => p.AgentClass != "stonith"
             && (Meta(p, "requires") ?? Default("requires")) is null))
         {
-            Warning("unpack_requires", $"Resetting \"requires\" for {r.Id} to \"quorum\" because "
-                + "fencing is disabled");
+            Warning("resources", $"{r.Id}: unfencing needs stonith-enabled=true; requires=quorum applies");
         }
     }
 
@@ -181,9 +191,9 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         string id = r.Id ?? "";
         if (withState && r.Name == "primitive")
         {
-            foreach ((string from, string text) in OperationChecks.Find(r, _status.Value, Fencing))
+            foreach (string text in OperationChecks.Find(r, _status.Value, Fencing))
             {
-                Error(from, text);
+                Error("operations", text);
             }
         }
 
@@ -202,8 +212,8 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             && r.Descendants("primitive").FirstOrDefault(p =>
                 p.AgentClass is not ("ocf" or "stonith" or null)) is { } plain)
         {
-            Warning("pe__force_anon", $"Ignoring globally-unique for {id} because {plain.AgentClass} "
-                + $"resources such as {plain.Id} can be used only as anonymous clones");
+            Warning("resources", $"{id}: globally-unique has no effect, because {plain.Id} has the class "
+                + $"{plain.AgentClass}; expected ocf or stonith");
         }
 
         if (r.Name.LocalName is "primitive" or "group" or "clone" or "master" && TargetRole(r) is { } role
@@ -211,12 +221,11 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
         {
             if (!Roles.Contains(role.ToLowerInvariant()))
             {
-                Error("resources", $"Ignoring 'target-role' for {id} because '{role}' is not valid");
+                Error("resources", $"{id}: target-role={role}: expected Started, Stopped, Promoted or Unpromoted");
             }
             else if (role.ToLowerInvariant() is not ("started" or "stopped") && !IsPromotable(r))
             {
-                Error("resources",
-                    $"Ignoring 'target-role' for {id} because '{role}' only makes sense for promotable clones");
+                Error("resources", $"{id}: target-role={role} needs a clone with promotable=true");
             }
         }
 
@@ -224,8 +233,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             && max > 1
             && !CibBoolean.IsTrue(Meta(r, "globally-unique")))
         {
-            Error("resources", $"Ignoring clone-node-max of {max} for {id} because anonymous clones support only one "
-                + "instance per node");
+            Error("resources", $"{id}: clone-node-max={max} needs globally-unique=true; 1 applies");
         }
 
         if (r.Name.LocalName is "primitive" or "group" or "clone" or "master" or "bundle")
@@ -234,7 +242,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             if (requires is not null
                 && requires.ToLowerInvariant() is not ("nothing" or "quorum" or "fencing" or "unfencing"))
             {
-                Error("resources", $"Resetting 'requires' for {id} because '{requires}' is not valid");
+                Error("resources", $"{id}: requires={requires}: expected nothing, quorum, fencing or unfencing");
             }
 
             if (!Fencing && r.AgentClass != "stonith"
@@ -246,7 +254,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             if ((Meta(r, "container") ?? Default("container")) is { } container
                 && !_ids.Value[container].Any(x => x.Ancestors("resources").Any()))
             {
-                Error("resources", $"Resource {id}: Unknown resource container ({container})");
+                Error("resources", $"{id}: container={container}: expected the id of a resource");
             }
 
             if ((Meta(r, "restart-type") ?? Default("restart-type")) == "restart")
@@ -257,7 +265,8 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             if ((Meta(r, "multiple-active") ?? Default("multiple-active")) is { } active
                 && active.ToLowerInvariant() is not ("stop_only" or "stop_start" or "stop_unexpected" or "block"))
             {
-                Warning("resources", $"{id}: {active} is not a valid value for multiple-active");
+                Warning("resources",
+                    $"{id}: multiple-active={active}: expected stop_start, stop_only, stop_unexpected or block");
             }
         }
     }
@@ -297,7 +306,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
                 Warning("constraints", $"order '{id}': require-all is deprecated: use clone-min of the clone");
                 break;
             case "rsc_colocation" when (string?)c.Attribute("influence") is { } influence && !IsBoolean(influence):
-                Error("unpack_influence", $"Constraint '{id}' has invalid value for influence (using default)");
+                Error("constraints", $"colocation '{id}': influence={influence}: expected true or false");
                 break;
             case "rsc_order" when IsSymmetricalSerialize(c):
                 Error("constraints", $"order '{id}': what is serialized has no order that could be symmetrical");

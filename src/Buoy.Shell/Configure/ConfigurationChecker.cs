@@ -54,9 +54,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
 
         if (problems.Count > 0)
         {
-            messages.Error(problems.Any(p => p.Contains("\terror"))
-                ? "crm_verify: Errors found during check: config not valid"
-                : "crm_verify: Warnings found during check: config may not be valid");
+            messages.Error(ClusterChecks.Conclusion(problems.Any(p => p.Contains("\terror"))));
         }
 
         return problems.Count == 0;
@@ -116,8 +114,8 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
                 foreach (var same in users.GroupBy(u => u.Value, u => u.Id).Where(g =>
                     g.Count() > 1 && g.Any(checkedIds.Contains)))
                 {
-                    messages.Warning($"Resources {string.Join(',', same.Order(StringComparer.Ordinal))} violate "
-                        + $"uniqueness for parameter \"{p.Name}\": \"{same.Key}\"");
+                    messages.Warning($"{string.Join(", ", same.Order(StringComparer.Ordinal))} have "
+                        + $"{p.Name}={same.Key}, but each resource needs its own");
                     good = false;
                 }
             }
@@ -188,7 +186,6 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         AgentDescription? d = AgentDescription.Parse(agents.MetaData(name));
         if (d is null)
         {
-            messages.Error($"{name}: got no meta-data, does this RA exist?");
             messages.Error($"{name}: no such resource agent");
             return false;
         }
@@ -241,14 +238,14 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             var actions = d.Actions.Where(a => a.Name == name).ToList();
             if (actions.Count == 0)
             {
-                messages.Warning($"{id}: action '{name}' not found in Resource Agent meta-data");
+                messages.Warning($"{id}: its agent has no action '{name}'");
                 continue;
             }
 
             string interval = op.Interval ?? "0";
             if (name is "start" or "stop" && CibTime.Milliseconds(interval) > 0)
             {
-                messages.Warning($"{id}: Specified interval for {name} is {interval}, it must be 0");
+                messages.Warning($"{id}: {name} runs once, but has interval={interval}; expected 0");
             }
 
             if (name == "monitor")
@@ -257,11 +254,11 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
                 string advised = (actions.Find(a => a.Role == role) ?? actions[0]).Interval ?? "10s";
                 if (CibTime.Milliseconds(interval) == 0)
                 {
-                    messages.Warning($"{id}: interval in monitor should be larger than 0, advised is {advised}");
+                    messages.Warning($"{id}: a monitor without an interval does not repeat; try interval={advised}");
                 }
                 else if (!intervals.Add(CibTime.Milliseconds(interval)))
                 {
-                    messages.Warning($"{id}: interval in monitor must be unique, advised is {advised}");
+                    messages.Warning($"{id}: two monitors have interval={interval}; give each its own");
                 }
             }
 
@@ -286,8 +283,8 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             return;
         }
 
-        string which = given is null ? "default" : "specified";
-        messages.Warning($"{id}: {which} timeout {given ?? standard} for {op} is smaller than the advised {advised}");
+        string which = given is null ? "the default timeout" : "the timeout";
+        messages.Warning($"{id}: {op} has {which} {text}, and its agent asks for {advised} at least");
     }
 
     private static IEnumerable<XElement> Operations(XElement e, XElement? template) =>
@@ -375,11 +372,11 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             }
             else if (r.Parent?.Name == "group" && e.Name == "rsc_colocation")
             {
-                messages.Warning($"{id}: resource {target} is grouped, constraints should apply to the group");
+                messages.Warning($"{id}: {target} is in the group {r.Parent.Id}; name that one");
             }
             else if (r.Parent?.Name.LocalName is "clone" or "master")
             {
-                messages.Warning($"{id}: resource {target} ambiguous, apply constraints to container");
+                messages.Warning($"{id}: {target} is in the clone {r.Parent.Id}; name that one");
             }
         }
 
@@ -397,7 +394,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         {
             if (cib.Nodes().All(n => n.Uname != target))
             {
-                messages.Warning($"fencing_topology: target {target} not a node");
+                messages.Warning($"fencing_topology: expected a node as the target, found {target}");
             }
         }
 
@@ -410,7 +407,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
             }
             else if (r.AgentClass != "stonith")
             {
-                messages.Warning($"fencing_topology: {device} not a stonith resource");
+                messages.Warning($"fencing_topology: {device} is no fence device; expected the class stonith");
             }
         }
 

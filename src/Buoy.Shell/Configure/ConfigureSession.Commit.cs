@@ -37,8 +37,7 @@ public sealed partial class ConfigureSession
         {
             if (!implied)
             {
-                _messages.Info("apparently there is nothing to commit");
-                _messages.Info("try changing something first");
+                _messages.Info("nothing has changed, so nothing is committed");
             }
 
             return true;
@@ -135,7 +134,7 @@ public sealed partial class ConfigureSession
 
         if (problems.Count > 0)
         {
-            _messages.Error("crm_verify: Errors found during check: config not valid");
+            _messages.Error(ClusterChecks.Conclusion(hasErrors: true));
         }
 
         return problems.Count == 0;

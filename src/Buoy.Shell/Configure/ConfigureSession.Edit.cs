@@ -42,7 +42,7 @@ public sealed partial class ConfigureSession
 
             if (!force && e.Name != "group" && e.DescendantsAndSelf("primitive").Any(p => running.Contains(IdOf(p))))
             {
-                _messages.Error($"resource {id} is running, can't delete it");
+                _messages.Error($"{id} is running: stop it before you delete it");
                 good = false;
                 continue;
             }
@@ -288,8 +288,7 @@ public sealed partial class ConfigureSession
     {
         if (a.Count < 3)
         {
-            _messages.Error($"configure.modgroup: Expected (group_id subcmd prim_id [args ...]), takes at least 3 "
-                + $"arguments ({a.Count} given)");
+            _messages.Error("configure.modgroup: expected GROUP add|remove RESOURCE [after|before RESOURCE]");
             return false;
         }
 
@@ -312,8 +311,7 @@ public sealed partial class ConfigureSession
 
             if (group.Elements("primitive").Count() == 1)
             {
-                _messages.Error($"1: syntax in group: Expected at least 2 arguments near <group> parsing 'group "
-                    + $"{a[0]}'");
+                _messages.Error($"configure.modgroup: {a[2]} is the last member of {a[0]}; delete the group");
                 return false;
             }
 
@@ -324,7 +322,7 @@ public sealed partial class ConfigureSession
 
         if (a[1] != "add")
         {
-            _messages.Error($"modgroup subcommand {a[1]} unknown");
+            _messages.Error($"configure.modgroup: expected add or remove, found '{a[1]}'");
             return false;
         }
 
@@ -333,17 +331,15 @@ public sealed partial class ConfigureSession
         {
             // For a missing resource, crmsh only prints an error and still succeeds. The group stays unchanged.
             _messages.Error(member is null ? $"{a[0]} refers to missing object {a[2]}"
-                : $"1: syntax in group: child {a[2]} listed more than once in group {a[0]} parsing 'group {a[0]} "
-                    + $"{string.Join(' ', Members(group).Select(IdOf))} {a[2]}'");
+                : $"configure.modgroup: {a[2]} is in {a[0]} already");
             return member is null;
         }
 
         if (primitive.Name != "primitive" || primitive.Parent?.Name != "resources")
         {
             _messages.Error(primitive.Parent?.Name == "resources"
-                ? $"a group may contain only primitives; {a[2]} is {KeywordOf(primitive)}"
-                : $"Cannot create group:{a[0]}: Child {KeywordOf(primitive)}:{a[2]} already in "
-                    + $"{KeywordOf(primitive.Parent!)}:{IdOf(primitive.Parent!)}");
+                ? $"{a[0]}: expected a primitive as a member, but {a[2]} is a {KeywordOf(primitive)}"
+                : $"{a[0]}: {a[2]} belongs to the {KeywordOf(primitive.Parent!)} {IdOf(primitive.Parent!)} already");
             return false;
         }
 
@@ -352,7 +348,7 @@ public sealed partial class ConfigureSession
         {
             if (a.Count == 4)
             {
-                _messages.Error("configure.modgroup: Expected 'after|before <id>' (1 arguments given)");
+                _messages.Error("configure.modgroup: expected after RESOURCE or before RESOURCE");
                 return false;
             }
 
@@ -469,7 +465,7 @@ public sealed partial class ConfigureSession
             AgentDescription? d = AgentDescription.Parse(_services.Agents.MetaData(agent));
             if (d is null)
             {
-                _messages.Error($"{agent}: got no meta-data, does this RA exist?");
+                _messages.Error($"{agent}: no such resource agent");
                 good = false;
                 continue;
             }
@@ -502,7 +498,7 @@ public sealed partial class ConfigureSession
         string[] parts = path.Split('.');
         if (parts.Length < 2)
         {
-            _messages.Error($"configure.set: Invalid path: \"{path}\"; Valid path: \"id.[op_type.][interval.]name\"");
+            _messages.Error($"configure.set: expected ID.NAME or ID.OPERATION[.INTERVAL].NAME, found '{path}'");
             return false;
         }
 
@@ -534,7 +530,7 @@ public sealed partial class ConfigureSession
             && (parts.Length < 4 || o.Interval == parts[2]))];
         if (ops.Count > 1)
         {
-            _messages.Error($"configure.set: Should specify interval of {parts[1]}");
+            _messages.Error($"configure.set: {parts[0]} has several {parts[1]} operations; name the interval");
             return false;
         }
 
@@ -563,7 +559,7 @@ public sealed partial class ConfigureSession
             gone = [.. gone.Intersect(Running(onlyManaged: true))];
         }
 
-        gone.ForEach(id => _messages.Error($"resource {id} is running, can't delete it"));
+        gone.ForEach(id => _messages.Error($"{id} is running: stop it before you delete it"));
         return gone.Count == 0;
     }
 
@@ -592,7 +588,7 @@ public sealed partial class ConfigureSession
         catch (System.Xml.XmlException x)
         {
             _messages.Error($"Cannot parse XML data: {text}");
-            _messages.Error($"syntax in xml: {x.Message} parsing 'xml {text}'");
+            _messages.Error($"xml: {x.Message}");
             return false;
         }
 
@@ -615,7 +611,7 @@ public sealed partial class ConfigureSession
         }
         catch (CibException)
         {
-            _messages.Error($"syntax in xml: Element {e.Name} not recognized parsing 'xml {text}'");
+            _messages.Error($"xml: <{e.Name}> is no object of the configuration");
             return false;
         }
     }

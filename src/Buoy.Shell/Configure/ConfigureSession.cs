@@ -152,7 +152,7 @@ public sealed partial class ConfigureSession
                 _messages.Error($"{id}: invalid object id");
             }
 
-            _messages.Error($"No ID found for {word}: {CibText.Compact(e)}");
+            _messages.Error($"{word}: expected a valid id in {CibText.Compact(e)}");
             return false;
         }
 
@@ -215,7 +215,7 @@ public sealed partial class ConfigureSession
 
     private bool Exists(string word, string id, string? there = null)
     {
-        _messages.Error($"Cannot create {word} with ID '{id}': Found existing {there ?? word} with same ID.");
+        _messages.Error($"{id}: a {there ?? word} has this id already, so this {word} needs another");
         return false;
     }
 
@@ -235,7 +235,7 @@ public sealed partial class ConfigureSession
 
         if (references.Count == 0 && named > 0 && e.Name.LocalName is "group" or "clone" or "master")
         {
-            _messages.Error($"syntax in {word}: Expected at least 2 arguments near <{word}> parsing '{word} {id}'");
+            _messages.Error($"{word} {id}: expected at least one member");
 
             // At a terminal, the user can just retype the command. A script continues as if the object existed, so the
             // empty container is added in order to make its commit fail.
@@ -249,14 +249,13 @@ public sealed partial class ConfigureSession
 
             if (found.Name.LocalName is "clone" or "master" && e.Name.LocalName is "clone" or "master")
             {
-                _messages.Error($"syntax in {word}: Expected at least 2 arguments near <{word}> parsing '{word} {id}'");
+                _messages.Error($"{word} {id}: expected at least one member");
             }
 
             XElement? parent = found.Parent;
             if (parent is not null && parent.Name != "resources" && parent != current)
             {
-                _messages.Error($"Cannot create {word}:{id}: Child {found.Name}:{child} already in "
-                    + $"{KeywordOf(parent)}:{parent.Id}");
+                _messages.Error($"{id}: {child} belongs to the {KeywordOf(parent)} {parent.Id} already");
                 return false;
             }
 

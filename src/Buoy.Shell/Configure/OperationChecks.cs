@@ -16,8 +16,8 @@ internal static class OperationChecks
     /// <param name="primitive">The resource.</param>
     /// <param name="status">The cluster's current status.</param>
     /// <param name="fencing">Whether fencing is enabled.</param>
-    /// <returns>For each error, the name of the Pacemaker function that reports it, and its text.</returns>
-    public static IEnumerable<(string From, string Text)> Find(XElement primitive, ClusterStatus status, bool fencing)
+    /// <returns>The text of each error.</returns>
+    public static IEnumerable<string> Find(XElement primitive, ClusterStatus status, bool fencing)
     {
         string id = primitive.Id ?? "";
         bool online = status.Nodes.Any(n => n.Online);
@@ -29,30 +29,24 @@ internal static class OperationChecks
             long interval = CibTime.Milliseconds(op.Interval) ?? 0;
             if (interval > 0 && Once.Contains(name))
             {
-                yield return ("is_recurring_history", $"Ignoring {opId} because {name} action cannot be recurring");
+                yield return $"{opId} is not used: {name} runs once, so expected interval=0";
             }
             else if (interval > 0 && !seen.TryAdd((name, interval), opId))
             {
-                yield return ("is_op_dup",
-                    $"Operation {opId} is duplicate of {seen[(name, interval)]} (do not use same "
-                    + "name and interval combination more than once per resource)");
+                yield return $"{opId} is not used: {seen[(name, interval)]} has this interval already";
             }
 
             bool forbidsDemote = name == "start" || (name == "monitor" && op.Role is not ("Promoted" or "Master"));
             switch ((string?)op.Attribute("on-fail"))
             {
                 case "fence" when online && !fencing && name is "start" or "monitor":
-                    yield return ("unpack_operation", $"Resetting 'on-fail' for operation '{id}_{name}_{interval}' to "
-                        + "'stop' because 'fence' is not valid when fencing is disabled");
+                    yield return $"{opId}: on-fail=fence needs stonith-enabled=true; stop applies";
                     break;
                 case "demote" when online && forbidsDemote:
-                    yield return ("unpack_operation_on_fail", $"Resetting 'on-fail' for {id} {name} action to default "
-                        + "value because 'demote' is not allowed for it");
+                    yield return $"{opId}: on-fail=demote is only for promote, and for a monitor with role=Promoted";
                     break;
                 case "stop" when name == "stop" && IsActive(status.Resources, id):
-                    yield return ("unpack_operation_on_fail",
-                        $"Resetting 'on-fail' for {id} stop action to default value "
-                        + "because 'stop' is not allowed for stop");
+                    yield return $"{opId}: on-fail=stop cannot follow a failed stop; the default applies";
                     break;
             }
         }

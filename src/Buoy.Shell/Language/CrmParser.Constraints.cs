@@ -13,7 +13,7 @@ public sealed partial class CrmParser
         var e = new XElement("rsc_location", new XAttribute("id", id));
         if (_words.Current is ['(' or '[', ..])
         {
-            throw _words.Error("Expected resource");
+            throw _words.Error("expected a resource");
         }
 
         string rsc = _words.TakeName("resource");
@@ -22,7 +22,7 @@ public sealed partial class CrmParser
             AddSets(e, id, Sets("role", "}"));
             if (!e.HasElements)
             {
-                throw _words.Error("Empty resource set");
+                throw _words.Error("a set needs a resource");
             }
         }
         else if (rsc.Length > 2 && rsc.StartsWith('/') && rsc.EndsWith('/'))
@@ -51,7 +51,7 @@ public sealed partial class CrmParser
 
         if (_words.Current is not { } s || !s.EndsWith(':') || s.Length < 2)
         {
-            throw _words.Error("expected <score>: <node> or <rule> [<rule> ...]");
+            throw _words.Error("expected SCORE: NODE, or rule");
         }
 
         string score = _words.Take()[..^1];
@@ -67,14 +67,14 @@ public sealed partial class CrmParser
         var e = new XElement("rsc_colocation", new XAttribute("id", id));
         if (_words.Current is not { } s || !s.EndsWith(':') || s.Length < 2)
         {
-            throw _words.Error("Expected <score>:");
+            throw _words.Error("expected a score and a colon, such as inf:");
         }
 
         string score = _words.Take()[..^1];
         e.SetAttributeValue(IsScore(score) ? "score" : "score-attribute", Score(score));
         if (_words.AtEnd)
         {
-            throw _words.Error("Expected <rsc>[:<role>] <rsc>[:<role>] | resource_sets");
+            throw _words.Error("expected two resources, or sets");
         }
 
         TrailingAttributes(e, "node-attribute");
@@ -107,13 +107,13 @@ public sealed partial class CrmParser
                 "serialize" => "Serialize",
                 _ when IsScore(kind) && !kind.Equals("advisory", StringComparison.OrdinalIgnoreCase) =>
                     Score(kind) == "0" ? "Optional" : "Mandatory",
-                _ => throw _words.Error($"Invalid kind: {kind}"),
+                _ => throw _words.Error($"expected Mandatory, Optional or Serialize, found '{kind}'"),
             });
         }
 
         if (_words.AtEnd)
         {
-            throw _words.Error("Expected <rsc>[:<action>] <rsc>[:<action>] | resource_sets");
+            throw _words.Error("expected two resources, or sets");
         }
 
         TrailingAttributes(e, "symmetrical");
@@ -143,13 +143,13 @@ public sealed partial class CrmParser
         var e = new XElement("rsc_ticket", new XAttribute("id", id));
         if (_words.Current is not { } t || !t.EndsWith(':') || t.Length < 2)
         {
-            throw _words.Error("Expected <ticket-id>:");
+            throw _words.Error("expected a ticket and a colon");
         }
 
         e.SetAttributeValue("ticket", _words.Take()[..^1]);
         if (_words.AtEnd)
         {
-            throw _words.Error("Expected <rsc>[:<role>] | resource_sets");
+            throw _words.Error("expected a resource, or sets");
         }
 
         TrailingAttributes(e, "loss-policy");
@@ -240,7 +240,7 @@ public sealed partial class CrmParser
             {
                 if (bracket is not null)
                 {
-                    throw _words.Error("Cannot nest resource sets");
+                    throw _words.Error("a set cannot hold another set");
                 }
 
                 _words.Take();
@@ -253,12 +253,12 @@ public sealed partial class CrmParser
             {
                 if (bracket is null || (bracket == "(") != (c == ")"))
                 {
-                    throw _words.Error(bracket is null ? "Unmatched closing bracket" : "Mismatched closing bracket");
+                    throw _words.Error(bracket is null ? "no set is open here" : "the set has another bracket");
                 }
 
                 if (!open[0].HasElements)
                 {
-                    throw _words.Error("Empty resource set");
+                    throw _words.Error("a set needs a resource");
                 }
 
                 _words.Take();
@@ -271,7 +271,7 @@ public sealed partial class CrmParser
                 if (!known || !(CibBoolean.IsTrue(value) || CibBoolean.IsFalse(value)))
                 {
                     _words.Back();
-                    throw _words.Error(known ? $"Not a boolean: {value}" : "Unknown attribute");
+                    throw _words.Error(known ? $"expected true or false" : "a set has no such attribute");
                 }
 
                 if (open.Count == 0)
@@ -308,13 +308,13 @@ public sealed partial class CrmParser
         if (bracket is not null)
         {
             _words.Back();
-            throw _words.Error("Unmatched opening bracket");
+            throw _words.Error("a set is not closed");
         }
 
         _words.Kind = _words.Words[0];
         if (end is not null && !_words.Try(end))
         {
-            throw _words.Error("Expected " + end);
+            throw _words.Error("expected " + end);
         }
 
         return sets;

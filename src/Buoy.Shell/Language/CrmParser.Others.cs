@@ -37,7 +37,7 @@ public sealed partial class CrmParser
         _words.End();
         if (set.Elements("nvpair").FirstOrDefault(p => p.ValueAttribute == "") is { } empty)
         {
-            throw _words.Error($"Empty value for {empty.NameAttribute} is not allowed", null);
+            throw _words.Error($"{empty.NameAttribute} needs a value", null);
         }
 
         return set;
@@ -71,7 +71,7 @@ public sealed partial class CrmParser
         if (colon > 0 && first[(colon + 1)..] is not ("normal" or "member" or "ping" or "remote"))
         {
             _words.Back();
-            throw _words.Error("Expected uname[:type]");
+            throw _words.Error("expected NAME or NAME:TYPE");
         }
 
         var e = new XElement("node");
@@ -97,7 +97,7 @@ public sealed partial class CrmParser
         {
             if (!_words.Current!.Any(char.IsLetterOrDigit))
             {
-                throw _words.Error("Expected resource");
+                throw _words.Error("expected a resource");
             }
 
             e.Add(new XElement("obj_ref", new XAttribute("id", _words.TakeName("resource"))));
@@ -181,7 +181,7 @@ public sealed partial class CrmParser
         {
             if (kind is not ("read" or "write" or "deny"))
             {
-                throw _words.Error("Expected (read|write|deny)");
+                throw _words.Error("expected read, write or deny");
             }
 
             _words.Take();
@@ -233,12 +233,12 @@ public sealed partial class CrmParser
 
         if ((xpath ?? reference ?? type) is null)
         {
-            throw _words.Error(_words.AtEnd ? "Invalid ACL rule specification" : "Expected (read|write|deny)");
+            throw _words.Error(_words.AtEnd ? "the rule is incomplete" : "expected read, write or deny");
         }
 
         if (attribute is not null && type is null)
         {
-            throw _words.Error("attribute is only valid in combination with tag/object-type");
+            throw _words.Error("attribute: needs a type: or tag: in the same rule");
         }
 
         foreach ((string name, string? value) in (ReadOnlySpan<(string, string?)>)
@@ -267,7 +267,7 @@ public sealed partial class CrmParser
 
         if (!_words.AtEnd)
         {
-            throw _words.Error("Expected to");
+            throw _words.Error("expected 'to' and a recipient");
         }
 
         return e;
@@ -295,7 +295,7 @@ public sealed partial class CrmParser
             return true;
         }
 
-        throw _words.Error("Expected }");
+        throw _words.Error("expected }");
     }
 
     /// <summary>select [nodes | fencing | resources | attributes '{' NAME … '}' ]</summary>
@@ -325,7 +325,7 @@ public sealed partial class CrmParser
 
                 if (!_words.Try("}"))
                 {
-                    throw _words.Error("Expected }");
+                    throw _words.Error("expected }");
                 }
             }
         }

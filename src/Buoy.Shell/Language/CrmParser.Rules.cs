@@ -50,7 +50,7 @@ public sealed partial class CrmParser
             string next = _words.Take();
             if (op is not null && op != next)
             {
-                throw _words.Error($"Mixing bool ops not allowed: {op} != {next}");
+                throw _words.Error($"a rule has either 'and' or 'or', and this one began with '{op}'");
             }
 
             op = next;
@@ -96,7 +96,7 @@ public sealed partial class CrmParser
         if (first is "(" or ")" || first.Contains('='))
         {
             _words.Back();
-            throw _words.Error("Expected identifier");
+            throw _words.Error("expected the name of an attribute");
         }
 
         string[] typed = _words.Current?.Split(':') ?? [];
@@ -108,7 +108,7 @@ public sealed partial class CrmParser
         };
         if (!isOp)
         {
-            throw _words.Error("Expected ((string|integer|number|version):)?(lt|gt|lte|gte|eq|ne)");
+            throw _words.Error("expected eq, ne, lt, lte, gt or gte, which may have a type such as version:");
         }
 
         _words.Take();
@@ -128,7 +128,7 @@ public sealed partial class CrmParser
     {
         if (_words.AtEnd)
         {
-            throw _words.Error("Unexpected end of line");
+            throw _words.Error("the rule is incomplete");
         }
 
         return _words.Take();
@@ -143,7 +143,7 @@ public sealed partial class CrmParser
         string? op = _words.Current;
         if (op is not ("in_range" or "gt" or "lt" or "date_spec" or "spec" or "in"))
         {
-            throw _words.Error("Expected (in_range|gt|lt|date_spec|spec|in)$");
+            throw _words.Error("expected lt, gt, in or spec after date");
         }
 
         _words.Take();
@@ -174,7 +174,7 @@ public sealed partial class CrmParser
                 return e;
             default:
                 e.SetAttributeValue("operation", "date_spec");
-                e.Add(new XElement("date_spec", Fields([], 1, "Expected at least one name-value pair")
+                e.Add(new XElement("date_spec", Fields([], 1, "expected NAME=VALUE")
                     .Select(f => new XAttribute(f.Key, f.Value))));
                 return e;
         }

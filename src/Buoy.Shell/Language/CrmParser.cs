@@ -48,7 +48,7 @@ public sealed partial class CrmParser
         catch (System.Xml.XmlException)
         {
             // The NAME of a NAME=VALUE is not valid as the name of an XML attribute.
-            throw parser._words.Error("Invalid attribute name");
+            throw parser._words.Error("this cannot be the name of an attribute");
         }
     }
 
@@ -73,7 +73,7 @@ public sealed partial class CrmParser
         "role" => Role(),
         "acl_target" => AclTarget(),
         "alert" => Alert(),
-        _ => throw new CrmSyntaxException($"syntax: Unknown command near <{_words.Words[0]}> parsing '{_words.Line}'"),
+        _ => throw new CrmSyntaxException($"'{_words.Words[0]}' is no kind of object. The line is: {_words.Line}"),
     };
 
     private XElement Primitive(string tag)
@@ -92,7 +92,7 @@ public sealed partial class CrmParser
             {
                 _words.Back();
                 throw new CrmSyntaxException($"bad resource type specification {agent}\n"
-                    + _words.Error("Unknown resource type").Message);
+                    + _words.Error("expected [CLASS:[PROVIDER:]]TYPE").Message);
             }
 
             (string cls, string? provider, string type) = _context.ResolveAgent(agent);
@@ -186,7 +186,7 @@ public sealed partial class CrmParser
     }
 
     private static string OrderError(string name) =>
-        $"Attribute order error: {name} must appear before any instance attribute";
+        $"{name} must stand before the operation's own parameters; is a name before it misspelled?";
 
     /// <summary>The attributes of an operation itself. All other names are parameters for the agent.</summary>
     private static readonly HashSet<string> OperationAttributes =
@@ -221,7 +221,7 @@ public sealed partial class CrmParser
         {
             if (members.Contains(c))
             {
-                throw _words.Error($"child {c} listed more than once in group {id}", null);
+                throw _words.Error($"{id} names {c} twice", null);
             }
 
             members.Add(_words.Take());

@@ -40,7 +40,7 @@ public static class CrmTokenizer
             {
                 if (i + 1 >= line.Length)
                 {
-                    throw new CrmSyntaxException("No escaped character");
+                    throw new CrmSyntaxException("the line ends with a backslash");
                 }
 
                 inWord = true;
@@ -136,6 +136,6 @@ public static class CrmTokenizer
             word.Append(c);
         }
 
-        throw new CrmSyntaxException("No closing quotation");
+        throw new CrmSyntaxException("a quote is not closed");
     }
 }

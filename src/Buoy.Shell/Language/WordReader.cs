@@ -28,7 +28,7 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
     {
         if (AtEnd)
         {
-            throw Error("Expected identifier");
+            throw Error("expected another word");
         }
 
         return _words[_at++];
@@ -36,14 +36,14 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
 
     /// <summary>Takes the current word, which must be a name and not NAME=VALUE.</summary>
     /// <param name="what">What was expected, for the error.</param>
-    public string TakeName(string what = "identifier")
+    public string TakeName(string what = "a name")
     {
         if (Current is { } c && !c.Contains('='))
         {
             return Take();
         }
 
-        throw Error("Expected " + what);
+        throw Error("expected " + what);
     }
 
     /// <summary>Consumes the current word if it equals this one, ignoring case.</summary>
@@ -119,8 +119,7 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
     {
         if (given.Count <= arguments)
         {
-            throw new CrmSyntaxException($"syntax in {Kind}: Expected at least {arguments} arguments near "
-                + $"<{given[0]}> parsing '{Line}'");
+            throw Error($"expected {arguments} or more arguments; see: crm help configure {given[0]}", null);
         }
     }
 
@@ -129,14 +128,14 @@ internal sealed class WordReader(IReadOnlyList<string> given, string kind)
     {
         if (!AtEnd)
         {
-            throw Error("Unknown arguments: " + string.Join(' ', _words.Skip(_at)));
+            throw Error("expected the end of the line");
         }
     }
 
     public CrmSyntaxException Error(string what) => Error(what, Current);
 
     public CrmSyntaxException Error(string what, string? near) =>
-        new($"syntax in {Kind}: {what}{(near is null ? "" : $" near <{near}>")} parsing '{Line}'");
+        new($"{Kind}: {(near is null ? "" : $"at '{near}': ")}{what}. The line is: {Line}");
 
     public string Line => string.Join(' ', given);
 }

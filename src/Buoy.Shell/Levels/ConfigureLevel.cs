@@ -89,7 +89,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
                     return Session.Rename(a[0], a[1]);
                 }
 
-                return Arguments("rename", "old_id new_id", "takes exactly 2 arguments", a.Count);
+                return Usage("rename", "old_id new_id", a.Count);
             case "modgroup":
                 return Session.ModGroup(a);
             case "monitor":
@@ -100,7 +100,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
                     return Session.Set(a[0], a[1]);
                 }
 
-                return Arguments("set", "path value", "takes exactly 2 arguments", a.Count);
+                return Usage("set", "path value", a.Count);
             case "erase":
                 if (a.Count > 0 && a[0] != "nodes")
                 {
@@ -120,24 +120,24 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
             case "edit":
                 if (!Crm.Services.IsTerminal())
                 {
-                    Crm.Messages.Info("edit not allowed in batch mode");
+                    Crm.Messages.Info("edit needs a terminal; use load or filter in a script");
                     return false;
                 }
 
                 return Session.Edit(a, Crm.Editor,
-                    () => Crm.AskAtTerminal("Edit or discard changes (yes to edit, no to discard)"));
+                    () => Crm.AskAtTerminal("Correct the text? With no, your edit is dropped"));
             case "refresh":
                 Session.Refresh();
                 return true;
             case "schema":
                 return Schema(a);
             case "user":
-                Crm.Messages.Error("user not supported by the RNG schema");
+                Crm.Messages.Error("configure.user: not supported; use acl_target");
                 return false;
             case "get_property":
                 return Property(a);
             case "ms":
-                Crm.Messages.Warning($"\"ms\" is deprecated. Please use \"clone {string.Join(' ', a)}"
+                Crm.Messages.Warning($"\"ms\" is the old form of \"clone {string.Join(' ', a)}"
                     + (a.Contains("meta") ? " promotable=true\"" : " meta promotable=true\""));
                 return Session.Define(["ms", .. a]);
             case "ptest":
@@ -145,7 +145,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
             case "filter":
                 if (a.Count == 0)
                 {
-                    return Arguments("filter", "filterprog [args ...]", "takes at least 1 arguments", 0);
+                    return Usage("filter", "filterprog [args ...]", 0);
                 }
 
                 return Session.Filter(a[0], [.. a.Skip(1)]);
@@ -161,7 +161,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
                     return Tester.ValidateAll(a[0]);
                 }
 
-                return Arguments("validate-all", "rsc", "takes exactly 1 arguments", a.Count);
+                return Usage("validate-all", "rsc", a.Count);
             default:
                 if (CrmParser.Commands.Contains(command))
                 {
@@ -178,7 +178,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
     /// </summary>
     public override bool End()
     {
-        if (Session.IsChanged && Crm.Ask("There are changes pending. Do you want to commit them") == false)
+        if (Session.IsChanged && Crm.Ask("Commit your changes before you leave") == false)
         {
             Crm.Messages.Info("the changes were discarded");
             return true;
@@ -233,11 +233,5 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
         }
 
         return true;
-    }
-
-    private bool Arguments(string command, string expected, string takes, int given)
-    {
-        Crm.Messages.Error($"configure.{command}: Expected ({expected}), {takes} ({given} given)");
-        return false;
     }
 }

@@ -55,7 +55,7 @@ internal abstract class Level(Crm crm)
 
         if (Deprecated.TryGetValue(word, out string? newer))
         {
-            messages.Warning($"This command '{word}' is deprecated, please use '{newer}'");
+            messages.Warning($"'{word}' is an old name of '{newer}'");
             messages.Info($"\"{word}\" is accepted as \"{newer}\"");
             return newer;
         }
@@ -143,8 +143,8 @@ internal abstract class Level(Crm crm)
     /// <summary>Prints that a command has too few or wrong arguments. Returns false.</summary>
     protected bool Usage(string command, string expected, int given)
     {
-        Crm.Messages.Error($"{(Name.Length > 0 ? Name + "." : "")}{command}: Expected ({expected}), takes at least "
-            + $"{expected.Split(' ').Count(w => !w.StartsWith('['))} arguments ({given} given)");
+        Crm.Messages.Error($"{(Name.Length > 0 ? Name + "." : "")}{command}: expected {expected}; "
+            + $"found {given} {(given == 1 ? "argument" : "arguments")}");
         return false;
     }
 

@@ -21,12 +21,6 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
         "copy", "diff", "crash_test", "geo_init", "geo_join", "geo_init_arbitrator", "witness", "conflicts",
     ];
 
-    /// <summary>Abbreviations that were unique in an earlier release.</summary>
-    public override IReadOnlyDictionary<string, string> Aliases { get; } = new Dictionary<string, string>
-    {
-        ["w"] = "wait_for_startup", ["co"] = "copy",
-    };
-
     public override bool Run(string command, IReadOnlyList<string> a)
     {
         switch (command)
@@ -275,7 +269,7 @@ internal sealed class RaLevel(Crm crm) : Level(crm)
         string full = provider is null ? $"{cls}:{type}" : $"{cls}:{provider}:{type}";
         if (AgentDescription.Parse(agents.MetaData(full)) is not { } d)
         {
-            Crm.Messages.Error($"{full}: got no meta-data, does this RA exist?");
+            Crm.Messages.Error($"{full}: the agent is missing, or prints no meta-data");
             return false;
         }
 

@@ -288,7 +288,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
 
         if (command == "move" && node is null && !force)
         {
-            Crm.Messages.Error("resource.move: No target node: Move requires either a target node or 'force'");
+            Crm.Messages.Error("resource.move: expected a node, or force to ban the resource from where it runs");
             return false;
         }
 
@@ -304,7 +304,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
             var on = ResourceQueries.NodesToLeave(Crm.Services.Status(cib, Crm.Services.Now()), rsc);
             if (on.Count > 1)
             {
-                Crm.Messages.Error($"Resource '{rsc}' not moved: active in {on.Count} locations. Name a node.");
+                Crm.Messages.Error($"{rsc} runs on {on.Count} nodes, so name the node to move it to");
                 return false;
             }
 
@@ -339,7 +339,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         string kind = command == "move" ? "Move" : "Ban";
         string target = node is null ? "" : $" to {node}";
         Crm.Messages.Info($"{kind} constraint created for {rsc}{target}");
-        Crm.Messages.Info($"Use `crm resource clear {rsc}` to remove this constraint");
+        Crm.Messages.Info($"The constraint stays until you run: crm resource clear {rsc}");
         return true;
     }
 

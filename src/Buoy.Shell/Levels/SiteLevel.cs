@@ -22,7 +22,7 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
     {
         if (a.Count != 2)
         {
-            Crm.Messages.Error($"site.ticket: Expected (subcmd ticket), takes exactly 2 arguments ({a.Count} given)");
+            Crm.Messages.Error($"site.ticket: expected an action and a ticket");
             return false;
         }
 
@@ -41,7 +41,7 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
             string value = reply.ToString().Trim();
             if (status != 0 || value.Length == 0)
             {
-                Crm.Messages.Error($"site.ticket: apparently nothing to show for ticket {a[1]}");
+                Crm.Messages.Error($"site.ticket: the cluster has no state of the ticket {a[1]}");
                 return false;
             }
 

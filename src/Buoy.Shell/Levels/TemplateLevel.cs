@@ -101,7 +101,7 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
             default:
                 if (!Crm.Services.IsTerminal())
                 {
-                    Crm.Messages.Info("edit not allowed in batch mode");
+                    Crm.Messages.Info("edit needs a terminal");
                     return false;
                 }
 

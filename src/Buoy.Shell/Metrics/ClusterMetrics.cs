@@ -368,10 +368,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         }
     }
 
-    /// <summary>
-    /// Exports a counter of the daemon, multiplied by <paramref name="unit"/>. An older daemon may not have the
-    /// counter.
-    /// </summary>
+    /// <summary>Exports a counter, if the daemon has it, multiplied by <paramref name="unit"/>.</summary>
     private void Add(MetricText to, Metric metric, string counter, double unit)
     {
         if (facts.Membership.Counters.TryGetValue(counter, out long value))

@@ -187,8 +187,7 @@ public sealed class StatusReport
     {
         if (_view.Status.MaintenanceMode)
         {
-            return ["              *** Resource management is DISABLED ***",
-                "  The cluster will not attempt to start, stop or recover services"];
+            return [PacemakerTexts.Unmanaged, PacemakerTexts.UnmanagedDetail];
         }
 
         if (_view.Status.StopAllResources)

@@ -157,7 +157,7 @@ internal sealed class AttrdUpdater(ShellServices services)
 
         if (values is null || (values.Count == 0 && !source.IsLive))
         {
-            error.Write($"{Updater}: Could not query value of {name}: attribute does not exist\n");
+            error.Write($"{Updater}: the attribute {name} is not set\n");
             return ControlStatus.NoSuchObject;
         }
 

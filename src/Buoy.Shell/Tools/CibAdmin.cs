@@ -4,6 +4,7 @@ using Buoy.Cib;
 using Buoy.Cib.Joining;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Scheduler;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
@@ -11,9 +12,6 @@ namespace Buoy.Shell.Tools;
 /// <summary>cibadmin(8).</summary>
 internal sealed class CibAdmin(ShellServices services)
 {
-    private const string Dangerous = "The supplied command is considered dangerous.  To prevent accidental "
-        + "destruction of the cluster, the --force flag is required in order to proceed.";
-
     private static readonly OptionText Options = new(
         """
         cibadmin - query and edit the Pacemaker configuration
@@ -91,7 +89,7 @@ internal sealed class CibAdmin(ShellServices services)
                 output.Write(Empty(o.Value("empty") ?? o.Rest.FirstOrDefault()));
                 return ExitCode.Ok;
             case "erase" or "upgrade" or "delete-all" when !o.Has("force"):
-                error.Write(Dangerous + "\n");
+                error.Write($"cibadmin: --{command} cannot be undone, so it needs --force. Nothing was changed.\n");
                 return ExitCode.Unsafe;
         }
 
@@ -154,8 +152,7 @@ internal sealed class CibAdmin(ShellServices services)
         switch (e.Status)
         {
             case ControlStatus.NotConnected:
-                error.Write("Could not connect to the CIB: Transport endpoint is not connected\nInit failed, could "
-                    + "not perform requested operations\n");
+                error.Write(PacemakerTexts.NoCib + "\n");
                 break;
             case ControlStatus.NoPermission:
                 error.Write("Call failed: Permission denied\n");
@@ -168,10 +165,10 @@ internal sealed class CibAdmin(ShellServices services)
                 error.Write("Call failed: File exists\n");
                 break;
             case ControlStatus.OldData:
-                error.Write("Call failed: Update was older than existing configuration\n");
+                error.Write($"Call failed: {PacemakerTexts.OlderUpdate}\n");
                 break;
             case ControlStatus.Invalid when !e.Message.StartsWith("Couldn't parse", StringComparison.Ordinal):
-                error.Write($"Call failed: Update does not conform to the configured schema\n{e.Message}\n");
+                error.Write($"Call failed: {PacemakerTexts.AgainstSchema}\n{e.Message}\n");
                 break;
             case ControlStatus.Invalid or ExitCode.Usage:
                 error.Write(e.Message + "\n");
@@ -200,7 +197,7 @@ internal sealed class CibAdmin(ShellServices services)
     {
         if (xml is null)
         {
-            throw new CibException(ExitCode.Usage, "Please supply XML to process with -X, -x or -p");
+            throw new CibException(ExitCode.Usage, "expected XML: -X TEXT, -x FILE, or -p for the input");
         }
 
         string? set = (string?)xml.Attribute("crm_feature_set");

@@ -7,18 +7,25 @@ namespace Buoy.Shell.Tools;
 /// <summary>corosync-cfgtool.</summary>
 internal sealed class CorosyncCfgTool(ShellServices services)
 {
-    private const string Usage =
-        "corosync-cfgtool [[-i <interface ip>] [-b] -s] [-R] [-L] [-k nodeid] [-a nodeid] [-h] [-H]\n\n"
-        + "A tool for displaying and configuring active parameters within corosync.\noptions:\n"
-        + "\t-i\tFinds only information about the specified interface IP address or link id when used with -s..\n"
-        + "\t-s\tDisplays the status of the current links on this node.\n"
-        + "\t-n\tDisplays the status of the connected nodes and their links.\n"
-        + "\t-b\tDisplays the brief status of the current links on this node when used with -s.\n"
-        + "\t-R\tTell all instances of corosync in this cluster to reload corosync.conf.\n"
-        + "\t-L\tTell corosync to reopen all logging files.\n\t-k\tKill a node identified by node id.\n"
-        + "\t-a\tDisplay the IP address(es) of a node\n\t-h\tPrint basic usage.\n"
-        + "\t-H\tShutdown corosync cleanly on this node.\n"
-        + "\t\t--force will shut down corosync regardless of daemon vetos\n";
+    private const string Usage = """
+        Usage: corosync-cfgtool OPTION
+        Shows the ring's links, or gives the daemon an order.
+
+          -s          each link of this node, and which nodes it reaches
+          -b          with -s: one character for each node
+          -i LINK     accepted; -s shows all links
+          -n          each node that is reached, with its links
+          -a NODEID   that node's addresses
+          -R          all nodes read corosync.conf again
+          -L          the log files are opened again
+          -k NODEID   that node's daemon ends
+          -H          this node's daemon stops in order; --force is accepted
+          -h          this text
+
+        Example:
+          corosync-cfgtool -s
+
+        """;
 
     private static readonly Dictionary<char, string> s_options = new()
     {
@@ -47,7 +54,7 @@ internal sealed class CorosyncCfgTool(ShellServices services)
         string? node = options.Value("k") ?? options.Value("a");
         if (node is not null && !(uint.TryParse(node, CultureInfo.InvariantCulture, out uint id) && id > 0))
         {
-            error.Write("The nodeid was not valid, try a positive number\n");
+            error.Write($"corosync-cfgtool: expected a node id from 1 on, found '{node}'\n");
             return 1;
         }
 
@@ -58,8 +65,7 @@ internal sealed class CorosyncCfgTool(ShellServices services)
             _ => "",
         });
         string absent = what is "R" or "L" ? "CS_ERR_LIBRARY" : "2";
-        string none = $"Could not initialize corosync configuration API error {absent}\n";
-        return services.WithCluster(error, none, connection =>
+        return services.WithCluster(error, CorosyncTexts.NoConfiguration(absent), connection =>
         {
             switch (what)
             {
@@ -99,7 +105,7 @@ internal sealed class CorosyncCfgTool(ShellServices services)
                     var found = connection.Membership().Members.FirstOrDefault(m => $"{m.NodeId}" == node);
                     if (found is null)
                     {
-                        error.Write($"Could not get node address for nodeid {node}\n");
+                        error.Write($"corosync-cfgtool: no node has the id {node}\n");
                         return 1;
                     }
 

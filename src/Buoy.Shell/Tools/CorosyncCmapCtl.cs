@@ -19,62 +19,26 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
     };
 
     private const string Usage = """
+        Usage: corosync-cmapctl [OPTION …] [PREFIX …]
+        Reads and changes the daemon's keys. Without an option it prints those that begin with a PREFIX, or all.
 
-        usage:  corosync-cmapctl [-b] [-DdghsqTCt] [-p filename] [-m map] [params...]
+          -g KEY …            prints these keys
+          -s KEY TYPE VALUE   sets a key
+          -d KEY …            deletes these keys
+          -D PREFIX …         deletes each key that begins so
+          -t KEY              prints each change of this key
+          -T PREFIX           prints each change of a key that begins so
+          -p FILE             does what each line says: KEY TYPE VALUE sets, ^KEY deletes, ^^PREFIX deletes all
+          -m MAP              icmap has the settings and is the default; stats has the counters
+          -C PART             resets counters: knet, totem, ipc, schedmiss or all
+          -b                  prints binary values too
+          -q                  prints only the value
+          -h                  this text
 
-            -b show binary values
+        A TYPE is str, flt, dbl, i8 to i64, u8 to u64, or bin. The VALUE of bin names a file, and - is the input.
 
-            -m select map to use
-                  The  default  map is 'icmap' which contains configuration information and some runtime variables used by corosync. 
-                  A 'stats' map is also available which displays network statistics - in great detail when knet is used as the transport.
-        Set key:
-            corosync-cmapctl -s key_name type value
-
-            where type is one of ([i|u][8|16|32|64] | flt | dbl | str | bin)
-            for bin, value is file name (or - for stdin)
-
-            map can be either 'icmap' (the default) which contains corosync
-            configuration information, or 'stats' which contains statistics
-            about the networking and IPC traffic in some detail.
-
-        Clear stats:
-            corosync-cmapctl -C [knet|ipc|totem|schedmiss|all]
-            The 'stats' map is implied
-
-        Load settings from a file:
-            corosync-cmapctl -p filename
-
-            the format of the file is:
-            [^[^]]<key_name>[ <type> <value>]
-            Keys prefixed with single caret ('^') are deleted (see -d).
-            Keys (actually prefixes) prefixed with double caret ('^^') are deleted by prefix (see -D).
-            <type> and <value> are optional (not checked) in above cases.
-            Other keys are set (see -s) so both <type> and <value> are required.
-
-        Delete key:
-            corosync-cmapctl -d key_name...
-
-        Delete multiple keys with prefix:
-            corosync-cmapctl -D key_prefix...
-
-        Get key:
-            corosync-cmapctl [-b] -g key_name...
-
-        Quiet mode:
-            corosync-cmapctl [-b] -q -g key_name...
-
-        Display all keys:
-            corosync-cmapctl [-b]
-
-        Display keys with prefix key_name:
-            corosync-cmapctl [-b] key_name...
-
-        Track changes on keys with key_name:
-            corosync-cmapctl [-b] -t key_name
-
-        Track changes on keys with key prefix:
-            corosync-cmapctl [-b] -T key_prefix
-
+        Example:
+          corosync-cmapctl -g runtime.config.totem.token
 
         """;
 
@@ -102,7 +66,7 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
             return 1;
         }
 
-        return services.WithCluster(error, "Failed to initialize the cmap API. Error CS_ERR_LIBRARY\n", connection =>
+        return services.WithCluster(error, CorosyncTexts.NoMap, connection =>
         {
             var tool = new MapTool(connection, map, options.Has("b"), options.Has("q"), input, output, error);
             return Dispatch(tool, options, clear, input, output);
@@ -113,17 +77,17 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
     {
         if (map is not ("icmap" or "default" or "stats"))
         {
-            return "invalid map name, must be 'default', 'icmap' or 'stats'";
+            return $"corosync-cmapctl: -m: expected icmap or stats, found '{map}'";
         }
 
         if (clear is not (null or "knet" or "totem" or "ipc" or "schedmiss" or "all"))
         {
-            return "argument to -C should be 'knet', 'totem', 'ipc', 'schedmiss' or 'all'";
+            return $"corosync-cmapctl: -C: expected knet, totem, ipc, schedmiss or all, found '{clear}'";
         }
 
         if (options.Has("s") && options.Rest.Count < 3)
         {
-            return "At least 3 parameters are expected for set";
+            return "corosync-cmapctl: -s: expected KEY TYPE VALUE";
         }
 
         bool needsKey = options.Has("g") || options.Has("d") || options.Has("D")
@@ -372,7 +336,7 @@ internal sealed class CorosyncCmapCtl(ShellServices services)
                 }
                 else if (words.Length < 3)
                 {
-                    error.Write($"Both type and value for key {words[0]} are required\n");
+                    error.Write($"{words[0]}: expected a type and a value after the key\n");
                     status = 1;
                 }
                 else

@@ -23,15 +23,20 @@ internal sealed class CorosyncCpgTool(ShellServices services)
 
         if (options.Has("h"))
         {
-            output.Write("corosync-cpgtool [-d delimiter] [-e] [-n] [-h]\n\n"
-                + "A tool for displaying cpg groups and members.\noptions:\n\t-d\tDelimiter between fields.\n"
-                + "\t-e\tDon't escape unprintable characters in group name.\n\t-n\tDisplay only all existing group "
-                + "names.\n"
-                + "\t-h\tDisplay this help.\n");
+            output.Write("""
+                Usage: corosync-cpgtool [OPTION …]
+                Lists the process groups and their members.
+
+                  -n             only the names of the groups
+                  -d CHARACTER   one line for each member, with this between its fields
+                  -e             prints each name as it is, without escapes
+                  -h             this text
+
+                """);
             return 0;
         }
 
-        return services.WithCluster(error, "Could not initialize corosync cpg API error 2\n", connection =>
+        return services.WithCluster(error, CorosyncTexts.NoGroups, connection =>
         {
             var entries = JsonSerializer.Deserialize(
                 connection.Call(ControlCommand.GroupList), ControlJson.Default.ListGroupEntry) ?? [];

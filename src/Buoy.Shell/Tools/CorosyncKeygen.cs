@@ -22,21 +22,22 @@ internal static class CorosyncKeygen
         if (options.Problem is { } problem)
         {
             error.Write($"corosync-keygen: {problem}\n");
-            output.Write("Error parsing command line options.\n");
             return 1;
         }
 
         if (options.Has("help"))
         {
-            output.Write("Usage: corosync-keygen [-k <keyfile>] [-s size] [-m <randomfile>] [-l] [-h]\n"
-                + "     -k / --key-file=<filename> -  Write to the specified keyfile\n"
-                + "            instead of the default /etc/corosync/authkey.\n"
-                + "     -r / --random-file -  Random number source file. Default is \n"
-                + "            /dev/urandom. As an example /dev/random may be requested\n"
-                + "            (that may require user input for entropy).\n"
-                + "     -l / --less-secure - Not used, option is kept only\n"
-                + "            for compatibility.\n     -s / --size -  Length of key.\n"
-                + "     -h / --help -  Print basic usage.\n\n");
+            output.Write("""
+                Usage: corosync-keygen [OPTION …]
+                Makes the ring's key. Each node needs a copy of it.
+
+                  -k, --key-file=FILE      where it goes; the default is /etc/corosync/authkey
+                  -s, --size=BYTES         from 128 to 4096; the default is 256
+                  -r, --random-file=FILE   where its bytes come from; the default is /dev/urandom
+                  -l, --less-secure        accepted
+                  -h, --help               this text
+
+                """);
             return 0;
         }
 
@@ -45,12 +46,10 @@ internal static class CorosyncKeygen
         if (!int.TryParse(options.Value("size") ?? "256", CultureInfo.InvariantCulture, out int size)
             || size is < 128 or > 4096)
         {
-            error.Write("corosync-keygen: Unsupported key size (supported <128,4096>)\n\n");
+            error.Write("corosync-keygen: expected a size from 128 to 4096 bytes\n");
             return 1;
         }
 
-        output.Write("Corosync Cluster Engine Authentication key generator.\n");
-        output.Write($"Gathering {size * 8} bits for key from {random}.\n");
         try
         {
             byte[] key = new byte[size];
@@ -67,7 +66,7 @@ internal static class CorosyncKeygen
             }
 
             AtomicFile.Write(file, f => f.Write(key), UnixFileMode.UserRead, flush: true);
-            output.Write($"Writing corosync key to {file}.\n");
+            output.Write($"{file} has a new key of {size * 8} bits from {random}.\n");
             return 0;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

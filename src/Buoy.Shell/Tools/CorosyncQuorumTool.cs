@@ -7,20 +7,29 @@ namespace Buoy.Shell.Tools;
 /// <summary>corosync-quorumtool.</summary>
 internal sealed class CorosyncQuorumTool(ShellServices services)
 {
-    private const string Usage =
-        "usage: \ncorosync-quorumtool <options>\n\n  options:\n\n  -s             show quorum status\n"
-        + "  -m             constantly monitor quorum status\n  -l             list nodes\n"
-        + "  -a             show all names or addresses for each node\n"
-        + "  -p             when used with -s or -l, generates machine parsable output\n"
-        + "  -v <votes>     change the number of votes for a node (*)\n"
-        + "  -n <nodeid>    optional nodeid of node for -v\n"
-        + "  -e <expected>  change expected votes for the cluster (*)\n"
-        + "  -H             show nodeids in hexadecimal rather than decimal\n"
-        + "  -i             show node IP addresses instead of the resolved name\n"
-        + "  -o <a|n|i>     order by [a] IP address (default), [n] name, [i] nodeid\n"
-        + "  -f             forcefully unregister a quorum device *DANGEROUS* (*)\n"
-        + "  -h             show this help text\n  -V             show version and exit\n\n"
-        + "  (*) Starred items only work if votequorum is the quorum provider for corosync\n\n";
+    private const string Usage = """
+        Usage: corosync-quorumtool [OPTION …]
+        Says whether the cluster has quorum, and who votes.
+
+          -s          the quorum and the members; the default
+          -m          the same, again at each change
+          -l          only the members
+          -a          all addresses of each member
+          -i          addresses in place of names
+          -H          node ids as hexadecimal numbers
+          -o a|n|i    sorts by address (the default), name or id
+          -p          a form for scripts
+          -e VOTES    sets the expected votes
+          -v VOTES    refused: set quorum_votes in corosync.conf, and reload
+          -n NODEID   the node that -v means
+          -f          accepted; there is no quorum device to remove
+          -V          the version
+          -h          this text
+
+        Example:
+          corosync-quorumtool -s
+
+        """;
 
     private static readonly Dictionary<char, string> s_options = new()
     {
@@ -63,7 +72,7 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
             return 1;
         }
 
-        return services.WithCluster(error, "Cannot initialize CMAP service\n", connection =>
+        return services.WithCluster(error, CorosyncTexts.NoQuorum, connection =>
         {
             if (options.Value("e") is { } to)
             {
@@ -111,23 +120,23 @@ internal sealed class CorosyncQuorumTool(ShellServices services)
         if (options.Value("e") is { } e
             && !(int.TryParse(e, CultureInfo.InvariantCulture, out int expected) && expected > 0))
         {
-            return "New expected votes value was not valid, try a positive number\n";
+            return $"corosync-quorumtool: -e: expected a number from 1 on, found '{e}'\n";
         }
 
         if (options.Value("v") is { } v
             && !(int.TryParse(v, CultureInfo.InvariantCulture, out int votes) && votes >= 0))
         {
-            return "New votes value was not valid, try a positive number or zero\n";
+            return $"corosync-quorumtool: -v: expected a number from 0 on, found '{v}'\n";
         }
 
         if (options.Value("n") is { } n && !(uint.TryParse(n, CultureInfo.InvariantCulture, out uint id) && id > 0))
         {
-            return "The nodeid was not valid, try a positive number\n";
+            return $"corosync-quorumtool: -n: expected a node id from 1 on, found '{n}'\n";
         }
 
         if (options.Value("o") is { } o && o is not ("a" or "i" or "n"))
         {
-            return "Invalid ordering option. valid orders are a(address), i(node ID) or n(name)\n";
+            return $"corosync-quorumtool: -o: expected a, n or i, found '{o}'\n";
         }
 
         return null;

@@ -127,8 +127,7 @@ internal sealed class CrmAttribute(ShellServices services)
             string? rsc = o.Value("promotion") ?? services.Variable("OCF_RESOURCE_INSTANCE");
             if (rsc is null)
             {
-                return c.Misused("-p/--promotion must be called from an OCF resource agent or with a resource ID "
-                    + "specified");
+                return c.Misused("--promotion needs a resource: name one, or set OCF_RESOURCE_INSTANCE");
             }
 
             name = "master-" + rsc;
@@ -136,7 +135,7 @@ internal sealed class CrmAttribute(ShellServices services)
 
         if (name is null && !o.Has("pattern") && !o.Has("id") && action != "query")
         {
-            return c.Misused($"Error: must specify attribute name or pattern to {action}");
+            return c.Misused($"expected what to {action}: --name or --pattern");
         }
 
         if (TypeOf(o, fixedName) is not { } type)
@@ -147,7 +146,7 @@ internal sealed class CrmAttribute(ShellServices services)
 
         if (o.Has("pattern") && action != "query" && type != Reboot)
         {
-            return c.Misused("Error: pattern can only be used with query, or with till-reboot update or delete");
+            return c.Misused("--pattern changes only attributes with --lifetime reboot");
         }
 
         if (o.Value("pattern") is { } pattern && PosixRegex.Problem(pattern) is { } problem)

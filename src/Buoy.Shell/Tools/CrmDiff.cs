@@ -37,13 +37,13 @@ internal sealed class CrmDiff(ShellServices services)
         {
             if (Read(c, "original") is not { } before)
             {
-                c.Out.Error("Could not parse the first XML fragment");
+                c.Out.Error("crm_diff: the original is no well-formed XML");
                 return ExitCode.BadData;
             }
 
             if (Read(c, c.Options.Has("patch") ? "patch" : "new") is not { } second)
             {
-                c.Out.Error("Could not parse the second XML fragment");
+                c.Out.Error("crm_diff: the new version or patch is no well-formed XML");
                 return ExitCode.BadData;
             }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Xml.Linq;
+using static Buoy.Scheduler.PacemakerTexts;
 
 namespace Buoy.Shell.Tools;
 
@@ -33,34 +34,7 @@ internal sealed class CrmError(ShellServices services)
 
         """);
 
-    /// <summary>Pacemaker's own return codes, from -1001 down.</summary>
-    private static readonly (string Name, string Text)[] Codes =
-    [
-        ("error", "Error"), ("unknown_format", "Unknown output format"), ("bad_nvpair", "Bad name/value pair given"),
-        ("already", "Already in requested state"), ("node_unknown", "Node not found"),
-        ("multiple", "Resource active on multiple nodes"), ("cib_corrupt", "Could not parse on-disk configuration"),
-        ("cib_save", "Could not save new configuration to disk"),
-        ("cib_backup", "Could not archive previous configuration"),
-        ("cib_modified", "On-disk configuration was manually modified"),
-        ("diff_resync", "Application of update diff failed, requesting full refresh"),
-        ("diff_failed", "Application of update diff failed"),
-        ("old_data", "Update was older than existing configuration"), ("transform_failed", "Schema transform failed"),
-        ("schema_unchanged", "Schema is already the latest available"),
-        ("schema_validation", "Update does not conform to the configured schema"),
-        ("no_quorum", "Operation requires quorum"),
-            ("ipc_unauthorized", "IPC server is blocked by unauthorized process"),
-        ("ipc_unresponsive", "IPC server is unresponsive"),
-        ("ipc_pid_only", "IPC server process is active but not accepting connections"),
-        ("op_unsatisfied", "Not applicable under current conditions"), ("undetermined", "Result undetermined"),
-        ("before_range", "Result occurs before given range"), ("within_range", "Result occurs within given range"),
-        ("after_range", "Result occurs after given range"), ("no_output", "Output message produced no output"),
-        ("no_input", "Input file not available"), ("underflow", "Value too small to be stored in data type"),
-        ("dot_error", "Error writing dot(1) file"), ("graph_error", "Error writing graph file"),
-        ("invalid_transition", "Cluster simulation produced invalid transition"),
-        ("unpack_error", "Unable to parse CIB XML"), ("duplicate_id", "Two or more XML elements have the same ID"),
-    ];
-
-    /// <summary>The legacy pcmk_err_* codes, each with the index of its text in <see cref="Codes"/>.</summary>
+    /// <summary>The legacy pcmk_err_* codes, each with the index of its return code.</summary>
     private static readonly (int Code, int Own)[] Older =
     [
         (201, 0), (202, 16), (203, 15), (204, 13), (205, 12), (206, 11), (207, 10), (208, 9), (209, 8), (210, 7),
@@ -74,7 +48,7 @@ internal sealed class CrmError(ShellServices services)
             if (c.Options.Has("list") || c.Options.Rest.Count == 0)
             {
                 List<(int Code, string Name, string Text)> all = [.. exit
-                    ? ExitCode.All.Select(e => (e.Code, "CRM_EX_" + e.Name, e.Text)) : List(library)];
+                    ? ExitStatuses.Select(e => (e.Code, "CRM_EX_" + e.Name, e.Text)) : List(library)];
                 int width = all.Max(e => e.Name.Length) + 1;
                 foreach ((int code, string name, string text) in all)
                 {
@@ -107,7 +81,7 @@ internal sealed class CrmError(ShellServices services)
 
     private static (string Name, string Text) Exit(int n)
     {
-        if (ExitCode.All.FirstOrDefault(e => e.Code == n) is { Name: { } name } known)
+        if (ExitStatuses.FirstOrDefault(e => e.Code == n) is { Name: { } name } known)
         {
             return ("CRM_EX_" + name, known.Text);
         }
@@ -118,9 +92,9 @@ internal sealed class CrmError(ShellServices services)
     private static (string Name, string Text) Code(int n, bool library)
     {
         int own = -1001 - n;
-        if (library && own >= 0 && own < Codes.Length)
+        if (library && own >= 0 && own < ReturnCodes.Length)
         {
-            return ("pcmk_rc_" + Codes[own].Name, Codes[own].Text);
+            return ("pcmk_rc_" + ReturnCodes[own].Name, ReturnCodes[own].Text);
         }
 
         if (n == 0)
@@ -133,9 +107,9 @@ internal sealed class CrmError(ShellServices services)
 
     private static IEnumerable<(int Code, string Name, string Text)> List(bool library)
     {
-        for (int i = library ? Codes.Length - 1 : -1; i >= 0; i--)
+        for (int i = library ? ReturnCodes.Length - 1 : -1; i >= 0; i--)
         {
-            yield return (-1001 - i, "pcmk_rc_" + Codes[i].Name, Codes[i].Text);
+            yield return (-1001 - i, "pcmk_rc_" + ReturnCodes[i].Name, ReturnCodes[i].Text);
         }
 
         yield return (0, library ? "pcmk_rc_ok" : "pcmk_ok", "OK");
@@ -151,7 +125,7 @@ internal sealed class CrmError(ShellServices services)
         {
             foreach ((int code, int own) in Older)
             {
-                yield return (code, "pcmk_err_" + Codes[own].Name, Codes[own].Text);
+                yield return (code, "pcmk_err_" + ReturnCodes[own].Name, ReturnCodes[own].Text);
             }
         }
     }

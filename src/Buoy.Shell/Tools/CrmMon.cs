@@ -137,8 +137,7 @@ internal sealed class CrmMon(ShellServices services)
         if (o.Has("daemonize") && file is null && !o.Has("external-agent"))
         {
             return ToolFrame.ReportUsageError(
-                "crm_mon", "--daemonize requires at least one of --output-to and --external-agent",
-                error);
+                "crm_mon", "with --daemonize nothing would be shown: add --output-to or --external-agent", error);
         }
 
         if (ShouldRepeat(o, form, file))

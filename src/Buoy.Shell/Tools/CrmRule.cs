@@ -97,14 +97,14 @@ internal sealed class CrmRule(ShellServices services)
 
         if (rules is not [var rule])
         {
-            return Fail("More than one rule has this ID", ExitCode.Multiple);
+            return Fail("several rules have this id", ExitCode.Multiple);
         }
 
         List<XElement> dates = [.. rule.Elements("date_expression")];
         if (dates is not [var when])
         {
-            return Fail(dates.Count == 0 ? "Rule does not have a date expression"
-                : "Rule has more than one date expression", ExitCode.Unimplemented);
+            return Fail(dates.Count == 0 ? "expected one date expression, found none"
+                : "expected one date expression, found several", ExitCode.Unimplemented);
         }
 
         bool spec = when.Operation == "date_spec";
@@ -126,7 +126,7 @@ internal sealed class CrmRule(ShellServices services)
 
         int Fail(string why, int code)
         {
-            c.Out.Error($"Could not determine whether rule {id} is in effect: {why}");
+            c.Out.Error($"crm_rule: {id} cannot be checked: {why}");
             return code;
         }
     }

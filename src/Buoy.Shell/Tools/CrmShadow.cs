@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Scheduler;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
@@ -12,9 +13,6 @@ namespace Buoy.Shell.Tools;
 /// </summary>
 internal sealed class CrmShadow(ShellServices services)
 {
-    private const string Dangerous = "The supplied command is considered dangerous.  To prevent accidental "
-        + "destruction of the cluster, the --force flag is required in order to proceed.";
-
     private static readonly OptionText Options = new(
         """
         crm_shadow - perform Pacemaker configuration changes in a sandbox
@@ -74,7 +72,7 @@ internal sealed class CrmShadow(ShellServices services)
         catch (CibException e)
         {
             error.Write(e.Status == ExitCode.NotConnected
-                ? "Could not connect to the CIB manager: Transport endpoint is not connected\n"
+                ? PacemakerTexts.NoCib + "\n"
                 : $"crm_shadow: {e.Message}\n");
             return e.Status;
         }
@@ -178,7 +176,7 @@ internal sealed class CrmShadow(ShellServices services)
 
         if (command is "commit" or "delete" && !force)
         {
-            error.Write(Dangerous + "\n");
+            error.Write($"crm_shadow: --{command} cannot be undone, so it needs --force. Nothing was changed.\n");
             return ExitCode.Usage;
         }
 
@@ -189,8 +187,7 @@ internal sealed class CrmShadow(ShellServices services)
 
         if (there && command is "create" or "create-empty" && !force)
         {
-            error.Write($"A shadow instance '{name}' already exists.\n  To prevent accidental destruction of the "
-                + "cluster, the --force flag is required in order to proceed.\n");
+            error.Write($"crm_shadow: the copy '{name}' exists. Choose another name, or replace it with --force.\n");
             return ExitCode.CannotCreate;
         }
 
@@ -227,13 +224,12 @@ internal sealed class CrmShadow(ShellServices services)
                 return Leave(output);
         }
 
-        return Enter(o, name, command, output);
+        return Enter(o, name, output);
     }
 
     private static int Leave(TextWriter output)
     {
-        output.Write("Please remember to unset the CIB_shadow variable by pasting the following into your shell:\n"
-            + "  unset CIB_shadow\n");
+        output.Write("To work on the cluster again, run:\n  unset CIB_shadow\n");
         return ExitCode.Ok;
     }
 
@@ -241,17 +237,15 @@ internal sealed class CrmShadow(ShellServices services)
     /// Starts a shell that works on the copy. In batch mode or without a terminal, prints how to select the copy
     /// instead.
     /// </summary>
-    private int Enter(GivenOptions o, string name, string command, TextWriter output)
+    private int Enter(GivenOptions o, string name, TextWriter output)
     {
-        output.Write(command == "switch" ? "Switching to the named shadow instance\n" : "Setting up shadow instance\n");
         if (o.Has("batch") || !services.IsTerminal())
         {
-            output.Write("A new shadow instance was created.  To begin using it paste the following into your shell:\n"
-                + $"  CIB_shadow={name} ; export CIB_shadow\n");
+            output.Write($"To work on the copy, run:\n  CIB_shadow={name} ; export CIB_shadow\n");
             return ExitCode.Ok;
         }
 
-        output.Write("Type Ctrl-D to exit the crm_shadow shell\n");
+        output.Write($"This shell works on the copy '{name}'. Ctrl-D leaves it.\n");
         output.Flush();
         var start = new ProcessStartInfo(services.Variable("SHELL") ?? "/bin/sh");
         start.Environment["CIB_shadow"] = name;

@@ -7,9 +7,6 @@ namespace Buoy.Shell.Tools;
 /// <summary>crm_ticket(8): tickets of clusters that share resources over several sites.</summary>
 internal sealed class CrmTicket(ShellServices services)
 {
-    private const string Refusal = "If you really want to {0} this site now, and you know what you are doing,\n"
-        + "please specify --force.";
-
     private static readonly OptionText Options = new(
         """
         Usage: crm_ticket COMMAND [OPTION …]
@@ -171,12 +168,11 @@ internal sealed class CrmTicket(ShellServices services)
         return ExitCode.Ok;
     }
 
-    private static void WarnOfRevoke(ToolCall c, string ticket) => c.Out.Line(
-        $"Revoking '{ticket}' can trigger the specified 'loss-policy'(s) relating to '{ticket}'.\n\n"
-        + $"You can check that with:\ncrm_ticket --ticket {ticket} --constraints\n\n"
-        + $"Otherwise before revoking '{ticket}', you may want to make '{ticket}' standby with:\n"
-        + $"crm_ticket --ticket {ticket} --standby\n\n"
-        + string.Format(CultureInfo.InvariantCulture, Refusal, $"revoke '{ticket}' from"));
+    private static void WarnOfRevoke(ToolCall c, string ticket) => c.Out.Error(
+        $"crm_ticket: without '{ticket}', the loss-policy of its constraints stops resources or fences nodes.\n"
+        + $"See them with: crm_ticket --ticket {ticket} --constraints\n"
+        + $"Stop the resources in order first with: crm_ticket --ticket {ticket} --standby\n"
+        + "Then revoke the ticket with --force.");
 
     private static int Change(ToolCall c, string command, string ticket, XElement? state)
     {
@@ -198,8 +194,8 @@ internal sealed class CrmTicket(ShellServices services)
         {
             if (value == "true")
             {
-                c.Out.Line($"This command cannot help you verify whether '{ticket}' has been already granted "
-                    + $"elsewhere.\n{string.Format(CultureInfo.InvariantCulture, Refusal, $"grant '{ticket}' to")}");
+                c.Out.Error($"crm_ticket: another site may hold '{ticket}', and this cluster cannot see that. "
+                    + "If none does, grant it with --force.");
             }
             else
             {

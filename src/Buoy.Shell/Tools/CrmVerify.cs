@@ -63,7 +63,7 @@ internal sealed class CrmVerify(ShellServices services)
                 return (c.Source.Query(), 0);
             }
 
-            c.Misused("No configuration source specified.  Use --help for usage information.");
+            c.Misused("expected what to check: -L for the cluster, -x FILE, -X XML, or -p for the input");
             return (null, ExitCode.Error);
         }
         catch (Exception e) when (e is XmlException or IOException or UnauthorizedAccessException)
@@ -118,11 +118,8 @@ internal sealed class CrmVerify(ShellServices services)
             c.Out.Log(line);
         }
 
-        string result = errors
-            ? "Errors found during check: config not valid"
-            : "Warnings found during check: config may not be valid";
-        string hint = verbose > 0 ? "" : "\n-V may provide more details";
-        c.Out.Log($"crm_verify: {result}{hint}");
+        string hint = verbose > 0 ? "" : "; -V lists them";
+        c.Out.Log($"{ClusterChecks.Conclusion(errors)}{hint}");
         return ExitCode.Invalid;
     }
 }

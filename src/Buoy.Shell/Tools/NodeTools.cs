@@ -120,8 +120,7 @@ internal sealed class NodeTools(ShellServices services)
     {
         if (!c.Options.Has("force"))
         {
-            c.Out.Error("The supplied command is considered dangerous.  To prevent accidental destruction of the "
-                + "cluster, the --force flag is required in order to proceed.");
+            c.Out.Error($"crm_node: --remove makes the cluster forget {node}, so it needs --force.");
             return ExitCode.Usage;
         }
 

@@ -1,6 +1,7 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Scheduler;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tools;
@@ -40,12 +41,11 @@ internal static class ToolFrame
 
     private static string NotConnected(string tool, string why) => tool switch
     {
-        "crm_mon" => $"error: Could not connect to launcher: {why}\ncrm_mon: Connection to cluster failed: {why}\n",
+        "crm_mon" => $"error: Could not connect to launcher: {why}\ncrm_mon: {PacemakerTexts.NoCluster}: {why}\n",
         "crm_node" => $"error: Could not connect to controller: {why}\n",
         "crmadmin" => $"error: Could not connect to controller: {why}\nerror: Command failed: {why}\n",
-        "crm_resource" => "crm_resource: Could not connect to the CIB: Transport endpoint is not connected\n"
-            + "Error performing operation: Not connected\n",
-        _ => $"{tool}: Could not connect to the CIB: Transport endpoint is not connected\n",
+        "crm_resource" => $"crm_resource: {PacemakerTexts.NoCib}\nError performing operation: Not connected\n",
+        _ => $"{tool}: {PacemakerTexts.NoCib}\n",
     };
 
     /// <summary>Returns this node's name as the daemon reports it, or the host name if the CIB is a file.</summary>

@@ -13,7 +13,7 @@ internal sealed partial class CrmResource
     {
         if (c.Options.Value("parameter-value") is not { } value)
         {
-            return c.Misused("You need to supply a value with the -v option");
+            return c.Misused("expected a value: -v VALUE");
         }
 
         string rsc = Owner(c, element, name);
@@ -129,8 +129,7 @@ internal sealed partial class CrmResource
             List<string> on = ResourceQueries.NodesToLeave(c.View, rsc);
             if (on.Count != 1)
             {
-                c.Out.Error($"crm_resource: Resource '{rsc}' not moved: active in {on.Count} locations.\n"
-                    + $"To prevent '{rsc}' from running on a specific location, specify a node.");
+                c.Out.Error($"crm_resource: {rsc} runs on {on.Count} nodes, so name one with --node");
                 return ExitCode.Usage;
             }
 
@@ -172,8 +171,7 @@ internal sealed partial class CrmResource
         until = CibEdits.After(services.Now(), text);
         if (until is not { } end)
         {
-            c.Out.Error($"Invalid duration specified: {text}\nPlease refer to "
-                + "https://en.wikipedia.org/wiki/ISO_8601#Durations for examples of valid durations");
+            c.Out.Error($"crm_resource: expected a duration of ISO 8601, such as PT30M or P1D, found '{text}'");
             return ExitCode.Usage;
         }
 
@@ -204,7 +202,7 @@ internal sealed partial class CrmResource
     {
         if (c.Options.Value("resource-type") is not { } type)
         {
-            c.Out.Error("crm_resource: You need to specify a resource type with -t");
+            c.Out.Error("crm_resource: expected the kind of resource, such as -t primitive");
             c.Out.Error("Error performing operation: No such object");
             return ExitCode.NoSuch;
         }

@@ -167,13 +167,13 @@ internal sealed partial class CrmResource
             var check = new XElement("check", new XAttribute("id", r.Id));
             if (!runs && r.TargetRole?.ToLowerInvariant() == "stopped")
             {
-                c.Out.Line($"Configuration specifies '{r.Id}' should remain stopped");
+                c.Out.Line(PacemakerTexts.WhyStopped(r.Id));
                 check.SetAttributeValue("remain_stopped", "true");
             }
 
             if (!r.Managed)
             {
-                c.Out.Line($"Configuration prevents cluster from stopping or starting unmanaged '{r.Id}'");
+                c.Out.Line(PacemakerTexts.WhyUnmanaged(r.Id));
                 check.SetAttributeValue("unmanaged", "true");
             }
 
@@ -204,7 +204,7 @@ internal sealed partial class CrmResource
         {
             if (Kind(c) == "param" && ResourceQueries.Places(c.View, rsc).Count > 1)
             {
-                c.Out.Error($"{rsc} is active on more than one node, returning the default value for {name}");
+                c.Out.Error($"{rsc} runs on several nodes, so this value of {name} ignores rules for a node");
             }
 
             c.Out.Error($"Attribute '{name}' not found for '{rsc}'");
