@@ -434,7 +434,8 @@ internal sealed class SplicedConnections(
         IEnumerable<SplicedConnection> some = _byPlace.Values;
         if (_byPlace.Count > KernelSlots.Block)
         {
-            some = Enumerable.Range(_sweepStart, KernelSlots.Block).Select(kernel.PlaceAt).Where(_byPlace.ContainsKey)
+            some = Enumerable.Range(_sweepStart, KernelSlots.Block).Select(KernelSlots.PlaceAt)
+                .Where(_byPlace.ContainsKey)
                 .Select(p => _byPlace[p]);
         }
 

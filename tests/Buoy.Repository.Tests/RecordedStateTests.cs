@@ -4,6 +4,7 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Merging;
 using Buoy.Cib.Persistence;
+using Buoy.Cluster.Alerts;
 using Buoy.Kubernetes;
 using Buoy.Linux;
 using Buoy.Membership.Host;
@@ -264,6 +265,26 @@ public abstract class RecordedStateTests : IDisposable
             Assert.Empty(probes.Errors);
             var probe = Assert.Single(probes.Valid.Values);
             Assert.Equal("http://www.example.com/a 10.9.0.20 200", $"{probe.Url} {probe.Address} {probe.Status}");
+        }
+    }
+
+    /// <summary>Its journal, revisions and run directory are opened in the cluster's tests.</summary>
+    public sealed class TenthRelease() : RecordedStateTests(
+        new("6399b30e", ["vip", "lb"], 69, "PB0nP9YASYHTu8RuXPhZh8oLiw1lJxRXZ47qyf668lY=", 1_799_215_686))
+    {
+        [Fact]
+        public void Clients_OpenWhole() => AssertClientIsKnown();
+
+        [Fact]
+        public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
+            AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+
+        [Fact]
+        public void Alerts_OpenWhole()
+        {
+            var store = new AlertStore(Copy(""));
+            Assert.Null(store.LoadProblem);
+            Assert.Equal("http://user:throwaway@10.9.0.3:1/hook", Assert.Single(store.Read().Recipients).Target);
         }
     }
 }

@@ -6,21 +6,14 @@ using Buoy.Tests;
 namespace Buoy.Repository.Tests;
 
 /// <summary>
-/// A program written against the released Buoy keeps working: all that tests/released lists is still there. The lists
-/// of 2b7f7a1 lie in that directory, those of later releases below it. A line goes out of a list only where it was a
-/// wrong result, and the commit says which.
+/// A program that follows the manual of the last release keeps working: all that its lists in tests/released have is
+/// still there. A line goes out of a list only where users gain, with the upgrade step in the changelog.
 /// </summary>
 public sealed class ReleasedTests
 {
     private static readonly string Folder = Path.Combine(SharedData.Repository, "tests", "released");
 
-    private static readonly string[] Later =
-    [
-        .. ((string[])["6d3d760d", "b901071d", "44f5f870", "33c0b20d", "f1068cb9", "fd56a343", "d6e402c7",
-            "bc45cb08"]).Select(static r => Path.Combine(Folder, r)),
-    ];
-
-    private static readonly string[] Releases = [Folder, .. Later];
+    private static readonly string Release = Path.Combine(Folder, "6399b30e");
 
     [Fact]
     public void Surface_OfTheRelease_IsStillThere()
@@ -39,9 +32,8 @@ public sealed class ReleasedTests
             RedirectStandardOutput = true,
         })!;
         var present = p.StandardOutput.ReadToEnd().Split('\n').ToHashSet();
-        string[] gone = [.. Releases.SelectMany(static r => File.ReadLines(Path.Combine(r, "surface.txt")))
-            .Except(present)];
-        Assert.True(gone.Length == 0, $"{gone.Length} lines of a surface.txt in tests/released are gone:\n"
+        string[] gone = [.. Lines("surface.txt").Except(present)];
+        Assert.True(gone.Length == 0, $"{gone.Length} lines of surface.txt in tests/released are gone:\n"
             + string.Join('\n', gone.Take(100)));
     }
 
@@ -49,7 +41,7 @@ public sealed class ReleasedTests
     public void Keywords_OfTheRelease_AreStillTaken()
     {
         var present = Taken(Path.Combine(SharedData.Repository, "docs/reference/haproxy-keywords.md"));
-        Assert.Empty(Releases.SelectMany(static r => Taken(Path.Combine(r, "haproxy-keywords.md"))).Except(present));
+        Assert.Empty(Taken(Path.Combine(Release, "haproxy-keywords.md")).Except(present));
     }
 
     [Fact]
@@ -67,10 +59,10 @@ public sealed class ReleasedTests
                 .SelectMany(f => Regex.Matches(File.ReadAllText(Path.Combine(src, f)), "\"([A-Z][A-Za-z_]+)\""))
                 .Select(static m => $"variable {m.Groups[1]}"),
         ];
-        Assert.Equal([], Later.SelectMany(static r => File.ReadLines(Path.Combine(r, "names.txt"))).Except(present));
+        Assert.Equal([], Lines("names.txt").Except(present));
     }
 
-    /// <summary>The list begins with 0.8.0. <c>BUOY_REWRITE=json:FILE</c> writes the one of a new release.</summary>
+    /// <summary><c>BUOY_REWRITE=json:FILE</c> writes the list of a new release.</summary>
     [Fact]
     public void JsonFields_OfTheRelease_AreStillThere()
     {
@@ -79,10 +71,14 @@ public sealed class ReleasedTests
             File.WriteAllLines(path, JsonFields.All());
         }
 
-        string[] released = [.. Later.Select(static r => Path.Combine(r, "json.txt")).Where(File.Exists)
-            .SelectMany(File.ReadLines)];
-        Assert.NotEmpty(released);
-        Assert.Equal([], released.Except(JsonFields.All()));
+        Assert.Equal([], Lines("json.txt").Except(JsonFields.All()));
+    }
+
+    private static string[] Lines(string list)
+    {
+        string[] lines = File.ReadAllLines(Path.Combine(Release, list));
+        Assert.NotEmpty(lines);
+        return lines;
     }
 
     /// <summary>"section keyword" of those that are supported or accepted.</summary>

@@ -67,6 +67,11 @@ if "$program" apply --help >/dev/null 2>&1; then
   if "$program" --help | grep '^ *\(buoy \)\?probe' >/dev/null; then
     on 1 probe add http://www.example.com/a --status 200
   fi
+  if "$program" --help | grep '^ *\(buoy \)\?alert' >/dev/null; then
+    more+=(node2/alerts)
+    on 1 alert add http://user:throwaway@10.9.0.3:1/hook
+    await grep recipient: node2/alerts
+  fi
 fi
 
 # Releases with "buoy kubernetes" also have formats in the run directory, and those of a pod. The pod's watchdog is a

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # surface.sh PROGRAM: what other people's programs rely on, one fact a line: commands, options, exit codes, texts that scripts
-# read, the runtime API, statistics and metrics. Each surface.txt is what a release printed; a newer one may print more.
+# read, the runtime API, statistics and metrics. surface.txt is what the last release printed; a newer one may print more.
 # Needs root: the balancer runs in a network of its own.
 set -u
 program="$(realpath "$1")"; here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"

@@ -78,11 +78,7 @@ public sealed class HeartbeatsTests
         Assert.Equal(("vip-ü", 4UL, Status), (read.Resource, read.Number, read.Status));
         Assert.Equal(details.Neighbours, read.Details.Neighbours);
         Assert.Equivalent(details with { Neighbours = [] }, read.Details with { Neighbours = [] }, strict: true);
-
-        // A message of b901071d ends before the neighbours.
-        int released = bytes.Length - 1 - "192.0.2.1".Length;
-        Assert.Equal([released],
-            Enumerable.Range(0, bytes.Length).Where(n => StatusMessage.Read(bytes.AsSpan(0, n)) is not null));
+        Assert.All(Enumerable.Range(0, bytes.Length), n => Assert.Null(StatusMessage.Read(bytes.AsSpan(0, n))));
     }
 
     private static byte[] Key(byte fill) => [.. Enumerable.Repeat(fill, Heartbeats.KeyBytes)];

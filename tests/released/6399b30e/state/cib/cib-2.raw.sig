@@ -1,0 +1,1 @@
+cd2b992c4aac6eaace018bff8dd1f6544ea4d298a5bd01cbe39e32bb310f1e5e
