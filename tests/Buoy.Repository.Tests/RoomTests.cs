@@ -20,7 +20,8 @@ public sealed class RoomTests
         ["Buoy.Membership"] = ["Buoy.Linux"],
         ["Buoy.Scheduler"] = ["Buoy.Cib"],
         ["Buoy.Agents"] = ["Buoy.Catalog", "Buoy.Cib", "Buoy.Network", "Buoy.Replication", "Buoy.Linux"],
-        ["Buoy.Balancer"] = ["Buoy.Http", "Buoy.Linux", "Buoy.Metrics", "Buoy.Replication", "Buoy.Splice", "Buoy.Tls"],
+        ["Buoy.Balancer"] =
+            ["Buoy.Catalog", "Buoy.Http", "Buoy.Linux", "Buoy.Metrics", "Buoy.Replication", "Buoy.Splice", "Buoy.Tls"],
         ["Buoy.Service"] = ["Buoy.Catalog", "Buoy.Cib", "Buoy.Control", "Buoy.Scheduler"],
         ["Buoy.Shell"] =
             ["Buoy.Catalog", "Buoy.Cib", "Buoy.Control", "Buoy.Linux", "Buoy.Metrics", "Buoy.Scheduler",
