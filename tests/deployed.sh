@@ -4,7 +4,7 @@
 # the caller is not root, if UNCONFINED gives a reason, or if the files have one of these lines.
 sets_own='^\s*(chroot|setcap|(user|uid|group|gid)\s+\S+\s*$)'
 needs_files='^\s*(external-check|(server|log|nameserver)\s(.*\s)?(/|unix@|uxst@|uxdg@))'
-needs_privileges='\s(usesrc|namespace)\s'
+needs_privileges='\s(usesrc|namespace|source\s.*\sinterface)\s'
 here=${BASH_SOURCE[0]%/*}
 files=() previous=
 for word in "$@"; do
