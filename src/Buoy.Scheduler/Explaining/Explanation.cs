@@ -27,12 +27,6 @@ public sealed record Explanation
     public bool IsInClone { get; init; }
     public bool CanMove { get; init; }
 
-    /// <summary>
-    /// Advice on a move that leaves a location constraint behind. Only the JSON has it, because scripts may read it
-    /// there.
-    /// </summary>
-    public string? PinAdvice { get; init; }
-
     /// <summary>The reasons that decided the placement.</summary>
     public IReadOnlyList<string> Why { get; init; } = [];
 
@@ -66,7 +60,7 @@ public sealed record Explanation
         json.WriteString("role", Role);
         Strings(json, "why", Why);
         Strings(json, "blocks", Blocks);
-        Strings(json, "wouldMove", WouldMove.Append(PinAdvice).OfType<string>());
+        Strings(json, "wouldMove", WouldMove);
         json.WriteStartArray("nodes");
         foreach (NodeVerdict node in Nodes)
         {

@@ -90,13 +90,12 @@ public sealed class PlacementExplainer(PlacementFacts facts, PatternMatcher patt
             return e with { WouldMove = lines };
         }
 
-        string pin = $"to move it by hand: crm resource move {e.Top} {target}";
         if (address is null)
         {
-            return e with { WouldMove = [.. lines, pin] };
+            return e with { WouldMove = [.. lines, $"to move it by hand: crm resource move {e.Top} {target}"] };
         }
 
-        return e with { WouldMove = [.. lines, .. Advice(address, node, target)], PinAdvice = pin };
+        return e with { WouldMove = [.. lines, .. Advice(address, node, target)] };
 
         string? Successor(Placement p) => p.NodesOf(id).Except(e.IsInClone ? _now.NodesOf(id) : []).FirstOrDefault();
 
