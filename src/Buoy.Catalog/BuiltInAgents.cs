@@ -103,8 +103,7 @@ public static class BuiltInAgents
                 "kubernetes, auto, on or off. With on, connections in mode tcp outlive their balancer and their node, "
                     + "and servers see the floating IP as their client. auto leaves out backends whose servers are "
                     + "known to judge by address, and kubernetes all but API servers; \"buoy check\" names them. "
-                    + "A change restarts nothing. A cluster keeps the default of the release that created it. With "
-                    + "BUOY_SPLICE=on the default is on.") with
+                    + "A change restarts nothing. A cluster keeps the default of the release that created it.") with
             {
                 IsReloadable = true,
             },
