@@ -137,20 +137,6 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             .OfType<BalancerProcess>()];
     }
 
-    /// <summary>Returns the given PID list, plus the files in which release 0.1.0 stored one PID each.</summary>
-    public string[] Lists(string list)
-    {
-        if (!Directory.Exists(options.StateDirectory))
-        {
-            return [];
-        }
-
-        return [
-                list, .. Directory.GetFiles(options.StateDirectory, "balancer-*.kept"),
-                .. Directory.GetFiles(options.StateDirectory, "balancer-*.standby"),
-            ];
-    }
-
     /// <summary>Whether a process has a TCP socket that listens.</summary>
     public static bool Listens(int pid)
     {

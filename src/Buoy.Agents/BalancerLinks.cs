@@ -16,19 +16,17 @@ internal sealed class BalancerLinks : IDisposable
     private readonly ReplicaHub _hub;
     private readonly BalancerRoster _roster;
     private readonly BalancerContext _shared;
-    private readonly string _resource, _socket;
+    private readonly string _resource;
     private Link? _current, _next, _sender;
     private EventLoop.LoopTimer? _comparison;
     private bool _leads;
 
-    /// <param name="socket">The current process's socket of the runtime API.</param>
-    public BalancerLinks(EventLoop loop, BalancerContext shared, string resource, string socket)
+    public BalancerLinks(EventLoop loop, BalancerContext shared, string resource)
     {
         _loop = loop;
         _hub = shared.Hub;
         _roster = shared.RosterOf(resource);
         _resource = resource;
-        _socket = socket;
         _shared = shared;
         _hub.Received += OnReceived;
         _hub.Changed += OnHubChanged;
@@ -92,20 +90,6 @@ internal sealed class BalancerLinks : IDisposable
         give(far);
         ProcessControl.Close(far);
         Use(near);
-    }
-
-    /// <summary>
-    /// Connects through the runtime API, which is the only way to reach an adopted process of release 0.3.0 or earlier.
-    /// </summary>
-    public void AdoptEarlierRelease()
-    {
-        int fd = ControlSocket.ConnectUnix(_socket);
-        if (fd >= 0)
-        {
-            // Frames are sent only after the process has responded, because until then it reads lines.
-            _ = ControlSocket.Send(fd, "_replicate\n"u8);
-            Use(fd);
-        }
     }
 
     /// <summary>Called when the next process has become the current one, or has failed to start.</summary>
@@ -353,9 +337,7 @@ internal sealed class BalancerLinks : IDisposable
         /// <summary>The entry that empties the journal once this process is the current one.</summary>
         public Frame? Reload { get; init; }
 
-        /// <summary>
-        /// Whether the process has yet to send its Hello frame. A process of an earlier release never sends it.
-        /// </summary>
+        /// <summary>Whether the process has yet to send its Hello frame.</summary>
         public bool IsAwaited { get; set; } = true;
 
         public int Unanswered { get; set; }

@@ -80,8 +80,8 @@ internal sealed class BalancerProcess : IDisposable
     public event Action? ReloadRequested;
 
     /// <summary>
-    /// Whether the daemon is connected to its supervisor socket. This is false for HAProxy, for a process that no
-    /// daemon started, and for one of release 0.3.0 or earlier.
+    /// Whether the daemon is connected to its supervisor socket. This is false for HAProxy, and for a process that no
+    /// daemon started.
     /// </summary>
     public bool IsAttached { get; private set; }
 

@@ -180,7 +180,7 @@ internal sealed class BalancerSupervisor(
         _known = (request, p);
         if (_links is null && options.Balancers is { } shared)
         {
-            _links = new(loop, shared, BalancerContext.NameOf(resource), launcher.PathOf(resource, ".sock"))
+            _links = new(loop, shared, BalancerContext.NameOf(resource))
             {
                 Reloaded = OnReloadedElsewhere,
                 Outdated = Reconcile,
@@ -202,8 +202,7 @@ internal sealed class BalancerSupervisor(
             Started = found;
         }
 
-        // Release 0.1.0 left one file for each process.
-        string[] lists = isFirst ? launcher.Lists(WorkersFile) : [];
+        string[] lists = isFirst ? [WorkersFile] : [];
         foreach (var left in launcher.Adopt(resource, p, lists).Where(Keep))
         {
             _neededAt = EventLoop.Now;
@@ -694,10 +693,6 @@ internal sealed class BalancerSupervisor(
     {
         process.Attach();
         MakeCurrent(process, "");
-        if (!process.IsAttached)
-        {
-            _links?.AdoptEarlierRelease();
-        }
     }
 
     /// <summary>Called when an adopted process, or a master's new worker, has responded.</summary>

@@ -17,16 +17,13 @@ public sealed class DetachedDrain
 
     private readonly string _pidFile, _balancers;
     private readonly int _pid;
-    private readonly long _limitMs;
 
-    private DetachedDrain(
-        string pidFile, int pid, string resource, IPAddress address, long limitMs, string balancers)
+    private DetachedDrain(string pidFile, int pid, string resource, IPAddress address, string balancers)
     {
         _pidFile = pidFile;
         _pid = pid;
         Resource = resource;
         Address = address;
-        _limitMs = limitMs;
         _balancers = balancers;
     }
 
@@ -39,19 +36,7 @@ public sealed class DetachedDrain
         .Select(static n => int.Parse(n, CultureInfo.InvariantCulture))];
 
     /// <summary>The milliseconds until the connections are closed at the latest.</summary>
-    public long LeftMs
-    {
-        get
-        {
-            if (DrainDeadlines.Read(_pidFile) is { } settings)
-            {
-                return Math.Max(0, settings.Until - EventLoop.Now);
-            }
-
-            long elapsedMs = (long)(DateTime.UtcNow - File.GetLastWriteTimeUtc(_pidFile)).TotalMilliseconds;
-            return Math.Max(0, _limitMs - elapsedMs);
-        }
-    }
+    public long LeftMs => Math.Max(0, DrainDeadlines.Read(_pidFile)?.Until - EventLoop.Now ?? 0);
 
     /// <summary>The time from which idle connections are closed, on the event loop's clock.</summary>
     internal long IdleFrom => DrainDeadlines.Read(_pidFile)?.IdleFrom ?? long.MaxValue;
@@ -67,31 +52,27 @@ public sealed class DetachedDrain
         foreach (string file in Directory.GetFiles(directory, "drain-*.pid"))
         {
             if (int.TryParse(TextOf(file), out int pid)
-                && ProcessArguments.Of(pid) is [.., var resource, var ip, _, var limit, _, var balancers]
-                && DrainKeeper.PathOf(directory, resource) == file && IPAddress.TryParse(ip, out var address)
-                && long.TryParse(limit, CultureInfo.InvariantCulture, out long limitMs))
+                && ProcessArguments.Of(pid) is [.., var resource, var ip, _, _, _, var balancers]
+                && DrainKeeper.PathOf(directory, resource) == file && IPAddress.TryParse(ip, out var address))
             {
-                yield return new DetachedDrain(file, pid, resource, address, limitMs, balancers);
+                yield return new DetachedDrain(file, pid, resource, address, balancers);
             }
         }
     }
 
-    /// <summary>
-    /// Shortens the drain. Returns false if the keeper is of an older release, which accepts no new deadlines.
-    /// </summary>
+    /// <summary>Shortens the drain, unless it has just ended.</summary>
     /// <param name="limitMs">The new limit in milliseconds from now, or null to keep the current one.</param>
     /// <param name="idle">Whether idle connections are to be closed immediately.</param>
-    public bool Shorten(long? limitMs, bool idle)
+    public void Shorten(long? limitMs, bool idle)
     {
         if (DrainDeadlines.Read(_pidFile) is not { } settings)
         {
-            return false;
+            return;
         }
 
         long now = EventLoop.Now;
         new DrainDeadlines(idle ? now : settings.IdleFrom, Math.Min(settings.Until, now + limitMs ?? settings.Until))
             .Write(_pidFile);
-        return true;
     }
 
     /// <summary>Waits until the keeper has cleaned up. Returns false if it still runs well past the limit.</summary>
@@ -119,7 +100,7 @@ public sealed class DetachedDrain
             }
         }
 
-        _ = Shorten(0, idle: false);
+        Shorten(0, idle: false);
         return keeper?.WaitForEnd(EndMs) ?? true;
     }
 

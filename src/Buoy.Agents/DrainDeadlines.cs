@@ -9,7 +9,7 @@ namespace Buoy.Agents;
 /// </summary>
 internal readonly record struct DrainDeadlines(long IdleFrom, long Until)
 {
-    /// <summary>Returns null if no deadlines are stored, as with the keeper of an older release.</summary>
+    /// <summary>Returns null if no deadlines are stored.</summary>
     public static DrainDeadlines? Read(string pidFile)
     {
         try

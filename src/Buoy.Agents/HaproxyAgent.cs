@@ -138,8 +138,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             BalancerUnit.Activate(_loop, _options, request);
         }
 
-        // A process that no daemon started, or one of release 0.3.0 or earlier, sends no heartbeat. Recurring monitors
-        // begin when maintenance mode ends, so that is when a child of this daemon replaces it.
+        // A process that no daemon started sends no heartbeat. Recurring monitors begin when maintenance mode ends, so
+        // that is when a child of this daemon replaces it.
         if (p.BinPath is null && request.IntervalMs > 0 && supervisor.RunsOutside)
         {
             _loop.Post(() => ReloadAsked(request.ResourceId, false));

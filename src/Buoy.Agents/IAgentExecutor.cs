@@ -72,8 +72,8 @@ public sealed record AgentResult(
 /// <param name="Reason">
 /// On a node where the resource does not run, why the standby balancer cannot load the files.
 /// </param>
-/// <param name="Warnings">The warnings, one per line. It is null from a node with 0.6.0 or earlier.</param>
-public sealed record ReloadResult(string Resource, int Rc, string Reason, string? Warnings = "");
+/// <param name="Warnings">The warnings, one per line.</param>
+public sealed record ReloadResult(string Resource, int Rc, string Reason, string Warnings = "");
 
 /// <summary>
 /// Runs operations of resource agents on this node. Operations of one resource run one at a time, in order; different

@@ -56,9 +56,6 @@ public static partial class Interval
         return sum <= long.MaxValue / 2 ? (long)Math.Ceiling(sum.Value) : null;
     }
 
-    /// <summary>Whether releases up to 0.6.0 can also parse this time.</summary>
-    public static bool IsInFirstSyntax(string text) => FirstSyntax().IsMatch(text);
-
     private static decimal? NumberOf(string text)
     {
         if (decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number)
@@ -83,7 +80,4 @@ public static partial class Interval
 
     [GeneratedRegex(@"^(?>(?<number>[0-9.]+)\s*(?<unit>[A-Za-z]*)\s*){1,6}$")]
     private static partial Regex Terms();
-
-    [GeneratedRegex(@"^[0-9]+\s*(ms|msec|s|sec|m|min|h|hr)?$")]
-    private static partial Regex FirstSyntax();
 }

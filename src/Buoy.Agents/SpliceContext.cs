@@ -10,10 +10,9 @@ namespace Buoy.Agents;
 public sealed class SpliceContext
 {
     /// <summary>
-    /// The value of BUOY_SPLICE. If true, protection is on by default here. If false, this node neither splices
-    /// connections nor continues those of other nodes.
+    /// With BUOY_SPLICE=off this node neither splices connections nor continues those of other nodes.
     /// </summary>
-    public bool? Variable { get; init; }
+    public bool IsOff { get; init; }
 
     /// <summary>
     /// Returns a descriptor for a balancer that is about to start, or null if it gets none. The caller must close it.

@@ -15,7 +15,7 @@ internal enum RingMessageKind : byte
     /// <summary>A node's MAC addresses.</summary>
     MacAddresses = 2,
 
-    /// <summary>The handover of a floating IP, as release 0.1.0 does it.</summary>
+    /// <summary>The lists of a floating IP's clients.</summary>
     Handover = AddressNode.HandoverPrefix,
 
     /// <summary>A reload of the balancer on all nodes.</summary>
@@ -65,19 +65,14 @@ internal enum RingMessageKind : byte
 }
 
 /// <summary>
-/// Wraps a message so that old releases skip it silently. Releases up to 0.3.0 log a warning for each message of an
-/// unknown kind. With this prefix they take it for a process group's message with an impossible name length, and ignore
-/// it.
+/// A message may come behind a prefix that makes a daemon skip an unknown kind silently, and not log it as dropped. The
+/// prefix reads as a process group's message with an impossible name length.
 /// </summary>
 internal static class OptionalMessage
 {
     private static ReadOnlySpan<byte> Prefix => [(byte)RingMessageKind.Services, 0xFF, 0, 0, 0, 0, 0xFF];
 
-    public static byte[] Wrap(byte[] message) => [.. Prefix, .. message];
-
-    /// <summary>
-    /// Removes the prefix. A message of a kind from a later release stays wrapped, and so is skipped in the same way.
-    /// </summary>
+    /// <summary>Removes the prefix. A message of an unknown kind keeps it, and so is skipped.</summary>
     public static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> message)
     {
         if (message.StartsWith(Prefix) && message[Prefix.Length..] is [var kind, ..] inner

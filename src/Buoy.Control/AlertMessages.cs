@@ -57,7 +57,7 @@ public sealed record DeliveryRecord(string Recipient, long Serial, IReadOnlyList
 /// <param name="At">In seconds since 1970.</param>
 public sealed record SentAlert(long At, bool IsCritical);
 
-/// <summary>The recipients to which a node can send. A node of an earlier release sends none.</summary>
+/// <summary>The recipients to which a node can send.</summary>
 public sealed record NodeAlerts(IReadOnlyList<SenderState> Recipients);
 
 /// <param name="Turn">Zero without a failure. Otherwise it is above that of each node that has failed before.</param>

@@ -213,26 +213,21 @@ public sealed record MembershipReport
     public required IReadOnlyList<LinkReport> Links { get; init; }
     public required IReadOnlyDictionary<string, long> Counters { get; init; }
 
-    /// <summary>Whether the ring takes datagrams without a key. Null if the daemon is 0.9.0 or older.</summary>
+    /// <summary>
+    /// Whether the ring takes datagrams without a key. Null from a daemon that has no key by default.
+    /// </summary>
     public bool? IsKeyless { get; init; }
 
-    /// <summary>
-    /// The protected connections of each floating IP. Null if protection is not in use, or the daemon is an older
-    /// release.
-    /// </summary>
+    /// <summary>The protected connections of each floating IP. Null if protection is not in use.</summary>
     public IReadOnlyList<ProtectionReport>? Protection { get; init; }
 
-    /// <summary>Why connections are not protected. Null if the daemon is an older release.</summary>
+    /// <summary>Why connections are not protected.</summary>
     public ProtectionDetails? ProtectionDetails { get; init; }
 
-    /// <summary>
-    /// One entry for each floating IP that has a passive node. Null if the daemon is an older release.
-    /// </summary>
+    /// <summary>One entry for each floating IP that has a passive node.</summary>
     public IReadOnlyList<TakeoverReport>? Takeovers { get; init; }
 
-    /// <summary>
-    /// How the nodes' balancers differ. Null if no built-in balancer is configured, or the daemon is an older release.
-    /// </summary>
+    /// <summary>How the nodes' balancers differ. Null if no built-in balancer is configured.</summary>
     public SharingReport? Sharing { get; init; }
 
     /// <summary>
@@ -240,45 +235,38 @@ public sealed record MembershipReport
     /// </summary>
     public IReadOnlyDictionary<string, string>? Serving { get; init; }
 
-    /// <summary>
-    /// One entry for each floating IP and node that has it. Nodes with release 0.3.0 or earlier send none.
-    /// </summary>
+    /// <summary>One entry for each floating IP and node that has it.</summary>
     public IReadOnlyList<TrafficReport>? Traffic { get; init; }
 
     /// <summary>What corosync-qdevice-tool prints, or null if there is no quorum device.</summary>
     public DeviceReport? Device { get; init; }
 
-    /// <summary>Null if no witness is configured, or the daemon is an older release.</summary>
+    /// <summary>Null if no witness is configured.</summary>
     public WitnessReport? Witness { get; init; }
 
-    /// <summary>The configuration changes that lost in a merge. Null if the daemon is an older release.</summary>
+    /// <summary>The configuration changes that lost in a merge.</summary>
     public IReadOnlyList<ConflictReport>? Conflicts { get; init; }
 
-    /// <summary>The faults of all members. Null if the daemon is an older release.</summary>
+    /// <summary>The faults of all members.</summary>
     public IReadOnlyList<FaultReport>? Faults { get; init; }
 
-    /// <summary>
-    /// How each member would be fenced. Null if fencing is off, or the daemon is release 0.8.0 or earlier.
-    /// </summary>
+    /// <summary>How each member would be fenced. Null if fencing is off.</summary>
     public IReadOnlyList<FencingPreview>? Fencing { get; init; }
 
-    /// <summary>The diagnostics of all members, except those with release 0.6.0 or earlier.</summary>
+    /// <summary>The diagnostics of all members.</summary>
     public IReadOnlyList<NodeDiagnostics>? Evidence { get; init; }
 
-    /// <summary>The probe results of all members, except those with release 0.7.0 or earlier.</summary>
+    /// <summary>The probe results of all members.</summary>
     public IReadOnlyList<NodeProbes>? Probes { get; init; }
 
-    /// <summary>Null if alerts have no recipient, or the daemon is release 0.8.0 or earlier.</summary>
+    /// <summary>Null if alerts have no recipient.</summary>
     public AlertReport? Alerts { get; init; }
 
-    /// <summary>
-    /// The hosts whose ring datagrams were dropped in the last few seconds. Null if the daemon is an older release.
-    /// </summary>
+    /// <summary>The hosts whose ring datagrams were dropped in the last few seconds.</summary>
     public IReadOnlyList<RefusedSender>? Refused { get; init; }
 
     /// <summary>
-    /// The members of which any one can be lost without losing quorum. Null if the votes are counted by Corosync, or by
-    /// release 0.7.0.
+    /// The members of which any one can be lost without losing quorum. Null if the votes are counted by Corosync.
     /// </summary>
     public IReadOnlyList<uint>? Dispensable { get; init; }
 
@@ -321,10 +309,7 @@ public sealed record TakeoverReport(string Resource, string Node, int Ms, string
     /// <summary>The prefix of the obstacle of a node on which the cluster would not start the floating IP.</summary>
     public const string NoTarget = "it is not the failover target";
 
-    /// <summary>
-    /// Classifies the obstacle. The passive node sends it as text, as earlier releases do too, and only this property
-    /// parses it.
-    /// </summary>
+    /// <summary>Classifies the obstacle. The passive node sends it as text, and only this property parses it.</summary>
     [JsonIgnore]
     public TakeoverObstacle Kind => Obstacle?.Split(' ') switch
     {
@@ -360,13 +345,8 @@ public sealed record ProtectionReport(string Address, string Node, int Protected
 public sealed record ProtectionDetails(
     string Default, IReadOnlyList<ProtectionGapReport> Lacks, IReadOnlyList<UnprotectedReport> Reasons, bool IsQuiet)
 {
-    /// <summary>
-    /// What the running balancers have found. Null if none has reported, as is the case up to release 0.5.0.
-    /// </summary>
+    /// <summary>What the running balancers have found. Null if none has reported.</summary>
     public IReadOnlyList<BackendReport>? Backends { get; init; }
-
-    /// <summary>The members that continue connections and send no such report, so they run 0.5.0 or older.</summary>
-    public IReadOnlyList<string>? OlderNodes { get; init; }
 }
 
 /// <summary>A section of haproxy.cfg through which a node's balancer protects no connection, for one reason.</summary>
@@ -427,9 +407,7 @@ public sealed record GroupEntry(string Group, uint ProcessId, uint NodeId);
 /// <param name="Node">The name of that node.</param>
 /// <param name="LeftMs">The longest time until the connections are closed.</param>
 /// <param name="Answers">Whether the node still answers ARP for the address, because no successor is ready.</param>
-/// <param name="Clients">
-/// The clients' addresses, or a few of them if there are many. Null if the daemon is an older release.
-/// </param>
+/// <param name="Clients">The clients' addresses, or a few of them if there are many.</param>
 public sealed record DrainReport(
     string Resource, string Node, int Connections, long LeftMs, bool Answers, IReadOnlyList<string>? Clients = null);
 

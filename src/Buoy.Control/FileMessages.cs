@@ -11,26 +11,17 @@ public static class FileCommand
     /// <summary>This node makes a version of a resource's files, or of one file.</summary>
     public const string Pack = "files-pack";
 
-    /// <summary>This node names the version before the last one that was applied.</summary>
-    public const string Previous = "files-previous";
-
     /// <summary>Each node reports how its files differ from a version.</summary>
     public const string Compare = "files-compare";
 
     /// <summary>Each node also checks that it could install and load the version. Nothing changes.</summary>
     public const string Stage = "files-stage";
 
-    /// <summary>
-    /// Makes the version the cluster's current one. Each node installs and loads it; an absent node does so later.
-    /// </summary>
-    public const string Commit = "files-commit";
-
     /// <summary>Each node installs the version, and loads nothing.</summary>
     public const string Copy = "files-copy";
 
     /// <summary>
     /// The daemon carries a whole apply through. Body: <see cref="ApplyRequest"/>. Output: <see cref="ApplyProgress"/>.
-    /// A command of 0.8.0 or earlier calls the steps above by itself.
     /// </summary>
     public const string Apply = "files-apply";
 
@@ -47,11 +38,6 @@ public sealed record FileRequest(string? Resource = null, string? Version = null
 {
     /// <summary>The one file that is to be packed.</summary>
     public string? File { get; init; }
-
-    /// <summary>
-    /// The version that an undo returns to. An empty string means none, and null means the version of the last apply.
-    /// </summary>
-    public string? Previous { get; init; }
 
     /// <summary>The nodes to ask, or null for all.</summary>
     public IReadOnlyList<string>? Nodes { get; init; }
@@ -139,32 +125,19 @@ public sealed record FileResponse(string Node, string? Error = null)
     /// <summary>Whether the packed version has the same content as the last apply.</summary>
     public bool IsApplied { get; init; }
 
-    /// <summary>
-    /// Whether a commit would neither write nor load anything on the node. Release 0.2.0 never sets this.
-    /// </summary>
+    /// <summary>Whether a commit would neither write nor load anything on the node.</summary>
     public bool IsCurrent { get; init; }
 
-    /// <summary>
-    /// After staging: whether the node's files have served clients. Null from a node with release 0.6.0 or earlier.
-    /// </summary>
+    /// <summary>After staging: whether the node's files have served clients.</summary>
     public FileUse? Use { get; init; }
 
-    /// <summary>After a stage: a version of what the node serves. Release 0.8.0 keeps it only with probes.</summary>
+    /// <summary>After a stage: a version of what the node serves.</summary>
     public string? Snapshot { get; init; }
 
     /// <summary>After staging: the time on the node's clock.</summary>
     public DateTimeOffset? Time { get; init; }
 
-    /// <summary>
-    /// In the response to <see cref="FileCommand.Previous"/>: the version of the last apply, if no reload has replaced
-    /// it.
-    /// </summary>
-    public string? InEffect { get; init; }
-
-    /// <summary>
-    /// Why the balancer on a passive node does not start. After staging this refers to the node's own files, and after
-    /// a commit to the committed ones.
-    /// </summary>
+    /// <summary>After staging: why the balancer on a passive node does not start with the node's own files.</summary>
     public string? StandbyError { get; init; }
 
     public IReadOnlyList<string>? Warnings { get; init; }
@@ -172,7 +145,9 @@ public sealed record FileResponse(string Node, string? Error = null)
     /// <summary>The <see cref="Revision.Content"/> of what was packed.</summary>
     public string? Content { get; init; }
 
-    /// <summary>After a stage. Release 0.8.0 never says so.</summary>
+    /// <summary>
+    /// Always true after a stage. A receiver may take a stage without it for one that has tried nothing.
+    /// </summary>
     public bool KeepsRevisions { get; init; }
 
     /// <summary>After a stage on an active node: the certificates in use that the version renews.</summary>
@@ -201,12 +176,10 @@ public sealed record SharingReport(
     IReadOnlyList<string> Nodes, int Files, IReadOnlyList<FileDifference> Differences,
     IReadOnlyList<SharingProblem> Problems)
 {
-    /// <summary>
-    /// The states of the servers that <c>buoy server</c> keeps out of service. Null from a daemon up to release 0.7.0.
-    /// </summary>
+    /// <summary>The states of the servers that <c>buoy server</c> keeps out of service.</summary>
     public IReadOnlyDictionary<string, string>? HeldServers { get; init; }
 
-    /// <summary>One for each resource. Null from a daemon up to 0.8.0.</summary>
+    /// <summary>One for each resource.</summary>
     public IReadOnlyList<RevisionReport>? Revisions { get; init; }
 }
 

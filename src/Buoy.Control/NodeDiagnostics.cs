@@ -18,7 +18,7 @@ public sealed record NodeDiagnostics(
     /// </summary>
     public IReadOnlyList<string>? SharedRoles { get; init; }
 
-    /// <summary>The release of the node's running daemon. Null for 0.7.0, which does not report it.</summary>
+    /// <summary>The release of the node's running daemon.</summary>
     public string? Version { get; init; }
 }
 

@@ -19,7 +19,7 @@ public enum ProbeVerdict
 
 /// <summary>A set of a balancer's files that has served clients.</summary>
 /// <param name="Id">A stamp of the cluster's journal. It orders the revisions, and never changes.</param>
-/// <param name="Node">Where it was first served. Empty if an earlier release applied it.</param>
+/// <param name="Node">Where it was first served. Empty if no node served when it was applied.</param>
 /// <param name="How">One of <see cref="RevisionCause"/>.</param>
 /// <param name="Content">A digest of the files' paths and contents.</param>
 public sealed record Revision(long Id, DateTimeOffset At, string Node, string How, string Content)

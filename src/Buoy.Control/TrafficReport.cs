@@ -111,14 +111,10 @@ public sealed record TrafficReport(
     string Resource, string Address, string Node, IReadOnlyList<PortReport>? Ports,
     IReadOnlyDictionary<string, bool> Down, string? Stranger = null)
 {
-    /// <summary>
-    /// New TCP clients per second over the last minute. Null if they are not counted, as up to release 0.5.0.
-    /// </summary>
+    /// <summary>New TCP clients per second over the last minute. Null if they are not counted.</summary>
     public double? ClientRate { get; init; }
 
-    /// <summary>
-    /// The ports at which clients are refused. Null if the node does not check for that, as up to release 0.6.0.
-    /// </summary>
+    /// <summary>The ports at which clients are refused. Null if the node does not check for that.</summary>
     public IReadOnlyList<PortRefusal>? Refusals { get; init; }
 
     /// <summary>The backends for which the node has no free local port, or null if there are none.</summary>

@@ -21,7 +21,7 @@ internal static class HostNames
         return ring0;
     }
 
-    /// <summary>What earlier versions of this program called a node that has no name in corosync.conf.</summary>
+    /// <summary>The other names that a stored CIB may have for a node without a name in corosync.conf.</summary>
     public static IReadOnlyList<string> Former(string name, string? ring0)
     {
         string host = name.Split('.')[0];

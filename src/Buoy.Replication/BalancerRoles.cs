@@ -23,9 +23,6 @@ public enum BalancerRoles
     /// <summary>Journal entries of a node that was separated from this one are still arriving.</summary>
     CatchingUp = 32,
 
-    /// <summary>A daemon or an active balancer may be of version 0.2.0.</summary>
-    MixedVersions = 64,
-
     /// <summary>The ring is not encrypted, so no certificate comes from another node.</summary>
     NoSecrets = 128,
 

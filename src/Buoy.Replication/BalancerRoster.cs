@@ -64,20 +64,9 @@ public sealed class BalancerRoster
     private IEnumerable<KeyValuePair<uint, Member>> Members => _others.Append(new(_hub.Self, _own));
 
     public static Frame FrameOf(BalancerRoles roles) =>
-        new(FrameKind.Role, Stamp: roles.HasFlag(BalancerRoles.Active) ? 1 : 0,
-            Body: BitConverter.GetBytes((int)roles));
+        new(FrameKind.Role, Body: BitConverter.GetBytes((int)roles));
 
-    /// <summary>Returns the roles in a frame. A daemon of 0.2.0 sends only the stamp.</summary>
-    public static BalancerRoles RolesIn(Frame frame)
-    {
-        if (frame.Body.Length >= sizeof(int))
-        {
-            return (BalancerRoles)BitConverter.ToInt32(frame.Body.Span);
-        }
-
-        return BalancerRoles.Current | BalancerRoles.MixedVersions | (frame.Stamp == 1
-            ? BalancerRoles.Active | BalancerRoles.Coordinator : BalancerRoles.None);
-    }
+    public static BalancerRoles RolesIn(Frame frame) => (BalancerRoles)BitConverter.ToInt32(frame.Body.Span);
 
     /// <param name="isCurrent">False while the balancer's process is still starting.</param>
     public BalancerRoles RolesOf(bool isCurrent)
@@ -88,8 +77,6 @@ public sealed class BalancerRoster
             | If(Shares && _others.Values.Any(static m => m.Parts is not null), BalancerRoles.HasTeacher)
             | If(!Shares, BalancerRoles.Unshared)
             | If(_hub.IsCatchingUp, BalancerRoles.CatchingUp)
-            | If(_hub.Peers.Any(n => _others.GetValueOrDefault(n) is null or { Ticket: > 0, Parts: null }),
-                BalancerRoles.MixedVersions)
             | If(!_hub.IsEncrypted && _hub.Peers.Count > 0, BalancerRoles.NoSecrets);
 
         static BalancerRoles If(bool holds, BalancerRoles roles) => holds ? roles : BalancerRoles.None;

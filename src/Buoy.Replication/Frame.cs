@@ -77,7 +77,6 @@ public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, Read
     /// <summary>The largest frame, in bytes.</summary>
     public const int MaxLength = 80 << 20;
 
-    /// <summary>Releases up to 0.4.0 take any of these bits to mean SecretBit.</summary>
     private const int SecretBit = 1, LocalBit = 2;
 
     /// <summary>

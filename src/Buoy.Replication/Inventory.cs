@@ -35,10 +35,7 @@ public sealed record Inventory(
     /// <summary>Describes the damaged PEM files with which the balancer has started.</summary>
     public IReadOnlyList<string> Damage { get; init; } = [];
 
-    /// <summary>
-    /// The balancer's <see cref="TlsOffer"/>s, which only an apply reads. Empty if they are not reported, as by release
-    /// 0.7.0.
-    /// </summary>
+    /// <summary>The balancer's <see cref="TlsOffer"/>s, which only an apply reads.</summary>
     public byte[] Offers { get; init; } = [];
 
     public static Inventory Read(ReadOnlyMemory<byte> body)
@@ -49,13 +46,6 @@ public sealed record Inventory(
             List(() =>
                 new LoadedCertificate(r.ReadString(), r.ReadInt64(), r.ReadInt64(), r.ReadBoolean(), r.ReadString())),
             List(r.ReadString)) { Ports = r.ReadString(), Damage = List(r.ReadString) };
-
-        // The message of a 0.7.0 balancer ends here, and a 0.7.0 daemon reads no further.
-        if (r.BaseStream.Position == body.Length)
-        {
-            return inventory;
-        }
-
         return inventory with
         {
             Certificates = [.. inventory.Certificates.Select(c => c with { Part = (ExpiringPart)r.ReadByte() })],

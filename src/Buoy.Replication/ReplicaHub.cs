@@ -6,7 +6,7 @@ namespace Buoy.Replication;
 /// <code>
 /// a view --> Hello --another Hello--> all entries, Complete --> new frames as they come
 /// </code>
-/// A node of an earlier release sends no Hello, so nobody waits for it.
+/// Nobody waits for a node that has sent no Hello.
 /// </summary>
 public sealed class ReplicaHub(int salt)
 {

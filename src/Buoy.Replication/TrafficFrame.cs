@@ -62,35 +62,12 @@ public sealed record TrafficFrame(
             List(() => new ClientCounts(IPEndPoint.Parse(r.ReadString()), r.ReadInt32(), r.ReadInt32(), r.ReadInt32(),
                 r.ReadInt32(), r.ReadInt32(), r.ReadUInt32())),
             List(() => new DownBackend(r.ReadString(), r.ReadBoolean())));
-
-        // The frame of a balancer up to 0.6.0 ends here, and daemons up to 0.6.0 read no further.
-        if (r.BaseStream.Position != body.Length)
-        {
-            frame = frame with
-            {
-                Counts = [.. frame.Counts.Select(c =>
-                    c with { Rejections = new(r.ReadInt32(), r.ReadUInt32(), r.ReadInt32(), r.ReadUInt32()) })],
-            };
-        }
-
-        // The frame of release 0.7.0 ends here.
-        if (r.BaseStream.Position != body.Length)
-        {
-            frame = frame with
-            {
-                Down = [.. frame.Down.Select(d => d with { IsEmpty = r.ReadBoolean() })],
-                KubernetesPorts = List(r.ReadInt32),
-            };
-        }
-
-        // The frame of release 0.8.0 ends here.
-        if (r.BaseStream.Position == body.Length)
-        {
-            return frame;
-        }
-
         return frame with
         {
+            Counts = [.. frame.Counts.Select(c =>
+                c with { Rejections = new(r.ReadInt32(), r.ReadUInt32(), r.ReadInt32(), r.ReadUInt32()) })],
+            Down = [.. frame.Down.Select(d => d with { IsEmpty = r.ReadBoolean() })],
+            KubernetesPorts = List(r.ReadInt32),
             Limits = new(
                 List(() => new FullPort(r.ReadInt32(), r.ReadString())), List(r.ReadString), List(r.ReadString)),
         };

@@ -8,7 +8,7 @@ namespace Buoy.Replication;
 /// </summary>
 public sealed class VersionVector
 {
-    /// <summary>It sorts after all keys, so 0.2.0 reads such a <see cref="Frame.Until"/> as "no limit".</summary>
+    /// <summary>It tells a vector from a key in <see cref="Frame.Until"/>, and sorts after all keys.</summary>
     private const char Prefix = '~';
 
     private readonly SortedDictionary<int, long> _latest = [];

@@ -9,12 +9,9 @@ namespace Buoy.Service;
 internal static class CheckRules
 {
     /// <summary>The floating IPs whose rules count the check's failure against a node.</summary>
-    /// <param name="onlyBans">If true, rules with a finite score are ignored.</param>
-    public static IEnumerable<CibPrimitive> PenalisedBy(
-        XElement cib, CibResources resources, CibPrimitive check, bool onlyBans = false) =>
+    public static IEnumerable<CibPrimitive> PenalisedBy(XElement cib, CibResources resources, CibPrimitive check) =>
         from location in cib.Elements("configuration").Elements("constraints").Elements("rsc_location")
-        where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id)
-            && (!onlyBans || rule.Score == "-INFINITY"))
+        where location.Elements("rule").Any(rule => PenalisesFailure(rule, check.Id))
         from address in ServiceChecks.AddressesIn(resources, location.ResourceRef)
         select address;
 

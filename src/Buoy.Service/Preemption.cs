@@ -19,12 +19,6 @@ public sealed record Preemption(
     /// <summary>As a node's delay, this means that the node never takes the floating IP from a healthy node.</summary>
     public const string Never = "never";
 
-    /// <summary>
-    /// The subset of <see cref="Checks"/> that ban a node or test its service. Release 0.7.0 applies the delay only
-    /// after these recover.
-    /// </summary>
-    public IReadOnlyList<string> Vital { get; init; } = [];
-
     public static List<Preemption> Of(XElement cib, CibResources resources)
     {
         var scripts = (
@@ -37,20 +31,15 @@ public sealed record Preemption(
         var checks = (
             from check in resources.Primitives
             where check is { IsCheck: true, IsDisabled: false }
-            let isOfService = CheckKinds.Declared(resources, check) == CheckKind.Service
-            let vitalFor = CheckRules.PenalisedBy(cib, resources, check, onlyBans: !isOfService).ToList()
             from address in CheckRules.PenalisedBy(cib, resources, check)
-            select (Address: address, check.Id, IsVital: vitalFor.Contains(address))).ToLookup(static c => c.Address);
+            select (Address: address, check.Id)).ToLookup(static c => c.Address, static c => c.Id);
         return
         [
             .. from address in resources.Primitives
                where address is { IsBuiltInFloatingIp: true, IsSharedFloatingIp: false }
                let delay = address.Meta(Attribute)
                where delay is not null || scripts.Contains(address)
-               select new Preemption(address.Id, delay, [.. scripts[address]], [.. checks[address].Select(c => c.Id)])
-               {
-                   Vital = [.. checks[address].Where(static c => c.IsVital).Select(static c => c.Id)],
-               },
+               select new Preemption(address.Id, delay, [.. scripts[address]], [.. checks[address]]),
         ];
     }
 

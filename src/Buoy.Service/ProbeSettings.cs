@@ -10,7 +10,7 @@ namespace Buoy.Service;
 
 /// <summary>
 /// Reads and writes the probes of <c>buoy probe</c> in a CIB. Each is stored as a set of cluster properties, which
-/// Pacemaker and earlier releases keep but ignore.
+/// Pacemaker keeps but ignores.
 /// </summary>
 public sealed class ProbeSettings
 {

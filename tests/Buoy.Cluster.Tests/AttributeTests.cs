@@ -202,33 +202,6 @@ public sealed class AttributeTests
         Assert.Contains("node node3 lost one", Told(c.Nodes[2], "/a"));
     }
 
-    [Fact]
-    public void StateOfAnOlderDaemon_WithoutFencingAndAttributes_IsUnderstood()
-    {
-        var m = new StateMessage
-        {
-            RingSeq = 8, RingRep = 1, Name = "node1", FeatureSet = "3", DcVersion = "1", ClusterName = "c",
-                Version = default,
-            Digest = "", Quorate = true, ExpectedVotes = 1, Configured = [], Established = false, InFlight = [], At = 1,
-        };
-        string text = System.Text.Encoding.UTF8.GetString(ClusterJson.Encode(m));
-        var old = System.Text.Json.Nodes.JsonNode.Parse(text)!.AsObject();
-        foreach (string name in (string[])["Fencing", "Attributes", "Written", "ActionLimit"])
-        {
-            old.Remove(name);
-        }
-
-        var c = new SimulatedCluster { ExpectedVotes = 1 };
-        var node = c.Boot(1);
-        node.Component = 8;
-        var view = new Membership.ClusterView(
-            new Membership.RingId(8, 1), [new Membership.ViewMember(1, "node1", 8)], [], [1], true, 0);
-        node.Feed(new ViewInstalled(view, 1));
-        node.Feed(new MessageDelivered(1, System.Text.Encoding.UTF8.GetBytes(old.ToJsonString())));
-        Assert.False(node.Controller.Syncing);
-        Assert.DoesNotContain(c.Log, line => line.Contains($" {LogTopic.MessageDropped}: ", StringComparison.Ordinal));
-    }
-
     [Theory]
     [InlineData("%H:%M:%S.%06N", "09:05:03.123456")]
     [InlineData("%Y-%m-%d,%H:%M:%S.%01N", "2026-02-03,09:05:03.1")]

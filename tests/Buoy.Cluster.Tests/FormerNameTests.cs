@@ -22,7 +22,7 @@ public sealed class FormerNameTests
     [Fact]
     public void Open_OfACibWithAddressNames_ConstraintsRulesAndFencingFollowTheHostNames()
     {
-        var c = new SimulatedCluster { FormerNames = static id => [$"192.0.2.1{id}"] };
+        var c = new SimulatedCluster { FormerNames = static id => [$"192.0.2.1{id}"], Editor = CibEditing.Apply };
         c.Disk[1] = c.Disk[2] = Stored;
         c.Boot(1);
         c.Boot(2);
@@ -42,6 +42,7 @@ public sealed class FormerNameTests
             Assert.Equal("node1:3;node2:4", Of("f-map", "value"));
             Assert.Equal("192.0.2.13", Of("o", "node"));
             Assert.Equal(0, node.Controller.Divergences);
+            Assert.True(node.IsRenamed);
         }
 
         // Whether a fence device knows a node as its address, only a person can say.

@@ -23,7 +23,7 @@ public sealed class ProtectionLedgerTests
     }
 
     [Fact]
-    public void Findings_OfAMember_AreKnownUntilItLeaves_AndNoRecordToAnEarlierRelease()
+    public void Findings_OfAMember_AreKnownUntilItLeaves_AndAreNoRecord()
     {
         byte[] bytes = BackendFinding.Write([new("api", "192.0.2.1", UnprotectedReason.NoAnswer, "192.0.2.9")]);
         Assert.Empty(RecordBatch.Read(bytes));
@@ -37,16 +37,7 @@ public sealed class ProtectionLedgerTests
     }
 
     [Fact]
-    public void Member_ThatSendsFiguresAndNoFindings_IsOlder()
-    {
-        _ledger.SetFindings(1, null);
-        Assert.Empty(_ledger.Older);
-        Report(2, s_ready);
-        Assert.Equal([2u], _ledger.Older);
-    }
-
-    [Fact]
-    public void Note_WrittenAndRead_IsTheSame_AndNoRecordToAnEarlierRelease()
+    public void Note_WrittenAndRead_IsTheSame_AndNoRecord()
     {
         var note = new ProtectionStatusMessage(true, "kein Zugriff für BPF",
             [new(s_vip, UnprotectedReason.NoAnswer, 70_000), new(s_other, UnprotectedReason.Young, 1)]);
@@ -78,15 +69,7 @@ public sealed class ProtectionLedgerTests
         Assert.Empty(_ledger.Impairments(Name, 1000));
         var lack = Assert.Single(_ledger.Impairments(Name, Later));
         Assert.Equal("n2", lack.Node);
-        Assert.Contains("earlier release", lack.Lack, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Member_OfTheSecondRelease_IsAbleByItsFigures()
-    {
-        _ledger.Set(2, Array.Empty<AddressCounts>());
-        Assert.False(Fronts(Plan()).Paused);
-        Assert.Empty(_ledger.Impairments(Name, Later));
+        Assert.Contains("has not reported", lack.Lack, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -128,7 +111,7 @@ public sealed class ProtectionLedgerTests
         var idle = new ProtectionStatusMessage(false, null, []);
         _ledger.Set(1, idle);
         Assert.True(Plan().NeedsService(_ledger));
-        Assert.False(Plan(variable: false).NeedsService(_ledger));
+        Assert.False(Plan(isNodeOff: true).NeedsService(_ledger));
         Assert.False(Plan(ProtectionMode.Off).NeedsService(_ledger));
         _ledger.Set(2, Array.Empty<AddressCounts>());
         Assert.True(Plan(ProtectionMode.Off).NeedsService(_ledger));
@@ -150,7 +133,7 @@ public sealed class ProtectionLedgerTests
         Assert.Equal([s_vip], on.Addresses);
         Assert.Empty(on.Auto);
         Assert.Empty(Fronts(Plan(ProtectionMode.Off)).Addresses);
-        Assert.Empty(Fronts(Plan(ProtectionMode.On, variable: false)).Addresses);
+        Assert.Empty(Fronts(Plan(ProtectionMode.On, isNodeOff: true)).Addresses);
         Assert.True(ProtectionPlan.Same(auto, Fronts(Plan())));
         Assert.All([on, auto with { Paused = false }, auto with { LastPort = 3 }, auto with { Nodes = [] }],
             other => Assert.False(ProtectionPlan.Same(auto, other)));
@@ -188,13 +171,6 @@ public sealed class ProtectionLedgerTests
     }
 
     [Fact]
-    public void Reasons_OfAnEarlierRelease_AreUnknown()
-    {
-        _ledger.Set(2, [new AddressCounts(s_vip, true, 0, 2)]);
-        Assert.Equal("unknown=2", Reasons());
-    }
-
-    [Fact]
     public void EveryReason_HasALabelOfItsOwn() => Assert.Distinct(
         Enum.GetValues<UnprotectedReason>().Select(static r => UnprotectedReasons.Of(r).Label));
 
@@ -214,8 +190,8 @@ public sealed class ProtectionLedgerTests
     private static string Name(uint node) => $"n{node}";
 
     private static ProtectionPlan Plan(
-        ProtectionMode mode = ProtectionMode.Auto, bool isGiven = false, bool? variable = null) =>
-        new([new("vip", s_vip, mode, isGiven), new("other", s_other, mode, isGiven)], variable);
+        ProtectionMode mode = ProtectionMode.Auto, bool isGiven = false, bool isNodeOff = false) =>
+        new([new("vip", s_vip, mode, isGiven), new("other", s_other, mode, isGiven)], isNodeOff);
 
     private ProtectionScope Fronts(ProtectionPlan plan) => plan.Fronts(_ledger, new HashSet<IPAddress> { s_vip },
         [s_vip, s_other, .. ((string[])["192.0.2.7", "fe80::1", "192.0.2.7"]).Select(IPAddress.Parse)], (1, 2));

@@ -12,16 +12,6 @@ public sealed class ProtectionSettingTests
     private const string Ip = """<nvpair id="ip" name="ip" value="192.0.2.1"/>""";
 
     [Theory]
-    [InlineData(null, ProtectionMode.Auto, ProtectionMode.Auto)]
-    [InlineData(null, ProtectionMode.Off, ProtectionMode.Off)]
-    [InlineData(true, ProtectionMode.Auto, ProtectionMode.On)]
-    [InlineData(true, ProtectionMode.Off, ProtectionMode.On)]
-    [InlineData(false, ProtectionMode.Off, ProtectionMode.Off)]
-    public void Default_FollowsTheVariableAndTheClustersAge(
-        bool? variable, ProtectionMode ofCluster, ProtectionMode expected) =>
-        Assert.Equal(expected, ProtectionSetting.Default(variable, ofCluster));
-
-    [Theory]
     [InlineData("", ProtectionMode.Auto, false)]
     [InlineData("on", ProtectionMode.On, true)]
     [InlineData(" OFF ", ProtectionMode.Off, true)]
@@ -120,23 +110,12 @@ public sealed class ProtectionSettingTests
     {
         var c = Cluster(New());
         AssertProtects(c, ProtectionMode.Kubernetes);
-        c.FirstRelease.Add(2);
         c.Boot(2, DangerTests.Disk(Address(), 1, 2));
         c.View(1, 2);
         c.Run();
         Assert.Single(c.Nodes[1].Controller.Cib.Descendants("primitive"));
         Restart(c, 1);
         AssertProtects(c, ProtectionMode.Off);
-    }
-
-    [Fact]
-    public void NewCluster_WithOneNodeOfAnEarlierRelease_KeepsItsDefault()
-    {
-        var c = Cluster(New(), New());
-        c.FirstRelease.Add(1);
-        c.View(1, 2);
-        c.Run();
-        Assert.Equal(ProtectionMode.Kubernetes, c.Nodes[2].Controller.DefaultProtection);
     }
 
     private static string New() => CibReplica.OfNewCluster().ToString();

@@ -47,11 +47,8 @@ internal sealed class SimulatedCluster
     /// <summary>What stored CIBs may call a node.</summary>
     public Func<uint, IReadOnlyList<string>> FormerNames { get; set; } = static _ => [];
 
-    /// <summary>Nodes that run the first release: they tell nothing that came later, and know none of it.</summary>
-    public HashSet<uint> FirstRelease { get; } = [];
-
-    /// <summary>Messages that a node of the first release could not read.</summary>
-    public List<string> NotUnderstood { get; } = [];
+    /// <summary>The nodes that report another release than this program's.</summary>
+    public Dictionary<uint, string> Releases { get; } = [];
 
     /// <summary>Each node's watchdog ends it when it is unfed for so long; 0: there is none.</summary>
     public long WatchdogMs { get; set; }
@@ -156,7 +153,7 @@ internal sealed class SimulatedCluster
             _pending.Add(component, list = []);
         }
 
-        var p = new Pending(from.Id, FirstRelease.Contains(from.Id) ? FirstReleaseMessages.AsTold(payload) : payload);
+        var p = new Pending(from.Id, AsRelease(from.Id, payload));
         list.Add(p);
         At(MessageMs, () =>
         {
@@ -165,6 +162,16 @@ internal sealed class SimulatedCluster
                 Deliver(component, p, Nodes.Keys);
             }
         });
+    }
+
+    private byte[] AsRelease(uint sender, byte[] payload)
+    {
+        if (Releases.TryGetValue(sender, out string? release) && ClusterJson.Decode(payload, out _) is StateMessage s)
+        {
+            return ClusterJson.Encode(s with { DcVersion = $"{release}-buoy" });
+        }
+
+        return payload;
     }
 
     private void Deliver(int component, Pending p, IEnumerable<uint> to)
@@ -178,14 +185,7 @@ internal sealed class SimulatedCluster
                     continue;
                 }
 
-                bool first = FirstRelease.Contains(id);
-                if (first && !FirstReleaseMessages.Knows(p.Payload))
-                {
-                    NotUnderstood.Add(System.Text.Encoding.UTF8.GetString(p.Payload));
-                    continue;
-                }
-
-                n.Feed(new MessageDelivered(p.Sender, first ? FirstReleaseMessages.AsTold(p.Payload) : p.Payload));
+                n.Feed(new MessageDelivered(p.Sender, p.Payload));
             }
         }
     }
@@ -330,6 +330,8 @@ internal sealed class SimulatedNode
 
     /// <summary>It stays in the ring when it is told to leave, as one that hands an address over.</summary>
     public bool Lingers { get; set; }
+    public bool IsRenamed { get; private set; }
+    public List<uint> Expelled { get; } = [];
     public ExitFenced? Fenced { get; private set; }
     public HashSet<string> Running { get; private set; } = [];
 
@@ -446,6 +448,12 @@ internal sealed class SimulatedNode
                     _recurring.Remove(key);
                 }
 
+                break;
+            case RespondToControl { RequestId: Migrations.NodeRenaming.RequestId } renamed:
+                IsRenamed = renamed.Response.Status == ControlStatus.Ok;
+                break;
+            case ExpelMember member:
+                Expelled.Add(member.NodeId);
                 break;
             case RespondToControl a:
                 _cluster.Answers.Add(a.RequestId, a.Response);

@@ -169,24 +169,6 @@ public sealed class StoredChangeTests
         Assert.Single(_c.Nodes[1].Controller.Conflicts);
     }
 
-    [Fact]
-    public void PairIsUpgradedNodeByNode_MergesFromThenOn()
-    {
-        _c.FirstRelease.Add(2);
-        uint[] all = Start(2);
-        Set(2, "a", "1");
-        _c.Crash(2);
-        var stored = XElement.Parse(_c.Disk[2]);
-        stored.Descendants(CibHistory.ElementName).Remove();
-        _c.FirstRelease.Clear();
-        _c.Boot(2, stored.ToString());
-        Views([1], [2]);
-        Set(1, "b", "1");
-        Set(2, "c", "1");
-        Views(all);
-        AssertEverywhere("a=1 b=1 c=1");
-    }
-
     private uint[] Start(uint nodes)
     {
         uint[] all = [.. Enumerable.Range(1, (int)nodes).Select(n => (uint)n)];

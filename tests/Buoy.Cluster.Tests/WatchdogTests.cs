@@ -39,7 +39,7 @@ public sealed class WatchdogTests
     [Theory]
     [InlineData(false, "failed")]
     [InlineData(true, "success")]
-    public void Member_OfAnEarlierRelease_IsFencedOnlyByLosingQuorum(bool isCutOff, string state)
+    public void Member_ThatDoesNotConfirm_IsFencedOnlyByLosingQuorum(bool isCutOff, string state)
     {
         Cluster.Nodes[1].Ignores = "fence-order";
         Fence(2);

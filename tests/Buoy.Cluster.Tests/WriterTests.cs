@@ -142,20 +142,6 @@ public sealed class WriterTests
     }
 
     [Fact]
-    public void Change_WithoutQuorum_ThatAnEarlierReleaseReplaces_IsNamedInTheLog()
-    {
-        var c = RestartedAlone("stop");
-        c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
-        c.Apply(2, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(2)));
-        c.Apply(2, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(3)));
-        c.Run(10_100);
-        c.FirstRelease.Add(3);
-        c.View(1, 2, 3);
-        c.Run(100);
-        Assert.Single(c.Log, static l => l.Contains("without quorum (1) may be lost", StringComparison.Ordinal));
-    }
-
-    [Fact]
     public void Change_OfTheStatusOnceAgentsRun_DoesNotWait()
     {
         var c = RestartedAlone("stop");

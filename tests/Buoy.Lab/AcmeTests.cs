@@ -47,31 +47,6 @@ public sealed class AcmeTests
         }
     }
 
-    [Fact]
-    [Long(Tier.RealTime)]
-    public void Node_OfAnOlderRelease_StaysAMemberAndGetsAllWhenItIsUpgraded()
-    {
-        string? older = Environment.GetEnvironmentVariable("BUOY_FIRST");
-        Assert.SkipUnless(File.Exists(older), "BUOY_FIRST does not name an older release's program");
-        using var c = LabCluster.Bare();
-        c.World.Install(c.Second, older);
-        var authority = Start(c);
-        c.WaitFor(() => Has(c.First), c.Logs, 90_000);
-        c.WaitIdle();
-        Assert.Equal(2, c.Online(c.Second).Length);
-        Assert.False(Has(c.Second));
-
-        c.World.Crash(c.Second);
-        c.World.Install(c.Second, c.Program);
-        c.World.Boot(c.Second);
-        c.World.StartDaemon(c.Second);
-        c.WaitFor(() => Has(c.Second), c.Logs);
-        authority.StandardInput.Close();
-        authority.WaitForExit();
-
-        bool Has(string node) => c.World.InNode(node, ["grep", "-q", "certificate:", "/var/lib/buoy/acme"]).Status == 0;
-    }
-
     /// <summary>Gives the authority.</summary>
     private static System.Diagnostics.Process Start(LabCluster c)
     {

@@ -140,12 +140,12 @@ public sealed class ConsolePageTests
     }
 
     [Fact]
-    public void NodeOfRelease070_HasItsVersion_AndItsServers()
+    public void Node_HasItsVersion_AndItsServers()
     {
-        var ring = Pair with { Evidence = [new("a", [], null), new("b", [], null) { Version = "0.8.1" }] };
+        var ring = Pair with { Evidence = [new("a", [], null), new("b", [], null) { Version = "0.9.1" }] };
         var site = SiteFacts.Parse("Unknown command, but maybe one of these:\n  show fd [num] : list\n", "");
         string page = Page(ring, [Frontend, new("web", "web1", "UP", 0, "")], site);
-        Assert.Matches("(?s)>web1<.*Buoy 0.7.0.*Buoy 0.8.1", page);
+        Assert.Matches("(?s)>web1<.*version not reported.*Buoy 0.9.1", page);
     }
 
     /// <summary>The four lines that Buoy's listener has for one server.</summary>

@@ -77,10 +77,9 @@ public sealed class KubectlTests
         }) is { } probe && Ended(probe), "Debian's python3-h2 is not installed");
         var files = ExampleFiles.Load();
         using var c = LabCluster.Bare(files);
-        c.World.Splices = true;
         StartServers(c);
         c.StartDaemons();
-        c.Configure(files.ClusterCrm);
+        c.Configure(files.ClusterCrm.Replace(" nic=", " protection=on nic=", StringComparison.Ordinal));
         c.WaitFor(() => Ended(Kubectl(c, "get", "pods")), "kubectl lists pods");
         c.WaitIdle();
 

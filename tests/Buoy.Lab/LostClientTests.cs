@@ -23,9 +23,9 @@ public sealed class LostClientTests
             HaproxyCfg = files.HaproxyCfg.Replace("timeout client 20s", "timeout client 10m", StringComparison.Ordinal),
         };
         using var c = LabCluster.Bare(files);
-        c.World.Splices = splices;
+        c.World.IsSpliceOff = !splices;
         c.StartDaemons();
-        c.Configure(files.ClusterCrm);
+        c.Configure(files.ClusterCrm.Replace(" nic=", " protection=on nic=", StringComparison.Ordinal));
         c.WaitFor(() => c.World.OwnerNodes().Count == 1 && c.Online(c.First).Length == 2, "the address is up");
         c.WaitIdle();
         string active = c.Holder(), other = c.Other(active);

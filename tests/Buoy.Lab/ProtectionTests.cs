@@ -13,7 +13,7 @@ public sealed class ProtectionTests
     public void Off_LoadsNoProgram_UntilItIsTurnedOn()
     {
         using var c = LabCluster.Bare();
-        c.World.Splices = null;
+        c.World.IsSpliceOff = false;
         c.StartDaemons();
         c.AwaitAllOnline();
         c.Configure(ExampleFiles.Load().ClusterCrm.Replace(" nic=", " protection=off nic=", StringComparison.Ordinal));
@@ -32,9 +32,9 @@ public sealed class ProtectionTests
     public void Node_WithTheVariableOff_IsNamedEverywhere_UntilItLeaves()
     {
         using var c = LabCluster.Bare();
-        c.World.Splices = null;
+        c.World.IsSpliceOff = false;
         c.World.StartDaemon(c.First);
-        c.World.Splices = false;
+        c.World.IsSpliceOff = true;
         c.World.StartDaemon(c.Second);
         c.AwaitAllOnline();
         c.Configure(ExampleFiles.Load().ClusterCrm);

@@ -12,17 +12,18 @@ public sealed class SpliceTests
     {
         const string trap = "open connections through kubernetes-master-nodes end when their node";
         using var c = LabCluster.Bare();
-        c.World.Splices = true;
+        c.World.IsSpliceOff = true;
         c.World.StartDaemon(c.First);
-        c.World.InNode(c.Second, ["sh", "-c", "BUOY_SPLICE=yes setsid \"$0\" cluster </dev/null >/dev/null 2>&1 &",
+        c.World.InNode(c.Second, ["sh", "-c", "BUOY_SPLICE=on setsid \"$0\" cluster </dev/null >/dev/null 2>&1 &",
             c.Program]).Require("start of the daemon");
         c.AwaitAllOnline();
         c.Configure(ExampleFiles.Load().ClusterCrm);
         c.WaitIdle();
 
-        Assert.Contains(trap, Check(c.Second), StringComparison.Ordinal);
-        Assert.DoesNotContain(trap, Check(c.First), StringComparison.Ordinal);
-        Assert.Contains("BUOY_SPLICE is 'yes', expected on or off",
+        Assert.Contains(trap, Check(c.First), StringComparison.Ordinal);
+        Assert.Contains("crm resource param virtual-ip-resource set protection on",
+            c.World.Buoy(c.Second, null, "check", "--upgrade").Error, StringComparison.Ordinal);
+        Assert.Contains("BUOY_SPLICE is 'on', expected off, so it is ignored",
             c.World.InNode(c.Second, ["cat", "/var/log/corosync/corosync.log"]).Output, StringComparison.Ordinal);
 
         string Check(string node) => c.World.Buoy(node, null, "check").Require("buoy check").Output;

@@ -78,22 +78,6 @@ public sealed class NewerFilesTests : IDisposable
         Assert.Matches(@"(?s)s1 192\.0\.2\.51 .* x 192\.0\.2\.52 ", _c[1].State);
     }
 
-    [Fact]
-    public void ListEntry_OfAnEarlierRelease_OutlivesTheUpgrade()
-    {
-        _c[0].Run($"set map {_map} k command");
-        _c.Settle();
-        var entries = _c.Hubs[0][""].Entries.Where(static e => !e.Body.IsEmpty).ToList();
-        _c.Boot(1);
-        _c.Ring.Form();
-        _c[1].Dispose();
-        _c.Nodes[1] = null!;
-        entries.ForEach(_c.Hubs[1].Publish);
-        WriteFile("second");
-        _c.Restart(1);
-        Assert.Equal(["k command"], Lines(1));
-    }
-
     private IEnumerable<string> Lines(int node) => _c[node].Run($"show map {_map}").Trim().Split('\n')
         .Select(static line => line.Split(' ', 2)[1]);
 

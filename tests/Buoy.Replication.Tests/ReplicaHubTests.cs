@@ -20,7 +20,7 @@ public sealed class ReplicaHubTests
     }
 
     [Fact]
-    public void Member_OfAnEarlierRelease_IsNeitherAwaitedNorSentEntries()
+    public void Member_WithoutAHello_IsNeitherAwaitedNorSentEntries()
     {
         _a.OnView([1, 2]);
         _a.Publish(Entry("k\n", 1, 5000));

@@ -1,6 +1,6 @@
 """Two API servers (ports 6443 and 6444) with one Lease: mock.py FOLDER ADDRESS [REFUSED-METHOD].
 
-PATCH is refused by default, and PUT by the Role of release 6d3d760d.
+PATCH is refused by default.
 FOLDER has server.crt and server.key, and gets secret.json. After a line on stdin the server that wrote last hangs.
 """
 import base64, http.server, json, socketserver, ssl, sys, threading

@@ -14,7 +14,7 @@ class Node(Machine):
     def __init__(self, number: int, address: str, wire: Callable[[Machine], None]) -> None:
         super().__init__(f"n{number}", number, wire, stack.Stack().layers())
         self.address, self.daemon = address, False
-        self.splice: str | None = None  # BUOY_SPLICE
+        self.splice: str | None = None  # "on" for the parameter protection=on, "off" for BUOY_SPLICE=off
         self.power_on()
 
     def buoy(self, *words: str, text: str = "", check: bool = True) -> str:
@@ -22,7 +22,7 @@ class Node(Machine):
         return self.shell(command, 150, text) if check else self.attempt(command, 150, text)[1]
 
     def start_daemon(self) -> None:
-        self.write("/etc/lab/buoy", f"export BUOY_SPLICE={self.splice}\n" * bool(self.splice) + "exec buoy cluster")
+        self.write("/etc/lab/buoy", "export BUOY_SPLICE=off\n" * (self.splice == "off") + "exec buoy cluster")
         self.shell("systemctl start buoy")
         self.daemon = True
 

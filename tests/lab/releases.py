@@ -15,7 +15,7 @@ def from_each(revisions: Sequence[str]) -> list[object]:
 
 
 def copy_release(revision: str, machine: Machine) -> None:
-    """To /root/older: the packages that the release's own script makes, or the program where it has no such script."""
+    """To /root/older: the packages that the release's own script makes."""
     checkout = (program := release(revision)).parents[1]
-    for file in packages(program, checkout).glob("*.deb") if (checkout / "packaging").exists() else [program]:
+    for file in packages(program, checkout).glob("*.deb"):
         machine.write(f"/root/older/{file.name}", file.read_bytes(), 0o755)

@@ -14,7 +14,8 @@ from .system import CACHE, LOGS, ORIGINALS, PROGRAM, REPOSITORY, WORK, Failure, 
 HAPROXY_CFG, COROSYNC_CONF = "/etc/haproxy/haproxy.cfg", "/etc/corosync/corosync.conf"
 AUTHKEY, RUNTIME_API = "/etc/corosync/authkey", "/run/haproxy/admin.sock"
 NO_REAL_TIME = "system {\nsched_rr: no\nmove_to_root_cgroup: no\n}\n"
-RELEASES = ("2b7f7a1", "6d3d760d", "b901071d", "44f5f870", "33c0b20d", "f1068cb9", "fd56a343", "d6e402c7", "bc45cb08")
+# The releases that run beside this program, and the last one that it refuses.
+RELEASES, TOO_OLD = ("6399b30e",), "bc45cb08"
 
 
 def release(revision: str) -> Path:

@@ -60,7 +60,7 @@ internal sealed class BalancerChecks(AddressNode node)
     }
 
     /// <summary>
-    /// Records whether the QUIC binds listen. Earlier releases skipped QUIC on all nodes, so a failure counts only in
+    /// Records whether the QUIC binds listen. A site may do without QUIC on all nodes, so a failure counts only in
     /// comparison with other nodes.
     /// </summary>
     /// <param name="problem">The error message, or an empty string if all QUIC binds listen.</param>

@@ -14,9 +14,7 @@ public sealed class RunningBalancer
     /// <inheritdoc cref="TrafficFrame.KubernetesPorts"/>
     public HashSet<int> KubernetesPorts { get; } = [];
 
-    /// <summary>
-    /// The inventory that it has reported, or null if there is none. Balancers up to 0.6.0 report none.
-    /// </summary>
+    /// <summary>The inventory that it has reported, or null until it has.</summary>
     public Inventory? Inventory { get; set; }
 
     /// <summary>Its backends without a server.</summary>

@@ -220,7 +220,7 @@ internal sealed class AcmeStore : IDisposable
             return hasChanged;
         }
 
-        // Releases up to 0.6.0 have left no note.
+        // Without a note, only the files' times show which is the newer.
         return File.GetLastWriteTimeUtc(wanted.File)
             > File.GetLastWriteTimeUtc(SectionOf(wanted).AccountKey + ".state");
     }

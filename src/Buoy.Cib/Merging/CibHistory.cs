@@ -118,11 +118,6 @@ public sealed class CibHistory
     /// <summary>Returns the history after a local edit that need not be merged into other copies.</summary>
     public CibHistory With(XElement cib) => new(Origin, new CibParts(cib), new(Writers), Superseded, Conflicts);
 
-    /// <summary>
-    /// Starts a new history, as a node does that has stored this CIB with an earlier release. Conflicts are kept.
-    /// </summary>
-    public CibHistory Restart() => new(Parts.Digest, Parts, [], Superseded.Concat(Current), Conflicts);
-
     public CibHistory Dismiss(IReadOnlyCollection<string> ids) => new(Origin, Parts, new(Writers),
         Superseded.Concat(Current), [.. Conflicts.Where(c => !ids.Contains(c.Id))]);
 

@@ -3,12 +3,12 @@ using Buoy.Control;
 namespace Buoy.Cluster.Apply;
 
 /// <summary>The version of a resource's files that was applied last.</summary>
-/// <param name="Previous">What an undo returns to while a node without revisions serves. Null: nothing.</param>
+/// <param name="Previous">What an undo returns to if no node served during the apply. Null: nothing.</param>
 /// <param name="Nodes">Those that the cluster had then. A node that is added later keeps its files.</param>
 /// <param name="Packed">A stamp from before the files were read. If it is null, the entry's own stands in.</param>
 internal sealed record AppliedFiles(string Version, string? Previous, IReadOnlyList<uint> Nodes, long? Packed = null)
 {
-    /// <summary>Null if a command of 0.8.0 or earlier drives the apply. That command judges it too.</summary>
+    /// <summary>Null in a stored entry that needs no verdict.</summary>
     public ApplyRun? Run { get; init; }
 }
 
@@ -29,7 +29,7 @@ internal sealed record ApplyRun(long Id, uint Node, string How, string Content)
     /// <summary>All nodes had these files loaded already.</summary>
     public bool IsIdle { get; init; }
 
-    /// <summary>A node served at the time, and each such node records revisions.</summary>
+    /// <summary>A node served at the time, and so has recorded a revision.</summary>
     public bool IsRecorded { get; init; }
 
     /// <summary>It had stayed, and is judged again for an active node that was offline then.</summary>
@@ -79,8 +79,8 @@ internal sealed record ApplyFailure(
 internal sealed record InstallResult(
     long Applied, bool IsInstalled, string? Error, string? StandbyError = null, string? Kept = null)
 {
-    /// <summary>The waiting balancer fails because the node lacks an address. Null from 0.8.0 and earlier.</summary>
-    public bool? LacksAddress { get; init; }
+    /// <summary>The waiting balancer fails because the node lacks an address.</summary>
+    public bool LacksAddress { get; init; }
 
     /// <summary>For people: the files in whose place the balancer loads stored copies.</summary>
     public string? StoredCopies { get; init; }

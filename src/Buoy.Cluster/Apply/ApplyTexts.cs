@@ -28,8 +28,7 @@ internal static class ApplyTexts
     public static string Loaded(string resource, bool isIdle, IEnumerable<string> nodes, IEnumerable<string> offline)
     {
         string idle = isIdle ? "Nothing differs, so nothing was written or reloaded.\n" : "";
-        string connections = isIdle ? ReloadText.NoneEnded : ReloadText.Connections;
-        return $"{idle}{resource} has the files on {Names(nodes)}; {connections}.\n"
+        return $"{idle}{resource} has the files on {Names(nodes)}.\n"
             + string.Concat(offline.Select(static node => $"{node} is offline and gets them when it returns.\n"));
     }
 

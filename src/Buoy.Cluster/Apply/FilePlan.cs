@@ -63,7 +63,7 @@ internal sealed class FilePlan(FileSet set, IReadOnlyList<string> writable)
         string here = $"{link} is a link to {Real(link)} here";
         if (set.Layout is null)
         {
-            return $"{here}, and files that an earlier release packed name no links; apply on an upgraded node";
+            return $"{here}, and this version of the files names no links; apply the files again";
         }
 
         string there = Facts(link) is { Link: not null } facts ? $"to {facts.Real}" : "no link";

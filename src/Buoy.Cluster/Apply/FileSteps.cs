@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
 using Buoy.Cluster.Host;
@@ -14,7 +13,7 @@ internal sealed class FileSteps(
     ApplyServices services, FileRollout rollout, FileTools tools, FileComparison comparison,
     ClusterDaemonOptions options)
 {
-    private const int ResultPollMs = 20, NextStepMs = 1000;
+    private const int NextStepMs = 1000;
 
     private readonly BalancerContext _context = services.Context;
     private readonly FileStore _store = services.Store;
@@ -22,8 +21,6 @@ internal sealed class FileSteps(
     public required Func<List<BalancerSetup>> Setups { get; init; }
 
     public required Func<string, ApplyHost> HostOf { get; init; }
-
-    public required Func<ClusterState> Cluster { get; init; }
 
     public required Func<IEnumerable<NodeProbes>> Probes { get; init; }
 
@@ -129,12 +126,6 @@ internal sealed class FileSteps(
             case FileCommand.Explain when setup is not null && request.Url is not null:
                 Explain(request, setup, response => done([response]));
                 break;
-            case FileCommand.Previous:
-                done([NamePrevious(setup, own)]);
-                break;
-            case FileCommand.Commit when setup is not null:
-                CommitForEarlierRelease(setup.Name, request, done);
-                break;
             default:
                 services.Exchange.Ask(command, request with { Resource = setup?.Name }, done);
                 break;
@@ -200,17 +191,6 @@ internal sealed class FileSteps(
         return () => trials?.Compare(stage.Snapshot, request.Version!, socket, probes);
     }
 
-    private FileResponse NamePrevious(BalancerSetup? setup, FileResponse own)
-    {
-        own = own with { InEffect = setup is null ? null : rollout.InEffect(setup.Name) };
-        if (setup is not null && services.Applied(setup.Name)?.Previous is { } previous)
-        {
-            return own with { Version = previous };
-        }
-
-        return own with { Error = "no earlier version is known" };
-    }
-
     /// <summary>Prepares the worker's job.</summary>
     private Func<FileResponse> Packing(FileRequest request, BalancerSetup? setup, FileResponse response)
     {
@@ -248,51 +228,6 @@ internal sealed class FileSteps(
 
         var (files, problem) = tools.Check(setup);
         return problem is null || !request.WithKeys ? files.Paths : throw new IOException(problem);
-    }
-
-    /// <summary>A command of 0.8.0 or earlier waits for the results here, and judges them by itself.</summary>
-    private void CommitForEarlierRelease(string name, FileRequest request, Action<List<FileResponse>> done)
-    {
-        var before = services.Applied(name);
-        bool skipsLast = before?.Version == request.Version || rollout.HasFailed(name);
-        string? previous = request.Previous ?? (skipsLast ? before?.Previous : before?.Version);
-        var applied = new AppliedFiles(
-            request.Version ?? "", previous == "" ? null : previous, Cluster().Nodes, request.Times?.Packed);
-        long stamp = services.Journal.Put(
-            JsonSerializer.SerializeToUtf8Bytes(applied, SharingJson.Default.AppliedFiles), ClusterJournal.Applied,
-            name);
-        AwaitResults(name, stamp, EventLoop.Now + FileExchange.TimeoutMs, done);
-    }
-
-    private void AwaitResults(string name, long stamp, long limit, Action<List<FileResponse>> done)
-    {
-        if (services.AppliedStamp(name) != stamp)
-        {
-            done([]);
-        }
-        else if (EventLoop.Now < limit && services.Online.Any(node => rollout.ResultOf(name, node) is null))
-        {
-            services.Loop.Schedule(
-                ResultPollMs, () => services.Worker.Contain(() => AwaitResults(name, stamp, limit, done)));
-        }
-        else
-        {
-            done([.. services.Online.Select(node => Describe(services.NameOf(node), rollout.ResultOf(name, node)))]);
-        }
-    }
-
-    private static FileResponse Describe(string node, InstallResult? result)
-    {
-        if (result is null)
-        {
-            return new(node, "it does not respond");
-        }
-
-        return new(node, result.Error)
-        {
-            StandbyError = result.StandbyError,
-            Warnings = result.Kept is null ? null : [$"{node} {result.Kept}"],
-        };
     }
 
     /// <summary>Prepares the worker's comparison of a version with this node's files.</summary>

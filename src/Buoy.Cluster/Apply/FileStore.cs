@@ -131,22 +131,23 @@ internal sealed class FileStore(string directory)
         return root;
     }
 
-    /// <param name="applied">The versions that the last applies name. They stay in the form that 0.8.0 reads.</param>
+    /// <param name="applied">The versions that the last applies name.</param>
     /// <param name="revisions">The versions of all revisions.</param>
     public void Prune(IReadOnlySet<string?> applied, IReadOnlySet<string?> revisions)
     {
+        var named = applied.Union(revisions).ToHashSet();
         foreach (string file in Directory.Exists(directory) ? Directory.GetFiles(directory) : [])
         {
             string version = Path.GetFileName(file);
             bool isOld = DateTime.UtcNow - File.GetLastWriteTimeUtc(file) > Grace;
-            bool isNeeded = revisions.Contains(version) ? !_revisions.Has(version) : !isOld;
-            if (!isNeeded && !applied.Contains(version))
+            bool isNeeded = named.Contains(version) ? !_revisions.Has(version) : !isOld;
+            if (!isNeeded)
             {
                 File.Delete(file);
             }
         }
 
-        _revisions.Prune(applied.Union(revisions).ToHashSet());
+        _revisions.Prune(named);
     }
 
     /// <summary>

@@ -40,25 +40,13 @@ internal sealed class InstallResults(ApplyRun run, IReadOnlyList<NodeResult> nod
             return "it does not respond";
         }
 
+        // A missing address is an expected one, because the stage has refused any other.
         bool isExcused = run.IsForced || run.Failure is not null || run.BrokenStandbys?.Contains(node.Name) == true;
-        if (result.Error is not null || isExcused || LacksExpectedAddress(run, result))
+        if (result.Error is not null || isExcused || result.LacksAddress)
         {
             return result.Error;
         }
 
         return result.StandbyError;
-    }
-
-    /// <summary>The stage has refused any other missing address. A node with 0.8.0 only says it in words.</summary>
-    private static bool LacksExpectedAddress(ApplyRun run, InstallResult result)
-    {
-        if (result.LacksAddress is { } lacksAddress)
-        {
-            return lacksAddress;
-        }
-
-        string error = result.StandbyError ?? "";
-        return (run.ExpectedAddresses ?? []).Any(address => error.Contains($"requested address) for [{address}:")
-            || error.Contains($"requested address) for [[{address}]"));
     }
 }

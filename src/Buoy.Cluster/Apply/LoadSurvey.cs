@@ -99,7 +99,7 @@ internal sealed class LoadSurvey(
     }
 
     /// <summary>
-    /// The store of 0.8.0 has the last apply and the one before it. So has an apply beside such a node.
+    /// Returns the last apply and the one before it if no node has recorded them, because none served at the time.
     /// </summary>
     private List<LoadedSet> Import()
     {

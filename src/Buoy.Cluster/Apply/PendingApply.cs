@@ -112,7 +112,7 @@ internal sealed class PendingApply(long id, ApplyRequest request)
                 + $"to take the change before it back as well: buoy apply --undo --force\n{Outcome}";
         }
 
-        // The revisions do not show what a node with 0.8.0 has served, or what its command has taken back.
+        // The revisions do not show an apply during which no node served.
         if (isLastChange && facts.Applied is { Run: not { IsRecorded: true } } unrecorded)
         {
             Packed = new("") { Version = unrecorded.Previous };

@@ -13,7 +13,7 @@ internal sealed record VersionManifest(int Format, IReadOnlyList<ManifestPart> P
 
 /// <summary>
 /// Keeps versions for a long time, and each file's content only once. A version comes out byte for byte as it went in,
-/// so it keeps its name, and any release can fetch it. Only root can enter the directory. It runs on
+/// so it keeps its name, and any node can fetch it. Only root can enter the directory. It runs on
 /// <see cref="FileWorker"/>'s thread, and throws <see cref="IOException"/>.
 /// </summary>
 internal sealed class RevisionStore(string directory)

@@ -28,8 +28,8 @@ internal sealed class ServedFiles(List<FileResponse> staged)
     public string? Intact => staged.Find(IsServing)?.Node;
 
     /// <summary>
-    /// Whether a node's files on disk are the ones being served. If a node has an earlier release, or no balancer is
-    /// started, any files that show no edit count.
+    /// Whether a node's files on disk are the ones being served. If no balancer is started, any files that show no edit
+    /// count.
     /// </summary>
     private bool IsServing(FileResponse r)
     {
@@ -38,7 +38,7 @@ internal sealed class ServedFiles(List<FileResponse> staged)
             return _serving.Contains(use.Disk);
         }
 
-        return r.Unloaded is null && (r.Use?.Edited is null || staged.Exists(static other => other.Use is null));
+        return r.Unloaded is null && r.Use?.Edited is null;
     }
 
     private bool HasServed(FileResponse r) =>

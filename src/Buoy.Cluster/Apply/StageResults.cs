@@ -79,13 +79,12 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
 
     public AppliedFiles Entry(uint self)
     {
-        var serving = _staged.FindAll(static r => r.Use?.Serving is not null);
         var run = new ApplyRun(pending.Id, self, pending.How, pending.Packed.Content ?? "")
         {
             User = _request.User,
             IsForced = _request.IsForced,
             IsIdle = IsIdle,
-            IsRecorded = serving.Count > 0 && serving.TrueForAll(static r => r.KeepsRevisions),
+            IsRecorded = _staged.Exists(static r => r.Use?.Serving is not null),
             WayBack = _served.Current ?? _served.Snapshot ?? facts.InEffect,
             WayBackPrevious = facts.Applied?.Previous,
             Baseline = pending.Baseline,

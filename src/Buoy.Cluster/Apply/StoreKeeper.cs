@@ -23,7 +23,6 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
     /// <summary>The versions of each absent balancer. They outlast its entries, which another node may end.</summary>
     private readonly Dictionary<string, HashSet<string?>> _absent = [];
     private readonly HashSet<string> _deleted = [];
-    private HashSet<string?> _named = [];
     private bool _hasBalancers = true;
 
     public void OnView() => _deletions.Doubt();
@@ -58,15 +57,6 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
         Run(() => services.Store.Prune(applied, revisions));
     }
 
-    /// <summary>Called once a minute.</summary>
-    public void PruneRegularly()
-    {
-        Prune();
-
-        // An apply of 0.8.0 that fails names the versions from before it again, so those stay for one more round.
-        _named = [.. Stored().Except(_deleted).SelectMany(AppliedVersions)];
-    }
-
     private void ObserveAbsent(string name, bool areAllOnline)
     {
         _absent[name] = [.. AppliedVersions(name), .. RevisionVersions(name)];
@@ -87,7 +77,7 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
 
         if (areAllOnline)
         {
-            // An entry replaces those below its key, and every release reads this one as none.
+            // An entry replaces those below its key, and this one reads as none.
             Array.ForEach(KindsOfEntries, kind => services.Journal.Put([.. "null"u8], kind, name));
             _absent.Remove(name);
         }
@@ -106,7 +96,6 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
     private void Purge(string name)
     {
         var versions = _absent[name];
-        _named.ExceptWith(versions);
         var (applied, revisions) = Needed();
         bool isLast = !_hasBalancers && applied.Count + revisions.Count == 0;
         Run(() => services.Store.Purge(versions, applied, revisions, isLast));
@@ -122,7 +111,7 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
     private (HashSet<string?> Applied, HashSet<string?> Revisions) Needed()
     {
         var names = Stored().Except(_deleted).ToList();
-        return ([.. names.SelectMany(AppliedVersions), .. _named], [.. names.SelectMany(RevisionVersions)]);
+        return ([.. names.SelectMany(AppliedVersions)], [.. names.SelectMany(RevisionVersions)]);
     }
 
     /// <summary>The names of the balancers that have revisions or an apply.</summary>

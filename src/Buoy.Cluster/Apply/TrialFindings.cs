@@ -56,8 +56,7 @@ internal sealed class TrialFindings(List<FileResponse> staged)
     {
         foreach (var response in staged)
         {
-            bool isEarlierRelease = response is { KeepsRevisions: false, Use.Serving: not null, IsCurrent: false };
-            if ((isEarlierRelease ? "it runs an earlier release" : response.Trial?.Problem) is { } problem)
+            if (response.Trial?.Problem is { } problem)
             {
                 yield return $"The change was not tried on {response.Node}: {problem}.";
             }

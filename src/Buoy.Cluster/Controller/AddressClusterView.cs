@@ -129,7 +129,7 @@ internal sealed class AddressClusterView
         if (_awaitsReleases)
         {
             _awaitsReleases = false;
-            _node.SetReleases(_controller.AllKnow, _controller.AllExchangeStatuses);
+            _node.SetReleases(ignoreUnknown: true, areCurrent: true);
         }
 
         var configured = (_controller.Version with { NumUpdates = 0 }, _node.HasWitness, _node.TokenMs);

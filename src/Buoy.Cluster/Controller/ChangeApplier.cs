@@ -10,8 +10,7 @@ namespace Buoy.Cluster.Controller;
 /// <summary>Applies a change of the CIB. Every member applies the same changes in the same order.</summary>
 internal sealed class ChangeApplier(
     ControllerContext context, ViewState state, CibPersistence persistence, TransitionPlanner planner,
-    FencingManager fencing,
-    OwnConfiguration own, DeferredChanges heldChanges, FailoverHistory failovers)
+    FencingManager fencing, OwnConfiguration own, FailoverHistory failovers)
 {
     public static bool IsWhole(ApplyMessage a) => a.Operations.Any(static o =>
         o is { Section: null, XPath: null, Kind: CibOperationKind.Replace or CibOperationKind.Erase });
@@ -32,23 +31,20 @@ internal sealed class ChangeApplier(
         try
         {
             next = context.Options.Editor(new XElement(context.Cib.Root), a.Operations);
-            var problems = context.Options.Scheduler.UnsupportedFeatures(next);
-            if (state.Protocols.Values.All(static p => p > ClusterProtocol.Third))
-            {
-                // A device that an earlier release has stored must not block other changes.
-                problems = [.. problems, .. SbdDisks.Problems(next).Except(SbdDisks.Problems(context.Cib.Root))];
-            }
 
+            // A device that is stored already must not block other changes.
+            List<string> problems =
+            [
+                .. context.Options.Scheduler.UnsupportedFeatures(next),
+                .. SbdDisks.Problems(next).Except(SbdDisks.Problems(context.Cib.Root)),
+            ];
             if (problems.Count > 0)
             {
                 Refuse(ControlStatus.NotSupported, string.Join('\n', problems));
                 return;
             }
 
-            string? why = state.AllKnow
-                ? fencing.Watchdogs.Shortens(next, context.Names.Values)
-                : ClusterProtocol.FirstRefuses(context.Cib.Root, next);
-            if (why is not null)
+            if (fencing.Watchdogs.Shortens(next, context.Names.Values) is { } why)
             {
                 Refuse(ControlStatus.Invalid, why);
                 return;
@@ -76,7 +72,7 @@ internal sealed class ChangeApplier(
             context.Cib.History = context.Cib.History.Dismiss(conflicts);
         }
 
-        bool configuration = repeated.Count > 0 || (a.Dismisses is not null && context.Cib.KeepsHistory)
+        bool configuration = repeated.Count > 0 || a.Dismisses is not null
             || !XNode.DeepEquals(context.Cib.Configuration, next.Element("configuration"))
             || (string?)next.Attribute("validate-with") != (string?)context.Cib.Root.Attribute("validate-with");
         string standby = string.Concat(
@@ -99,8 +95,7 @@ internal sealed class ChangeApplier(
 
             // The CIB may still need writing: it has a new admin_epoch, or a change is being repeated because its write
             // failed.
-            if (a.Dismisses is not null
-                || (context.Cib.KeepsHistory && persistence.IsBehind && CibDocument.TouchesConfiguration(a.Operations)))
+            if (a.Dismisses is not null || (persistence.IsBehind && CibDocument.TouchesConfiguration(a.Operations)))
             {
                 persistence.Persist(mine ? a.RequestId : null);
                 return;
@@ -113,23 +108,14 @@ internal sealed class ChangeApplier(
         if (state.Established)
         {
             // A configuration that has replaced ours may not list the nodes that are present.
-            own.Ensure(renames: state.AllKnow);
+            own.Ensure();
         }
 
-        if (state.Protocols.Values.All(static p => p > ClusterProtocol.Third))
-        {
-            EndedMonitors.Forget(context.Cib.Status);
-        }
-
+        EndedMonitors.Forget(context.Cib.Status);
         context.Cib.BumpEpoch(a.At, context.NameOf(a.Origin), a.Client, a.User, repeated: repeated);
         context.Log(LogTopic.Configuration,
             $"CIB {context.Cib.Version}: changed by {a.User} with {a.Client} on {context.NameOf(a.Origin)}");
         persistence.Persist(mine ? a.RequestId : null);
-        if (mine && !state.Quorate)
-        {
-            heldChanges.MadeWithoutQuorum();
-        }
-
         string change = a.Client switch
         {
             ControlClient.Move => "planned move by buoy move",
@@ -164,7 +150,7 @@ internal sealed class ChangeApplier(
     /// </summary>
     private HashSet<string> Repeated(List<CibOperation> operations)
     {
-        if (!context.Cib.KeepsHistory || state.KnownNodeIds().All(context.Names.ContainsKey))
+        if (state.KnownNodeIds().All(context.Names.ContainsKey))
         {
             return [];
         }

@@ -8,7 +8,7 @@ namespace Buoy.Cluster.Controller;
 
 /// <summary>
 /// Gives the members of one view the same CIB. Each distinct configuration is sent by one member, and all compute the
-/// same merge. If a member runs an earlier release, all take the newest CIB as it is.
+/// same merge.
 /// </summary>
 internal sealed class CibExchange(ControllerContext context, ClusterView view)
 {
@@ -17,13 +17,10 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
 
     public SortedDictionary<uint, StateMessage> States { get; } = [];
 
-    private bool Merges { get; set; }
+    public bool HasAllStates => view.Members.All(m => States.ContainsKey(m.NodeId));
 
     /// <summary>This node's CIB has to be written.</summary>
     public bool HasChanged { get; private set; }
-
-    /// <summary>The member whose configuration has replaced this node's without a merge.</summary>
-    public string? ReplacedBy { get; private set; }
 
     /// <summary>Adds a part of a member's CIB. Returns true if it was the last part.</summary>
     public bool Add(uint sender, CibMessage part)
@@ -35,20 +32,19 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
     /// <summary>Adopts the common CIB. Returns false if a member's state or CIB is still missing.</summary>
     public bool TryAgree()
     {
-        if (view.Members.Any(m => !States.ContainsKey(m.NodeId)))
+        if (!HasAllStates)
         {
             return false;
         }
 
-        Merges = States.Values.All(static s => s.History is not null);
         var (bestId, best) = NewestCib.Of(States);
-        List<uint> senders = [bestId, .. States.Where(s => Merges && s.Value.History != best.History)
+        List<uint> senders = [bestId, .. States.Where(s => s.Value.History != best.History)
             .DistinctBy(static s => s.Value.History).Select(static s => s.Key)];
         bool Needs(StateMessage member) => senders.Count > 1 || member.Digest != best.Digest;
         if (!_hasSent && senders.Contains(context.NodeId) && States.Values.Any(Needs))
         {
             _hasSent = true;
-            CibTransfer.Send(context, view, null, withHistory: Merges);
+            CibTransfer.Send(context, view, null);
         }
 
         if (Needs(States[context.NodeId]))
@@ -61,8 +57,7 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
             Adopt(senders);
         }
 
-        // The default protection comes from the members that hold the chosen CIB. One that runs an earlier release may
-        // hold it without knowing that default.
+        // The default protection comes from the members that hold the chosen CIB.
         var owners = States.Values.Where(s => s.Digest == best.Digest).ToList();
         var protection = ProtectionMode.Off;
         if (owners.Exists(static s => s.ProtectsByDefault))
@@ -74,9 +69,7 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
             protection = ProtectionMode.Kubernetes;
         }
 
-        ulong origin = context.Cib.History.Origin;
-        context.Cib.KeepHistory(Merges);
-        HasChanged |= protection != context.Cib.DefaultProtection || origin != context.Cib.History.Origin;
+        HasChanged |= protection != context.Cib.DefaultProtection;
         context.Cib.DefaultProtection = protection;
         return true;
     }
@@ -90,18 +83,11 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
         var version = context.Cib.Version;
         var history = context.Cib.HistoryMark;
         var newest = States.Values.Where(s => s.Version.AdminEpoch == version.AdminEpoch
-                && (s.Version.Epoch > version.Epoch
-                    || (Merges && s.Version.Epoch == version.Epoch && s.History != history)))
+                && (s.Version.Epoch > version.Epoch || (s.Version.Epoch == version.Epoch && s.History != history)))
             .MaxBy(static s => s.Version);
         if (newest is null)
         {
             return false;
-        }
-
-        if (!Merges)
-        {
-            context.Log(LogTopic.Problem, $"what was changed on {newest.Name} without quorum "
-                + $"(CIB {newest.Version}) is dropped: the nodes with quorum changed the configuration too");
         }
 
         context.Cib.BumpEpoch(at, dc, CibReplica.OwnClient, "root", newest.Version.Epoch);
@@ -119,17 +105,12 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
             ulong before = history.Digest;
             var other = CibHistory.TakeFrom(_transfers[id].Received!);
             bool isRelated = NewestCib.AreRelated(best, States[id]);
-            MergeSafetyCheck? common = null;
-            if (States.Values.All(static s => s.Protocol > ClusterProtocol.Fourth))
-            {
-                common = new MergeSafetyCheck(
-                    cib, _transfers[id].Received!, [.. States.Values.Select(static s => s.Name)],
-                    Math.Max(history.LastChangeAt, other.LastChangeAt));
-            }
-
             if (isRelated)
             {
-                history = CibMerge.Of(history, other, c => CountProblems(c) + ((common?.Stopped(c) ?? 0) << 16));
+                var common = new MergeSafetyCheck(
+                    cib, _transfers[id].Received!, [.. States.Values.Select(static s => s.Name)],
+                    Math.Max(history.LastChangeAt, other.LastChangeAt));
+                history = CibMerge.Of(history, other, c => CountProblems(c) + (common.Stopped(c) << 16));
             }
             else
             {
@@ -143,14 +124,8 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
             }
         }
 
-        if (!Merges)
-        {
-            history = CibMerge.Overrule(history, own);
-        }
-
         bool differs = !XNode.DeepEquals(context.Cib.Configuration, cib.Element("configuration"));
-        ReplacedBy = differs && !Merges ? best.Name : null;
-        HasChanged = differs || (Merges && history.Digest != own.Digest);
+        HasChanged = differs || history.Digest != own.Digest;
         context.Cib.Replace(cib, !best.ChangedAlone, (best.QuorateEpoch ?? best.Version.Epoch - 1, best.QuorateRing));
         context.Cib.History = history;
         if (States[context.NodeId].Digest != best.Digest)

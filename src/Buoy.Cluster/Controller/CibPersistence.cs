@@ -44,31 +44,21 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
         }
     }
 
-    /// <summary>
-    /// Records the version on a member's disk, from its state in a new view. A member that reports none is not waited
-    /// for.
-    /// </summary>
-    public void NoteWritten(uint node, CibVersion? version) =>
-        _writtenBy[node] = version ?? new CibVersion(long.MaxValue, 0, 0);
+    /// <summary>Records the version on a member's disk, from its state in a new view.</summary>
+    public void NoteWritten(uint node, CibVersion version) => _writtenBy[node] = version;
 
     /// <summary>Called when the members of a new view have agreed on a CIB.</summary>
-    /// <param name="replacedBy">See <see cref="CibExchange.ReplacedBy"/>.</param>
-    public void OnAgreed(bool hasChanged, string? replacedBy)
+    public void OnAgreed(bool hasChanged)
     {
         if (hasChanged || (IsBehind && !_persisting.Any(p => p.Version == Current)))
         {
             Persist();
         }
 
-        foreach (var request in _unwritten.ToList())
+        foreach (var request in _unwritten)
         {
             // A new member may have written the request's version with another content.
             request.Version = Current;
-            if (replacedBy is not null)
-            {
-                Respond(request, ControlStatus.Ok, $"the configuration of {replacedBy} has just replaced this node's. "
-                    + "Look for the change in crm configure show");
-            }
         }
 
         RespondWritten();
@@ -89,18 +79,12 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
                 .ForEach(r => Respond(r, ControlStatus.Error, $"applied, but not written to disk: {p.Error}"));
         }
 
-        // An earlier release waits for a member's write without a time limit, so for its sake even a failed write is
-        // reported as done.
-        if (version == Written || (p.Error is not null && context.Cib.KeepsHistory))
+        if (version == Written || p.Error is not null)
         {
             return;
         }
 
-        if (p.Error is null)
-        {
-            Written = version;
-        }
-
+        Written = version;
         if (state.View?.Members.Count > 1)
         {
             context.Send(new WrittenMessage(version));

@@ -14,10 +14,7 @@ internal sealed class CibReplica(XElement root)
 
     private const string QuorateAttribute = "last_quorate";
 
-    /// <summary>
-    /// The status elements that store the default protection. Releases up to 0.4.0 know only the first, so for them a
-    /// newer cluster protects nothing.
-    /// </summary>
+    /// <summary>The status elements that store the default protection.</summary>
     private const string AutoAttribute = "protects_by_default", KubernetesAttribute = "protects_kubernetes";
     private static readonly string[] Sections = ["crm_config", "nodes", "resources", "constraints"];
 
@@ -28,9 +25,6 @@ internal sealed class CibReplica(XElement root)
     public CibHistory History { get; set; } = CibHistory.TakeFrom(root);
 
     public HistoryMark HistoryMark => new(History.Origin, History.Digest);
-
-    /// <summary>False while a member runs an earlier release.</summary>
-    public bool KeepsHistory { get; private set; } = true;
 
     /// <summary>
     /// Whether the last change of the configuration was made with quorum. If two partitions made changes with the same
@@ -113,20 +107,6 @@ internal sealed class CibReplica(XElement root)
         _quorate = quorate ?? _quorate;
     }
 
-    /// <summary>
-    /// Sets whether a history is kept. If not, it restarts with each change, so that a member that is upgraded later
-    /// finds the same origin.
-    /// </summary>
-    public void KeepHistory(bool keeps)
-    {
-        if (!keeps)
-        {
-            History = History.Restart();
-        }
-
-        KeepsHistory = keeps;
-    }
-
     public void BumpUpdates() => Set("num_updates", Number("num_updates") + 1);
 
     /// <summary>
@@ -153,7 +133,6 @@ internal sealed class CibReplica(XElement root)
         }
 
         History = History.After(new CibChange(rank, at, origin, user), Root, repeated);
-        KeepHistory(KeepsHistory);
         Set("epoch", Math.Max(Number("epoch"), above) + 1);
         Set("num_updates", 0);
         // As ctime(3) writes it, which is what Pacemaker's tools read.

@@ -17,10 +17,10 @@ internal sealed class CibTransfer(ControllerContext context)
 
     /// <summary>Sends this node's CIB.</summary>
     /// <param name="to">The member that has asked for it, or null for all that need it.</param>
-    public static void Send(ControllerContext context, ClusterView view, uint? to, bool withHistory)
+    public static void Send(ControllerContext context, ClusterView view, uint? to)
     {
         var cib = new XElement(context.Cib.Root);
-        cib.Element("status")!.Add(withHistory ? context.Cib.History.ToXml() : null);
+        cib.Element("status")!.Add(context.Cib.History.ToXml());
         string text = cib.ToString(SaveOptions.DisableFormatting);
         int parts = Math.Max(1, (text.Length + PartChars - 1) / PartChars);
         for (int i = 0; i < parts; i++)

@@ -92,30 +92,14 @@ public sealed class ClusterController
     /// <summary>How many times a replica was found to differ.</summary>
     public long Divergences => _parts.Replica.Divergences;
 
-    /// <summary>
-    /// Whether all members know the second release's messages. False until the first view's members have agreed.
-    /// </summary>
-    public bool AllKnow => _state.AllKnow;
+    /// <summary>False until the members of this daemon's first view have agreed.</summary>
+    public bool HasAgreed => Dc != 0;
 
     /// <summary>
-    /// The ring of the agreed view if all its members ask for the token to pause as soon as all messages are delivered,
-    /// or else null.
+    /// The ring of the agreed view, whose token may pause as soon as all messages are delivered. Null until the members
+    /// have agreed.
     /// </summary>
-    public Membership.RingId? RestingRing
-    {
-        get
-        {
-            if (!Syncing && _state.Protocols.Values.All(static p => p > ClusterProtocol.Third))
-            {
-                return _state.View?.RingId;
-            }
-
-            return null;
-        }
-    }
-
-    /// <summary>Whether all members exchange statuses of floating IPs.</summary>
-    public bool AllExchangeStatuses => _state.Protocols.Values.All(static p => p >= ClusterProtocol.Third);
+    public Membership.RingId? RestingRing => Syncing ? null : _state.View?.RingId;
 
     /// <summary>The time of the last event.</summary>
     public DateTimeOffset Wall => _context.Now.Wall;
@@ -178,9 +162,6 @@ public sealed class ClusterController
     /// </summary>
     public bool WasReleased(string resource, long nowMs, int withinMs) =>
         nowMs - _parts.Results.ReleasedAt(resource) <= withinMs;
-
-    /// <summary>Whether a member knows the second release's messages.</summary>
-    public bool Knows(uint node) => _state.Knows(node);
 
     /// <summary>The IDs of the nodes in the configuration, whether they are present or not.</summary>
     public IEnumerable<uint> KnownNodeIds() => _state.KnownNodeIds();
@@ -262,6 +243,11 @@ public sealed class ClusterController
 
     private void OnMessage(uint sender, ReadOnlySpan<byte> payload)
     {
+        if (_agreement.IsRefused(sender))
+        {
+            return;
+        }
+
         var m = ClusterJson.Decode(payload, out string? reason);
         if (m is null)
         {
@@ -319,7 +305,7 @@ public sealed class ClusterController
     {
         switch (m)
         {
-            case ApplyMessage a:
+            case ApplyMessage a when !_parts.Renaming.RepeatsInPlaceOf(a):
                 _parts.Changes.OnApply(a);
                 break;
             case ActionMessage a:

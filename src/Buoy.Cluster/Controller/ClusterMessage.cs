@@ -34,24 +34,27 @@ namespace Buoy.Cluster.Controller;
 [JsonDerivedType(typeof(FenceForgetMessage), "fence-forget")]
 public abstract record ClusterMessage;
 
-/// <summary>The state that each member multicasts when a new view is installed.</summary>
+/// <summary>
+/// The state that each member multicasts when a new view is installed. Make no further field required:
+/// <see cref="ReleaseGate"/> must be able to read the state of any release.
+/// </summary>
 public sealed record StateMessage : ClusterMessage
 {
+    public const int CurrentProtocol = 5;
+
     /// <summary>The ring of the view that the message belongs to. It is dropped in any other view.</summary>
     public required ulong RingSeq { get; init; }
     public required uint RingRep { get; init; }
     public required string Name { get; init; }
 
-    /// <summary>The sender's protocol version (<see cref="ClusterProtocol"/>).</summary>
+    /// <summary>The version of the rules by which the sender handles messages.</summary>
     public int Protocol { get; init; }
     public required string FeatureSet { get; init; }
     public required string DcVersion { get; init; }
     public required string ClusterName { get; init; }
     public required CibVersion Version { get; init; }
 
-    /// <summary>
-    /// The opposite of <see cref="CibReplica.HadQuorum"/>, so that a sender that omits it counts as having had quorum.
-    /// </summary>
+    /// <summary>The opposite of <see cref="CibReplica.HadQuorum"/>.</summary>
     public bool ChangedAlone { get; init; }
 
     /// <summary>
@@ -62,13 +65,11 @@ public sealed record StateMessage : ClusterMessage
     /// <summary><see cref="CibReplica.QuorateRing"/>.</summary>
     public ulong QuorateRing { get; init; }
 
-    /// <summary>
-    /// Identifies the sender's change history. Null if it runs an earlier release, which does not merge.
-    /// </summary>
-    public HistoryMark? History { get; init; }
+    /// <summary>Identifies the sender's change history.</summary>
+    public HistoryMark History { get; init; } = new(0, 0);
 
     /// <summary>The names of the nodes in its CIB.</summary>
-    public List<string>? KnownNodes { get; init; }
+    public List<string> KnownNodes { get; init; } = [];
 
     /// <summary><see cref="CibReplica.DefaultProtection"/> is auto.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -81,7 +82,7 @@ public sealed record StateMessage : ClusterMessage
     /// <summary>
     /// The transition keys of starts in flight that have failed, but whose result has not reached the members yet.
     /// </summary>
-    public List<string>? FailedStarts { get; init; }
+    public List<string> FailedStarts { get; init; } = [];
     public required string Digest { get; init; }
     public required bool Quorate { get; init; }
     public required int ExpectedVotes { get; init; }
@@ -110,23 +111,18 @@ public sealed record StateMessage : ClusterMessage
 
     /// <summary>
     /// The stops that a stalled sender offers for the resources it runs. Each is executed at once if a member that did
-    /// not stall has taken the resource over. Null if the sender is an older daemon.
+    /// not stall has taken the resource over.
     /// </summary>
-    public List<InFlight>? Yields { get; init; }
+    public List<InFlight> Yields { get; init; } = [];
 
-    /// <summary>
-    /// The version of the configuration on the sender's disk, or null if it is an older daemon that does not report it.
-    /// </summary>
-    public CibVersion? Written { get; init; }
+    /// <summary>The version of the configuration on the sender's disk.</summary>
+    public CibVersion Written { get; init; }
 
     /// <summary>How many operations the sender can run at once, or 0 if unknown.</summary>
     public int ActionLimit { get; init; }
 
-    /// <summary>The sender's fencing state. An older daemon sends none.</summary>
+    /// <summary>The sender's fencing state.</summary>
     public FencingState Fencing { get; init; } = FencingState.None;
-
-    /// <summary>Other names that a stored CIB may have for the sender. Null if it is an older daemon.</summary>
-    public List<string>? FormerNames { get; init; }
 
     /// <summary>The sender's node attributes that are not in the CIB.</summary>
     public AttributeState Attributes { get; init; } = AttributeState.None;
@@ -157,17 +153,15 @@ public sealed record CibMessage(ulong RingSeq, uint RingRep, uint? For, int Part
 public sealed record EstablishMessage(long At) : ClusterMessage;
 
 /// <summary>Quorum changed without a change of the ring.</summary>
-/// <param name="RingSeq">The ring that the message refers to. Older releases do not send it.</param>
-public sealed record QuorumMessage(bool Quorate, ulong? RingSeq = null, uint? RingRep = null) : ClusterMessage;
+/// <param name="RingSeq">The ring that the message refers to.</param>
+public sealed record QuorumMessage(bool Quorate, ulong RingSeq, uint RingRep) : ClusterMessage;
 
 /// <summary>A change of the CIB, asked for by a tool on <paramref name="Origin"/>.</summary>
 public sealed record ApplyMessage(
     uint Origin, long RequestId, List<CibOperation> Operations, string? Expect, string Client, string User, long At)
         : ClusterMessage
 {
-    /// <summary>
-    /// The ids of the merge conflicts to dismiss. An earlier release sees only a change without operations.
-    /// </summary>
+    /// <summary>The ids of the merge conflicts to dismiss.</summary>
     public List<string>? Dismisses { get; init; }
 }
 

@@ -119,6 +119,9 @@ public sealed record StoreParameters(string ResourceId, IReadOnlyList<Transition
 /// <summary>Leave the ring cleanly, then exit with this status.</summary>
 public sealed record LeaveAndExit(int Status) : ControllerEffect;
 
+/// <summary>Make another member's daemon exit, as corosync-cfgtool -k does.</summary>
+public sealed record ExpelMember(uint NodeId) : ControllerEffect;
+
 /// <summary>
 /// Exit at once with this status, because the other nodes consider this one down. No resource is stopped, and no
 /// floating IP's lease is renewed.

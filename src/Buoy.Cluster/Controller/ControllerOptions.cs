@@ -16,9 +16,7 @@ public sealed record ControllerOptions
     public required string NodeName { get; init; }
     public required string ClusterName { get; init; }
 
-    /// <summary>
-    /// Other names that a stored CIB may have for this node (see <see cref="Controller.PreviousNodeNames"/>).
-    /// </summary>
+    /// <summary>The names that <see cref="Migrations.NodeRenaming"/> has yet to replace with this node's.</summary>
     public IReadOnlyList<string> FormerNames { get; init; } = [];
 
     /// <summary>Ids of corosync.conf's node list; empty without one.</summary>
@@ -39,7 +37,8 @@ public sealed record ControllerOptions
     public IReadOnlyList<Transitions.ParameterSet> RunningParameters { get; init; } = [];
 
     /// <summary>The value of the cluster property dc-version.</summary>
-    public string DcVersion { get; init; } = "0.1.0-buoy";
+    public string DcVersion { get; init; } =
+        $"{typeof(ControllerOptions).Assembly.GetName().Version!.ToString(3)}-buoy";
 
     /// <summary>
     /// The time in ms that a node that has just started waits for the others, before it schedules without them. The

@@ -3,6 +3,7 @@ using Buoy.Cluster.Controller.Attributes;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Cluster.Controller.Transitions;
 using Buoy.Cluster.Controller.Validation;
+using Buoy.Cluster.Migrations;
 
 namespace Buoy.Cluster.Controller;
 
@@ -18,7 +19,7 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
     {
         _state = state;
         var locks = new ShutdownLocks(context.Cib);
-        var trial = new ChangeDryRun(context, state);
+        var trial = new ChangeDryRun(context);
         Alerts = new AlertSender(context);
         Fencing = new FencingManager(context, state, Alerts, this);
         Attributes = new AttributeManager(context, Alerts, this);
@@ -35,10 +36,11 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
         Shutdown = new NodeShutdown(context, state, Planner, Failovers);
         Actions = new ActionReceiver(context, state, InFlight, Runner, Dispatcher, Fencing, Shutdown, Failovers);
         Results = new ResultRecorder(context, state, InFlight, Dispatcher, Planner, locks, Failovers);
-        Cleanup = new FailureCleanup(context, state, Actions, Planner);
+        Cleanup = new FailureCleanup(context, Actions, Planner);
         Addresses = new AddressChanges(context);
-        Changes = new ChangeApplier(context, state, Persistence, Planner, Fencing, Own, HeldChanges, Failovers);
-        Startup = new StartupWindow(context, state, Own, Persistence, Planner);
+        Changes = new ChangeApplier(context, state, Persistence, Planner, Fencing, Own, Failovers);
+        Renaming = new NodeRenaming(context);
+        Startup = new StartupWindow(context, state, Own, Persistence, Planner, Renaming);
         Stalls = new StallRecovery(context, state, InFlight, Runner, Dispatcher, Actions);
         Quorum = new QuorumReport(context, state, NodeStates, Planner);
         Replica = new ReplicaCheck(context, state, Planner, Persistence);
@@ -66,6 +68,7 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
     public AddressChanges Addresses { get; }
 
     public ChangeApplier Changes { get; }
+    public NodeRenaming Renaming { get; }
     public StartupWindow Startup { get; }
     public StallRecovery Stalls { get; }
     public QuorumReport Quorum { get; }

@@ -22,7 +22,6 @@ internal sealed class DeferredChanges(ControllerContext context, ChangeDryRun tr
     public const int MaxForKnownMs = 10_000;
 
     private readonly List<ApplyMessage> _held = [];
-    private int _madeWithoutQuorum;
 
     /// <summary>Whether changes wait.</summary>
     public bool Any => _held.Count > 0;
@@ -45,27 +44,5 @@ internal sealed class DeferredChanges(ControllerContext context, ChangeDryRun tr
         _held.ForEach(trial.Submit);
         _held.Clear();
         context.Deadlines.Remove(Deadline);
-    }
-
-    /// <summary>Counts a local change that was applied without quorum.</summary>
-    public void MadeWithoutQuorum() => _madeWithoutQuorum++;
-
-    /// <summary>
-    /// Called when a view is agreed on. Logs a warning if another node's configuration replaces changes that were made
-    /// here without quorum.
-    /// </summary>
-    public void Met(string? replacedBy, bool quorate)
-    {
-        if (replacedBy is not null && _madeWithoutQuorum > 0)
-        {
-            context.Log(
-                LogTopic.Problem, $"the configuration of {replacedBy} replaces this node's, and changes made here "
-                + $"without quorum ({_madeWithoutQuorum}) may be lost: look for them in crm configure show");
-        }
-
-        if (replacedBy is not null || quorate)
-        {
-            _madeWithoutQuorum = 0;
-        }
     }
 }

@@ -10,20 +10,10 @@ namespace Buoy.Cluster.Controller;
 /// </summary>
 internal static class DuplicateNodeNames
 {
-    public static bool AreHandledBy(IEnumerable<StateMessage> members) =>
-        members.All(static s => s.Protocol > ClusterProtocol.Fifth);
-
     /// <summary>Returns the members that have the same name as one that joined before them.</summary>
-    public static List<uint> Clones(ClusterView view, IReadOnlyDictionary<uint, StateMessage> states)
-    {
-        if (!AreHandledBy(states.Values))
-        {
-            return [];
-        }
-
-        return [.. view.Members.OrderBy(static m => (m.Joined, m.NodeId))
+    public static List<uint> Clones(ClusterView view, IReadOnlyDictionary<uint, StateMessage> states) =>
+        [.. view.Members.OrderBy(static m => (m.Joined, m.NodeId))
             .GroupBy(m => states[m.NodeId].Name, static m => m.NodeId).SelectMany(static same => same.Skip(1))];
-    }
 
     /// <summary>
     /// Removes the entries of absent nodes that have a member's name. Returns true if there were any.

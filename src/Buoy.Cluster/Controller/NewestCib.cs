@@ -5,11 +5,6 @@ internal static class NewestCib
 {
     public static KeyValuePair<uint, StateMessage> Of(IReadOnlyDictionary<uint, StateMessage> states)
     {
-        if (states.Values.Any(static s => s.History is null))
-        {
-            return ByEpoch(states);
-        }
-
         var newest = ByEpoch(states.Where(s => !states.Values.Any(other => IsReplacement(s.Value, other)))
             .ToDictionary());
 
@@ -24,7 +19,7 @@ internal static class NewestCib
     /// has raised admin_epoch in one.
     /// </summary>
     public static bool AreRelated(StateMessage a, StateMessage b) =>
-        a.History?.Origin == b.History?.Origin && a.Version.AdminEpoch == b.Version.AdminEpoch;
+        a.History.Origin == b.History.Origin && a.Version.AdminEpoch == b.Version.AdminEpoch;
 
     /// <summary>
     /// Returns whether the node was reinstalled: its CIB names only one node, while the other's names it among several.
@@ -34,12 +29,8 @@ internal static class NewestCib
         node.KnownNodes is [_] && other.KnownNodes is [_, _, ..] known && known.Contains(node.Name)
         && node.Version.AdminEpoch <= other.Version.AdminEpoch;
 
-    /// <summary>Chooses by epoch, as the earlier releases do.</summary>
     private static KeyValuePair<uint, StateMessage> ByEpoch(IReadOnlyDictionary<uint, StateMessage> states)
     {
-        // Members of the first release do not know which of two equal epochs had quorum, so with one present that is
-        // ignored.
-        bool knows = states.Values.All(static s => s.Protocol > ClusterProtocol.First);
         bool byQuorum = states.Values.All(static s => s.QuorateEpoch is not null);
         var newest = states.GroupBy(s => (s.Value.Version.AdminEpoch, byQuorum ? s.Value.QuorateEpoch : 0))
             .MaxBy(static g => g.Key)!;
@@ -49,7 +40,7 @@ internal static class NewestCib
         bool byRing = byQuorum && newest.All(static s => s.Value.QuorateRing > 0);
         return newest.OrderByDescending(s => byRing ? s.Value.QuorateRing : 0)
             .ThenByDescending(static s => s.Value.Version with { NumUpdates = 0 })
-            .ThenByDescending(s => knows && !s.Value.ChangedAlone).ThenByDescending(static s => s.Value.Version)
+            .ThenByDescending(static s => !s.Value.ChangedAlone).ThenByDescending(static s => s.Value.Version)
             .ThenByDescending(static s => s.Value.Established).ThenBy(static s => s.Key).First();
     }
 }

@@ -21,11 +21,7 @@ internal sealed class NodeStates(ControllerContext context, ShutdownLocks locks)
             changed |= NodeState.Set(node, StatusWriter.FeatureSetAttribute, s.FeatureSet);
         }
 
-        if (DuplicateNodeNames.AreHandledBy(states.Values))
-        {
-            changed |= DuplicateNodeNames.RemoveAbsent(status, context.Names, inherits: false);
-        }
-
+        changed |= DuplicateNodeNames.RemoveAbsent(status, context.Names, inherits: false);
         foreach (var node in status.Elements("node_state").ToList())
         {
             if (!uint.TryParse(node.Id, out uint id) || !states.ContainsKey(id))

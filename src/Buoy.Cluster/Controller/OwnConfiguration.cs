@@ -1,6 +1,5 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Cib.Joining;
 
 namespace Buoy.Cluster.Controller;
 
@@ -11,28 +10,18 @@ namespace Buoy.Cluster.Controller;
 internal sealed class OwnConfiguration(ControllerContext context)
 {
     private const string Bootstrap = "cib-bootstrap-options";
-    private readonly SortedDictionary<uint, IReadOnlyList<string>> _formerNames = [];
     private StateMessage? _dc;
-    private bool _hasSentStandby, _keepsOneOfAName;
+    private bool _hasSentStandby;
 
     /// <summary>
     /// Called when the members of a view have agreed. All use the DC's values, since their own could differ.
     /// </summary>
-    public void OnView(IReadOnlyDictionary<uint, StateMessage> states, uint dc)
-    {
-        _dc = states[dc];
-        _keepsOneOfAName = DuplicateNodeNames.AreHandledBy(states.Values);
-        foreach (var (id, state) in states)
-        {
-            _formerNames[id] = state.FormerNames ?? [];
-        }
-    }
+    public void OnView(StateMessage dc) => _dc = dc;
 
     /// <summary>
     /// Brings the nodes and the bootstrap options up to date. Returns true if the configuration changed.
     /// </summary>
-    /// <param name="renames">Also replaces the nodes' former names. Every member must support that.</param>
-    public bool Ensure(bool renames)
+    public bool Ensure()
     {
         bool changed = false;
         var nodes = context.Cib.Configuration.Element("nodes")!;
@@ -52,18 +41,10 @@ internal sealed class OwnConfiguration(ControllerContext context)
             }
         }
 
-        if (_keepsOneOfAName && DuplicateNodeNames.RemoveAbsent(nodes, context.Names, inherits: true))
+        if (DuplicateNodeNames.RemoveAbsent(nodes, context.Names, inherits: true))
         {
             context.Log(LogTopic.Membership, "a member with a new id has replaced the absent node of its name");
             changed = true;
-        }
-
-        if (renames)
-        {
-            foreach (var (id, name) in context.Names)
-            {
-                changed |= Rename(context.Cib.Configuration, _formerNames[id], name);
-            }
         }
 
         return SetOptions(_dc!.Fencing.Watchdog, _dc.DcVersion, _dc.ClusterName) | changed;
@@ -73,26 +54,6 @@ internal sealed class OwnConfiguration(ControllerContext context)
     public bool SetOptions(bool watchdog, string version, string cluster) =>
         SetOption("have-watchdog", watchdog ? "true" : "false") | SetOption("dc-version", version)
         | SetOption("cluster-infrastructure", "corosync") | (cluster.Length > 0 && SetOption("cluster-name", cluster));
-
-    /// <summary>
-    /// Sends the renaming of this node as an ordinary change, for members that do not replace former names themselves.
-    /// </summary>
-    public void SendRenaming()
-    {
-        var options = context.Options;
-        if (options.FormerNames.Count == 0)
-        {
-            return;
-        }
-
-        CibDocument before = CibDocument.Over(context.Cib.Root), after = before.Clone();
-        after.Edit(root => Rename(root.Element("configuration")!, options.FormerNames, options.NodeName));
-        if (CibChanges.Between(before, after).Operations is { Count: > 0 } operations)
-        {
-            context.Send(new ApplyMessage(options.NodeId, ClusterController.Nobody, [.. operations], null,
-                CibReplica.OwnClient, "root", context.WallSeconds));
-        }
-    }
 
     /// <summary>
     /// Turns the transient standby attribute with which this node joined into a permanent one, which tools can clear.
@@ -122,29 +83,6 @@ internal sealed class OwnConfiguration(ControllerContext context)
         static string? Id(XElement? e) => e?.Id;
         static XElement? Standby(XElement? e) =>
             e?.Descendants("nvpair").FirstOrDefault(static p => p.NameAttribute == "standby");
-    }
-
-    private bool Rename(XElement configuration, IReadOnlyList<string> formerNames, string name)
-    {
-        bool changed = false;
-        foreach (string former in formerNames.Where(f => f != name))
-        {
-            var inDoubt = new List<string>();
-            if (PreviousNodeNames.Replace(configuration, former, name, inDoubt))
-            {
-                context.Log(LogTopic.Membership, $"node {former} is called {name}: the configuration follows");
-                changed = true;
-            }
-
-            if (inDoubt.Count > 0)
-            {
-                context.Log(LogTopic.Membership,
-                    $"{string.Join(", ", inDoubt)}: names node {former}, which is called {name}; expected "
-                    + $"{name}, or pcmk_host_map={name}:{former} where the device knows the node as {former}");
-            }
-        }
-
-        return changed;
     }
 
     private bool SetOption(string name, string value)

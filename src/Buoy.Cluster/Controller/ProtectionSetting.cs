@@ -42,12 +42,6 @@ public sealed record ProtectionSetting(
     /// <summary>It has guard=false, and so no rules in the kernel.</summary>
     public bool IsUnguarded { get; init; }
 
-    /// <summary>The mode of a floating IP without the parameter.</summary>
-    /// <param name="variable">The value of BUOY_SPLICE on this node, or null if it is not set.</param>
-    /// <param name="ofCluster">See <see cref="CibReplica.DefaultProtection"/>.</param>
-    public static ProtectionMode Default(bool? variable, ProtectionMode ofCluster) =>
-        variable == true ? ProtectionMode.On : ofCluster;
-
     /// <summary>The settings of all IPaddr2 resources.</summary>
     public static IReadOnlyList<ProtectionSetting> Of(XElement cib, ProtectionMode byDefault)
     {

@@ -22,12 +22,11 @@ internal sealed class QuorumReport(
 
     /// <summary>
     /// Writes the reported quorum state into the CIB. A report that names another ring is ignored, because it was sent
-    /// while two rings merged and does not describe the new ring. Buoy's first release accepts such a report, so while
-    /// any member runs that release, all members accept it too.
+    /// while two rings merged and does not describe the new ring.
     /// </summary>
     public void OnMessage(QuorumMessage q)
     {
-        if (state.AllKnow && (q.RingSeq, q.RingRep) != (state.View!.RingId.Seq, state.View.RingId.Rep)
+        if ((q.RingSeq, q.RingRep) != (state.View!.RingId.Seq, state.View.RingId.Rep)
             && !context.Options.Broken.HasFlag(BrokenRules.BelievesOldQuorum))
         {
             return;

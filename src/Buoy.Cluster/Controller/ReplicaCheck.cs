@@ -59,7 +59,7 @@ internal sealed class ReplicaCheck(
         }
         else if (state.IsDc)
         {
-            CibTransfer.Send(context, state.View!, sender, context.Cib.KeepsHistory);
+            CibTransfer.Send(context, state.View!, sender);
         }
     }
 

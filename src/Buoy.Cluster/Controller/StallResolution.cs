@@ -43,13 +43,12 @@ internal static class StallResolution
     {
         var all = states.Values.Select(s => (s.Name, Said: s, State: StatusWriter.FindNodeByName(cib.Status, s.Name)!))
             .ToList();
-        var failed = states.Values.SelectMany(static s => s.FailedStarts ?? []).ToHashSet();
-        bool areCurrent = states.Values.All(static s => s.Protocol > ClusterProtocol.Second);
+        var failed = states.Values.SelectMany(static s => s.FailedStarts).ToHashSet();
         var due = new List<(uint, List<InFlight>)>();
-        foreach (var (id, s) in states.Where(static s => s.Value.Yields is { Count: > 0 }))
+        foreach (var (id, s) in states.Where(static s => s.Value.Yields.Count > 0))
         {
             var awake = all.Where(a => GivesWay(s, a.Said)).ToList();
-            var stops = s.Yields!.Where(y => y.Action.Resource is { } r
+            var stops = s.Yields.Where(y => y.Action.Resource is { } r
                 && MustYield(r)
                 && awake.Any(a => LrmHistory.RanLast(a.State, r.Id) || IsStarting(a.Name, r.Id))).ToList();
             if (stops.Count > 0)
@@ -60,7 +59,7 @@ internal static class StallResolution
 
         return due;
 
-        bool MustYield(GraphResource r) => !MayRunTwice(cib, r.Id) && !(areCurrent && FollowsEpochs(r.Type));
+        bool MustYield(GraphResource r) => !MayRunTwice(cib, r.Id) && !FollowsEpochs(r.Type);
 
         bool IsStarting(string node, string resource) => inFlight.Any(f => f.Node == node
             && f.Action.Task == "start" && !failed.Contains(f.TransitionKey) && f.Action.Resource?.Id == resource);

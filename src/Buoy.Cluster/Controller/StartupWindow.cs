@@ -1,4 +1,5 @@
 using Buoy.Cluster.Controller.Transitions;
+using Buoy.Cluster.Migrations;
 
 namespace Buoy.Cluster.Controller;
 
@@ -7,7 +8,7 @@ namespace Buoy.Cluster.Controller;
 /// </summary>
 internal sealed class StartupWindow(
     ControllerContext context, ViewState state, OwnConfiguration own, CibPersistence persistence,
-    TransitionPlanner planner)
+    TransitionPlanner planner, NodeRenaming renaming)
 {
     public const string Deadline = "startup";
 
@@ -66,13 +67,9 @@ internal sealed class StartupWindow(
 
     public void SendOwnChanges()
     {
-        if (!state.AllKnow && state.Established)
-        {
-            own.SendRenaming();
-        }
-
         if (state.Established)
         {
+            renaming.Send();
             own.SendStandby();
         }
     }
@@ -89,7 +86,7 @@ internal sealed class StartupWindow(
 
     private bool WriteBootstrapOptions(long at)
     {
-        bool changed = own.Ensure(renames: state.AllKnow);
+        bool changed = own.Ensure();
         if (changed)
         {
             context.Cib.BumpEpoch(at, context.NameOf(state.Dc), CibReplica.OwnClient, "root");

@@ -56,13 +56,19 @@ internal sealed class ViewAgreement(
             return;
         }
 
-        // Fields that an older daemon does not send are null here, despite their initialisers.
-        _sync.States[sender] = s with
+        _sync.States[sender] = s;
+        if (_sync.HasAllStates && _sync.States.Values.Any(ReleaseGate.IsTooOld))
         {
-            Fencing = s.Fencing ?? FencingState.None, Attributes = s.Attributes ?? AttributeState.None,
-        };
+            ReleaseGate.Separate(context, state.View, _sync.States);
+            return;
+        }
+
         TryCompleteSync();
     }
+
+    /// <summary>Whether a member of this view is too old, so that its messages must have no effect.</summary>
+    public bool IsRefused(uint sender) =>
+        _sync is not null && _sync.States.TryGetValue(sender, out var member) && ReleaseGate.IsTooOld(member);
 
     /// <summary>A part of a member's CIB.</summary>
     public void OnCib(uint sender, CibMessage c)
@@ -83,8 +89,7 @@ internal sealed class ViewAgreement(
             RingSeq = view.RingId.Seq,
             RingRep = view.RingId.Rep,
             Name = context.NodeName,
-            Protocol = ClusterProtocol.Current,
-            FormerNames = [.. context.Options.FormerNames],
+            Protocol = StateMessage.CurrentProtocol,
             FeatureSet = CibDocument.FeatureSet,
             Version = context.Cib.Version,
             ChangedAlone = !context.Cib.HadQuorum,
@@ -119,8 +124,8 @@ internal sealed class ViewAgreement(
 
     /// <summary>
     /// Returns this node's state with an attribute that says whether it can be outvoted. The CIB alone cannot show
-    /// that, since it lists no quorum device and no node that has yet to join. Members of all releases adopt a node's
-    /// own attributes, so this one reaches the scheduler and the tools.
+    /// that, since it lists no quorum device and no node that has yet to join. The members adopt a node's own
+    /// attributes, so this one reaches the scheduler and the tools.
     /// </summary>
     private XElement WithVotes(XElement? own, ViewInstalled e)
     {
@@ -136,9 +141,8 @@ internal sealed class ViewAgreement(
 
     private void TryCompleteSync()
     {
-        if (_sync!.TryAgree())
+        if (!_sync!.States.Values.Any(ReleaseGate.IsTooOld) && _sync.TryAgree())
         {
-            parts.HeldChanges.Met(_sync.ReplacedBy, state.Quorate);
             CompleteSync(_sync);
         }
     }
@@ -178,14 +182,10 @@ internal sealed class ViewAgreement(
 
         state.Established |= x.States.Values.Any(s => s.Established);
         var dcState = x.States[state.Dc];
-        parts.Own.OnView(x.States, state.Dc);
+        parts.Own.OnView(dcState);
         parts.NodeStates.Integrate(x.States, state.Dc);
         bool configurationChanged = x.HasChanged | x.RaiseEpoch(dcState.At, context.NameOf(state.Dc));
-        if (state.Knows(state.Dc))
-        {
-            parts.Stalls.CarryOutYields(x.States);
-        }
-
+        parts.Stalls.CarryOutYields(x.States);
         configurationChanged |= parts.Startup.OnAgreed(dcState);
         string waiting = "";
         if (!state.Established)
@@ -201,7 +201,7 @@ internal sealed class ViewAgreement(
             + $"DC {context.NameOf(state.Dc)}, {(dcState.Quorate ? "quorum" : "no quorum")}, "
             + $"CIB {context.Cib.Version}{waiting}");
         EndExchange();
-        parts.Persistence.OnAgreed(configurationChanged, x.ReplacedBy);
+        parts.Persistence.OnAgreed(configurationChanged);
         parts.Dispatcher.Resume();
         parts.Attributes.Resume();
         parts.Shutdown.Resume();
@@ -221,11 +221,9 @@ internal sealed class ViewAgreement(
     {
         var before = context.Names.ToList();
         context.Names.Clear();
-        state.Protocols.Clear();
         foreach (var (id, s) in states.Where(s => !fenced.Contains(s.Key)))
         {
             context.Names[id] = s.Name;
-            state.Protocols[id] = s.Protocol;
             state.ActionLimits[s.Name] = s.ActionLimit;
             parts.Persistence.NoteWritten(id, s.Written);
         }

@@ -44,9 +44,6 @@ internal sealed class ViewState(ControllerContext context)
     /// <summary>The time of the controller's first event, ms.</summary>
     public long? StartedAt { get; set; }
 
-    /// <summary>Each member's <see cref="ClusterProtocol"/>.</summary>
-    public Dictionary<uint, int> Protocols { get; } = [];
-
     /// <summary>How many operations each node runs at once, by its name.</summary>
     public Dictionary<string, int> ActionLimits { get; } = new(StringComparer.Ordinal);
 
@@ -54,8 +51,6 @@ internal sealed class ViewState(ControllerContext context)
     /// The ids of the options and location constraints that were set in this view while a node was absent.
     /// </summary>
     public HashSet<string> SetInView { get; } = [];
-
-    public bool AllKnow => Protocols.Count > 0 && Protocols.Values.All(static p => p >= ClusterProtocol.Second);
 
     public bool IgnoresQuorum => context.Cib.Option("no-quorum-policy") == "ignore";
 
@@ -123,8 +118,6 @@ internal sealed class ViewState(ControllerContext context)
         HadQuorum |= Quorate && Established;
         Quorate = quorate;
     }
-
-    public bool Knows(uint node) => Protocols.GetValueOrDefault(node) >= ClusterProtocol.Second;
 
     public bool ForThisView(ulong seq, uint rep) => View is { } v && v.RingId.Seq == seq && v.RingId.Rep == rep;
 

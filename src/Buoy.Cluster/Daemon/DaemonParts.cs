@@ -19,7 +19,6 @@ internal sealed record DaemonParts(
     {
         NodeId = Engine.LocalNodeId,
         NodeName = Engine.LocalNodeName,
-        FormerNames = Engine.FormerNodeNames,
         ClusterName = Engine.ClusterName,
         ConfiguredNodes = [.. Engine.ConfiguredNodes.Select(static n => n.NodeId)],
         TransitionUuid = transitionUuid,

@@ -177,12 +177,10 @@ internal sealed class WitnessHost : IDisposable
         _ = _loop.ScheduleAligned(PollMs, Poll);
     }
 
-    /// <summary>
-    /// Sends a pending report once all members are known to understand it, which takes a moment after a view.
-    /// </summary>
+    /// <summary>Sends a pending report, once this daemon has been in a view.</summary>
     private void NotifyMembers()
     {
-        if (_unsentReport is { } word && _controller.AllKnow)
+        if (_unsentReport is { } word && _controller.HasAgreed)
         {
             _unsentReport = null;
             _send(WitnessReachMessage.Write(word));

@@ -134,7 +134,7 @@ internal sealed class EvidenceHost : IDisposable
             && _own.Balancers.SequenceEqual(evidence.Balancers);
         _own = evidence;
         _isBusy = false;
-        if (!_isSent && _controller.AllKnow)
+        if (!_isSent && _controller.HasAgreed)
         {
             _isSent = true;
             _send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(evidence, ControlJson.Default.NodeDiagnostics)]);

@@ -86,8 +86,8 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
     {
         if (_own.Count > 0 && _timer is not { Pending: true })
         {
-            _timer = loop.Schedule(GatherMs, () => Core?.Send(OptionalMessage.Wrap([KindByte,
-                .. JsonSerializer.SerializeToUtf8Bytes([.. _own.Values], ControlJson.Default.ListFaultReport)])));
+            _timer = loop.Schedule(GatherMs, () => Core?.Send([KindByte,
+                .. JsonSerializer.SerializeToUtf8Bytes([.. _own.Values], ControlJson.Default.ListFaultReport)]));
         }
     }
 }

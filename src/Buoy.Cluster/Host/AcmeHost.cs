@@ -9,8 +9,7 @@ namespace Buoy.Cluster.Host;
 /// <summary>
 /// Distributes a balancer's ACME accounts, orders and certificates to all nodes, and stores them in one file on each.
 /// They are not in the CIB, which many users may read. The daemon connects to each balancer that offers a socket for
-/// this, so it works with a chroot, and with a balancer that outlived a daemon. Members of older releases drop these
-/// messages.
+/// this, so it works with a chroot, and with a balancer that outlived a daemon.
 /// </summary>
 internal sealed class AcmeHost : IDisposable
 {

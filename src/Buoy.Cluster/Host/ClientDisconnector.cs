@@ -18,7 +18,7 @@ internal sealed class ClientDisconnector(
     EventLoop loop, uint own, Func<SpliceService?> service, Func<IReadOnlyCollection<IPAddress>> floating,
     Action<byte[]> send, Action<string> log) : IDisposable
 {
-    /// <summary>A message's second byte. The third is zero, so earlier releases find no record in it.</summary>
+    /// <summary>A message's second byte. The third is zero, which no record begins with.</summary>
     public const byte Kind = 6;
 
     private const int TimeoutMs = 5000;
@@ -44,7 +44,7 @@ internal sealed class ClientDisconnector(
         string id = Guid.NewGuid().ToString("N");
         HashSet<uint> missing = [own, .. members];
         var results = missing.ToDictionary(static node => node, static _ =>
-            (IsDone: false, Text: $"no response in {TimeoutMs / 1000} s; 0.3.0 and older lack this command"));
+            (IsDone: false, Text: $"no response in {TimeoutMs / 1000} s"));
         var timer = loop.Schedule(TimeoutMs, Finish);
         _asked[id] = (node, result) =>
         {

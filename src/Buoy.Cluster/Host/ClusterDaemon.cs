@@ -10,6 +10,7 @@ using Buoy.Cluster.Controller;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Evidence;
 using Buoy.Cluster.Faults;
+using Buoy.Cluster.Migrations;
 using Buoy.Cluster.Probes;
 using Buoy.Cluster.Quic;
 using Buoy.Cluster.Sharing;
@@ -62,6 +63,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly ProbeRelay _relay;
     private readonly ProbeHost _probes;
     private readonly AlertHost _alerts;
+    private readonly StateMigrations _migrations;
     private readonly CibWriter _writer;
     private readonly ParameterFiles _parameters;
     private readonly WatchdogKeeper? _watchdog;
@@ -91,6 +93,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             _faults.Note(FaultReport.DaemonExit, "the previous daemon crashed or was killed", _exits.UncleanExits);
         }
 
+        _migrations = new StateMigrations(Path.GetFullPath(Path.Combine(options.StateDirectory, "..")), OnFileProblem);
+        var formerNames = _migrations.Run(engine.FormerNodeNames);
         var store = new CibStore(options.StateDirectory, DirectorySync.Sync);
         var load = store.Load();
         foreach (string m in load.Messages)
@@ -99,11 +103,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             _faults.Count(FaultReport.StoredFile, m);
         }
 
-        _parameters = new ParameterFiles(options.RunDirectory, text =>
-        {
-            Log.Controller(_log, LogTopic.Problem, text);
-            _faults.Count(FaultReport.StoredFile, text);
-        });
+        _parameters = new ParameterFiles(options.RunDirectory, OnFileProblem);
         _watchdog = options.Watchdog is null ? null
             : new WatchdogKeeper(loop, options.Watchdog, options.RunDirectory, text => Log.Fatal(_log, text));
         var parts = new DaemonParts(this, loop, _log, engine, executor, _exits, options.Addresses);
@@ -111,7 +111,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _core = new DaemonCore(parts, parts.OptionsFor(cib, Guid.NewGuid().ToString()) with
         {
             RunningParameters = _parameters.Load(),
-            DcVersion = options.DcVersion,
+            FormerNames = formerNames,
             StartupWindowMs = options.StartupWindowMs,
             StartsInStandby = Environment.GetEnvironmentVariable("PCMK_node_start_state") == "standby",
             // Twice the number of processors, as in Pacemaker.
@@ -135,8 +135,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _splice = options.Splice is null ? null : new SpliceHost(
             loop, engine, options.Splice, _controller, () => _guard?.NodeAddresses ?? [], _core.Send,
             text => Log.Guard(_log, text), options.RunDirectory);
-        _reload = new ReloadHost(loop, engine, executor, _controller.Knows, _core.Send,
-            (id, response) => _control.Respond(id, response));
+        _reload = new ReloadHost(loop, engine, executor, _core.Send, (id, response) => _control.Respond(id, response));
         _acme = Try(FaultReport.Acme, () => new AcmeHost(loop, engine, options, _core.Send));
         _quic = options is not { Addresses: { } addresses, Balancers: not null } ? null
             : Try(FaultReport.Quic,
@@ -146,21 +145,21 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _sharing = options.Balancers is null ? null
             : Try(FaultReport.Files,
                 () => new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null)));
-        _probes = new ProbeHost(loop, engine.LocalNodeId, _controller, SendOptional, _log)
+        _probes = new ProbeHost(loop, engine.LocalNodeId, _controller, _core.Send, _log)
         {
             NodeAddresses = new NodeAddresses(engine, () => _guard?.NodeAddresses ?? []).All,
         };
         _probes.TargetsChanged += () => options.Balancers?.ShareProbes();
         _traffic = options is not { Addresses: { } node, Balancers: { } balancers } ? null
-            : new TrafficHost(loop, node, balancers, _controller, SendOptional, text => Log.Guard(_log, text))
+            : new TrafficHost(loop, node, balancers, _controller, _core.Send, text => Log.Guard(_log, text))
             {
                 Probed = () => _probes.Targets, ProbeSources = () => _probes.Sources,
             };
         _sharing?.ClientEvidence = () => (_probes.Reports, _traffic?.Reports ?? []);
-        _evidence = new EvidenceHost(loop, engine, _controller, options, SendOptional);
-        _alerts = new AlertHost(loop, engine, options, SendOptional);
+        _evidence = new EvidenceHost(loop, engine, _controller, options, _core.Send);
+        _alerts = new AlertHost(loop, engine, options, _core.Send);
         _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
-        _relay = new ProbeRelay(loop, engine.LocalNodeId, ServeRelayed, SendOptional,
+        _relay = new ProbeRelay(loop, engine.LocalNodeId, ServeRelayed, _core.Send,
             (id, response) => _control.Respond(id, response));
         _directory =
             new RunDirectoryKeeper(loop, options.RunDirectory, () => _control.IsReachable && _services.IsReachable,
@@ -330,8 +329,6 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         return made;
     }
 
-    private void SendOptional(byte[] message) => _core.Send(OptionalMessage.Wrap(message));
-
     private void Deliver(uint sender, ReadOnlySpan<byte> payload)
     {
         if (FaultHost.Owns(payload))
@@ -437,6 +434,12 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }
     }
 
+    private void OnFileProblem(string text)
+    {
+        Log.Controller(_log, LogTopic.Problem, text);
+        _faults.Count(FaultReport.StoredFile, text);
+    }
+
     private void Feed(ControllerEvent e) => _core.Feed(e);
 
     ulong IDaemonHost.NewNonce() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
@@ -501,6 +504,16 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     {
         switch (effect)
         {
+            case ExpelMember member:
+                _services.Expel(member.NodeId);
+                break;
+            case RespondToControl { RequestId: NodeRenaming.RequestId } renamed:
+                if (renamed.Response.Status == ControlStatus.Ok)
+                {
+                    _migrations.Complete();
+                }
+
+                break;
             case RespondToControl a:
                 _control.Respond(a.RequestId,
                     Try("request", () => _evidence.Changes.Complete(a.RequestId, a.Response)) ?? a.Response);

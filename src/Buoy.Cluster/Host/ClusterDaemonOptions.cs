@@ -35,9 +35,6 @@ public sealed record ClusterDaemonOptions
 
     public Service.ScriptReader ReadScript { get; init; } = static _ => null;
 
-    /// <summary>The value of the cluster property dc-version.</summary>
-    public string DcVersion { get; init; } = $"{typeof(ClusterDaemon).Assembly.GetName().Version!.ToString(3)}-buoy";
-
     /// <summary>
     /// Whether to handle SIGTERM, SIGINT and SIGHUP. Tests that run several daemons in one process turn it off.
     /// </summary>

@@ -112,6 +112,14 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         }
     }
 
+    /// <summary>Tells a member's daemon to exit.</summary>
+    public void Expel(uint node)
+    {
+        byte[] kill = [KindByte, Kill, 0, 0, 0, 0];
+        BinaryPrimitives.WriteUInt32LittleEndian(kill.AsSpan(2), node);
+        Multicast(kill);
+    }
+
     /// <summary>Handles a message from the ring for which <see cref="Owns"/> returned true.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
@@ -179,9 +187,7 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
                     return new ControlResponse(ControlStatus.NoSuchObject, "", "CS_ERR_NOT_EXIST");
                 }
 
-                byte[] kill = [KindByte, Kill, 0, 0, 0, 0];
-                BinaryPrimitives.WriteUInt32LittleEndian(kill.AsSpan(2), node);
-                Multicast(kill);
+                Expel(node);
                 return new ControlResponse(ControlStatus.Ok);
             default:
                 return null;

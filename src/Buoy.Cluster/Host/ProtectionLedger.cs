@@ -13,13 +13,9 @@ namespace Buoy.Cluster.Host;
 /// </summary>
 internal sealed class ProtectionLedger
 {
-    private const string NoReport = "it reports no connection protection: an earlier release without BUOY_SPLICE=on, "
-        + "or one that cannot load BPF programs";
+    private const string NoReport = "it has not reported on connection protection";
 
-    /// <summary>
-    /// How long a new member may take to report: it loads its BPF programs first, and release 0.1.0 waits a second
-    /// more.
-    /// </summary>
+    /// <summary>How long a new member may take to report, since it loads its BPF programs first.</summary>
     private const int GraceMs = 5000;
 
     private readonly Dictionary<uint, long> _since = [];
@@ -37,23 +33,19 @@ internal sealed class ProtectionLedger
     public bool AllAble => _joined.Count > 0 && Members.All(IsAble);
 
     /// <summary>No member has reported that it could not continue the connections of its own programs.</summary>
-    public bool AllRouteLocally =>
-        Members.All(m => _notes.TryGetValue(m, out var note) ? note.RoutesLocally : !_figures.ContainsKey(m));
+    public bool AllRouteLocally => Members.All(m => _notes.GetValueOrDefault(m)?.RoutesLocally != false);
 
     /// <summary>
     /// Whether every member reports that it could not continue connections, as happens in containers.
     /// </summary>
     public bool AllImpaired => Members.All(m => _notes.GetValueOrDefault(m)?.Impairment is not null);
 
-    /// <summary>
-    /// Whether any member protects connections. Defaults differ between nodes if only some have BUOY_SPLICE=on, and the
-    /// others must still be ready. Release 0.1.0 sends no status message, and sends counts only when protection is on.
-    /// </summary>
-    public bool AnyWants => Members.Any(m => _notes.TryGetValue(m, out var n) ? n.Wants : _figures.ContainsKey(m));
+    /// <summary>Whether any member protects connections. The others must then be ready to continue them.</summary>
+    public bool AnyWants => Members.Any(m => _notes.GetValueOrDefault(m)?.Wants == true);
 
     /// <summary>
-    /// Forgets the reports of members that left or restarted. A daemon that was restarted between two views may be
-    /// another release, or have another BUOY_SPLICE setting.
+    /// Forgets the reports of members that left or restarted. A daemon that was restarted between two views may have
+    /// another BUOY_SPLICE setting.
     /// </summary>
     public void OnView(IEnumerable<ViewMember> members, long now)
     {
@@ -97,9 +89,6 @@ internal sealed class ProtectionLedger
             _findings[node] = findings;
         }
     }
-
-    /// <inheritdoc cref="ProtectionDetails.OlderNodes"/>
-    public IEnumerable<uint> Older => _figures.Keys.Except(_findings.Keys);
 
     /// <summary>
     /// Returns what the members' balancers have found about their backends, or null if none has reported.
@@ -177,7 +166,7 @@ internal sealed class ProtectionLedger
             return note.Impairment;
         }
 
-        return IsAble(member) || now - _since[member] < GraceMs ? null : NoReport;
+        return now - _since[member] < GraceMs ? null : NoReport;
     }
 
     /// <summary>
@@ -201,14 +190,7 @@ internal sealed class ProtectionLedger
             yield return (UnprotectedReasons.Of(count.Reason), connections);
         }
 
-        if (note is null)
-        {
-            yield return (UnprotectedReasons.Unreported, left);
-        }
-        else
-        {
-            yield return (isOff ? UnprotectedReasons.Off : UnprotectedReasons.Of(UnprotectedReason.Terminated), left);
-        }
+        yield return (isOff ? UnprotectedReasons.Off : UnprotectedReasons.Of(UnprotectedReason.Terminated), left);
     }
 
     private Reason WhyUnconfirmed(uint activeNode)

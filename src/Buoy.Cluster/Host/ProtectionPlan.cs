@@ -6,9 +6,9 @@ using Buoy.Splice;
 namespace Buoy.Cluster.Host;
 
 /// <summary>Decides what this node does about connection protection. It does no I/O.</summary>
-/// <param name="Settings">The settings of all floating IPs, with this node's default applied.</param>
-/// <param name="Variable">The value of BUOY_SPLICE on this node, or null if it is not set.</param>
-internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings, bool? Variable)
+/// <param name="Settings">The settings of all floating IPs, with the cluster's default applied.</param>
+/// <param name="IsNodeOff">This node has BUOY_SPLICE=off.</param>
+internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings, bool IsNodeOff)
 {
     /// <summary>Whether any floating IP has protection.</summary>
     public bool Wants => Settings.Any(static s => s.Mode != ProtectionMode.Off);
@@ -17,7 +17,7 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     public IReadOnlyList<IPAddress> Shared => [.. Settings.Where(static s => s.IsShared).Select(static s => s.Address)];
 
     /// <summary>Whether the BPF programs must be loaded here.</summary>
-    public bool NeedsService(ProtectionLedger ledger) => Variable != false && (Wants || ledger.AnyWants);
+    public bool NeedsService(ProtectionLedger ledger) => !IsNodeOff && (Wants || ledger.AnyWants);
 
     /// <summary>
     /// Returns true if no node can protect connections and nobody asked for it explicitly. That is not reported as a
@@ -38,7 +38,7 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
         ProtectionLedger ledger, IReadOnlySet<IPAddress> held, IEnumerable<IPAddress> nodes,
         (int First, int Last) ports, IReadOnlyList<IPNetwork>? subnets = null)
     {
-        List<ProtectionSetting> wanted = Variable == false || ledger.AllImpaired ? []
+        List<ProtectionSetting> wanted = IsNodeOff || ledger.AllImpaired ? []
             : [.. Settings.Where(static s => s.Mode != ProtectionMode.Off)];
         var here = wanted.FindAll(s => held.Contains(s.Address));
         var all = nodes.Where(static a => !a.IsIPv6LinkLocal).Except(Settings.Select(static s => s.Address))

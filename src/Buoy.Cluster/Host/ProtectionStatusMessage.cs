@@ -28,8 +28,8 @@ internal sealed record ProtectionStatusMessage(
     internal readonly record struct Count(IPAddress Address, UnprotectedReason Reason, int Connections);
 
     /// <summary>
-    /// Writes a zero byte, the flags, the length of <see cref="Impairment"/>, its text, and the counts. The zero is
-    /// there because release 0.1.0 reads a message of an unknown kind as records, and no record begins with zero.
+    /// Writes a zero byte, which no record begins with, and then the flags, the length of <see cref="Impairment"/>, its
+    /// text, and the counts.
     /// </summary>
     public byte[] Write()
     {

@@ -23,9 +23,8 @@ internal sealed partial class ReloadJson : JsonSerializerContext;
 /// the resource runs loads them, and the tool that asked gets every node's result. The cluster's state does not change,
 /// and nothing is stopped.
 /// </summary>
-/// <param name="knows">Whether a node's release can reload.</param>
 internal sealed class ReloadHost(
-    EventLoop loop, IClusterEngine engine, IAgentExecutor executor, Func<uint, bool> knows, Action<byte[]> send,
+    EventLoop loop, IClusterEngine engine, IAgentExecutor executor, Action<byte[]> send,
     Action<long, ControlResponse> reply)
 {
     private const byte KindByte = (byte)RingMessageKind.Reload;
@@ -36,8 +35,7 @@ internal sealed class ReloadHost(
     private readonly Dictionary<long, PendingReload> _open = [];
     private IReadOnlyList<ViewMember> _members = [];
 
-    /// <param name="Old">The members whose release is too old to reload.</param>
-    private sealed record PendingReload(HashSet<uint> Missing, uint[] Old, string? Resource)
+    private sealed record PendingReload(HashSet<uint> Missing, string? Resource)
     {
         public SortedDictionary<string, List<ReloadResult>> Responses { get; } = new(StringComparer.Ordinal);
     }
@@ -50,9 +48,7 @@ internal sealed class ReloadHost(
     {
         string? resource = r.Arguments.GetValueOrDefault("resource");
         bool local = r.Arguments.ContainsKey("local");
-        uint[] old = local ? [] : [.. _members.Select(static m => m.NodeId).Where(id => !knows(id))];
-        var asked =
-            new PendingReload(local ? [] : [.. _members.Select(static m => m.NodeId).Except(old)], old, resource);
+        var asked = new PendingReload(local ? [] : [.. _members.Select(static m => m.NodeId)], resource);
         if (local)
         {
             executor.Reload(resource, refusesDamagedPem: true, results =>
@@ -133,7 +129,7 @@ internal sealed class ReloadHost(
         {
             foreach (var r in results)
             {
-                warnings.AddRange(r.Warnings?.Split('\n', StringSplitOptions.RemoveEmptyEntries) ?? []);
+                warnings.AddRange(r.Warnings.Split('\n', StringSplitOptions.RemoveEmptyEntries));
                 if (r is { Rc: NotRunning, Reason.Length: > 0 })
                 {
                     warnings.Add($"the waiting balancer on {node} cannot load the files: {r.Reason}");
@@ -142,7 +138,7 @@ internal sealed class ReloadHost(
                 var lines = r.Rc is Ok or NotRunning ? good : bad;
                 lines.Add($"{node}: " + r.Rc switch
                 {
-                    Ok => $"{r.Resource} has loaded its configuration; {ReloadText.Connections}",
+                    Ok => $"{r.Resource} has loaded its configuration",
                     NotRunning when r.Reason.Length > 0 => $"{r.Resource} does not run here",
                     NotRunning => $"{r.Resource} does not run here; its configuration is good",
                     _ => $"{r.Resource} keeps its previous configuration: {r.Reason}",
@@ -150,8 +146,6 @@ internal sealed class ReloadHost(
             }
         }
 
-        bad.AddRange(
-            asked.Old.Select(static n => $"node {n} runs an older release, which cannot reload: upgrade it first"));
         bad.AddRange(asked.Missing.Select(static n => $"node {n} does not respond"));
         if (good.Count + bad.Count == 0)
         {

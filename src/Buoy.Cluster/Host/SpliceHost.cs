@@ -64,10 +64,10 @@ internal sealed class SpliceHost : IDisposable
         _log = log;
         _directory = directory;
         _context = context;
-        _plan = new ProtectionPlan([], context.Variable);
+        _plan = new ProtectionPlan([], context.IsOff);
         _nodes = new NodeAddresses(engine, nodes);
         _isLeft = SpliceNetwork.IsLeft();
-        _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
+        _replication = new SpliceReplication(loop, () => _service, send);
         _protected = new ProtectedConnections(loop, context, _held, address => _plan.IsOff(address), OnCounted);
         Disconnects = new ClientDisconnector(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
         _drain = new SplicedDrain(() => _service);
@@ -96,7 +96,7 @@ internal sealed class SpliceHost : IDisposable
         }
     }
 
-    private ProtectionMode Default => ProtectionSetting.Default(_plan.Variable, _controller.DefaultProtection);
+    private ProtectionMode Default => _controller.DefaultProtection;
 
     /// <summary>Whether a message from the ring is about connection protection.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == KindByte;
@@ -125,7 +125,6 @@ internal sealed class SpliceHost : IDisposable
         return new(mode, impairments, reasons, _plan.IsQuiet(_ledger))
         {
             Backends = _ledger.Findings(name),
-            OlderNodes = [.. _ledger.Older.Select(name)],
         };
     }
 
@@ -215,7 +214,7 @@ internal sealed class SpliceHost : IDisposable
                 break;
             default:
                 // Records may come before any report, and after protection was turned off.
-                if (_plan.Variable != false && Open() is { } service)
+                if (!_plan.IsNodeOff && Open() is { } service)
                 {
                     SpliceReplication.Receive(service, message[1], rest);
                 }
@@ -267,12 +266,9 @@ internal sealed class SpliceHost : IDisposable
         UpdateScope();
         _drain.Release(address => _ledger.IsContinued(address, _engine.LocalNodeId));
 
-        // The first release logs each message that it does not know, and the members' releases are known only after the
-        // CIB has been synchronized.
-        if (_ledger.Members.Count > 1 && !_stale && !_controller.Syncing && _controller.AllKnow)
+        if (_ledger.Members.Count > 1 && !_stale && !_controller.Syncing)
         {
-            // The counts are sent last. If they arrived alone, the others would take this node for an earlier release
-            // that is able to continue connections.
+            // The counts are sent last, because alone they would say that this node can continue connections.
             Send(Note, OwnNote().Write(), ref _sentNote);
             if (OwnFigures() is { } figures)
             {
@@ -295,7 +291,7 @@ internal sealed class SpliceHost : IDisposable
     private AddressCounts[]? OwnFigures() => _service is null ? null : _protected.Figures;
 
     private ProtectionStatusMessage OwnNote() => new(_plan.Wants,
-        _plan.Variable == false ? "it has BUOY_SPLICE=off" : _refusal ?? _service?.Impairment, _protected.Reasons)
+        _plan.IsNodeOff ? "it has BUOY_SPLICE=off" : _refusal ?? _service?.Impairment, _protected.Reasons)
     {
         RoutesLocally = _plan.Settings.All(s => s.Mode == ProtectionMode.Off || _context.CanRouteLocally(s.Address)),
     };

@@ -4,10 +4,10 @@ using Buoy.Splice;
 namespace Buoy.Cluster.Host;
 
 /// <summary>Sends the records of protected connections to the members, in the ring's encrypted total order.</summary>
-internal sealed class SpliceReplication(
-    EventLoop loop, Func<SpliceService?> service, Func<bool> allKnow, Action<byte[]> send) : ISpliceJournal, IDisposable
+internal sealed class SpliceReplication(EventLoop loop, Func<SpliceService?> service, Action<byte[]> send)
+    : ISpliceJournal, IDisposable
 {
-    private const int RecordsAtOnce = 128, LaterMs = 250;
+    private const int RecordsAtOnce = 128;
 
     /// <summary>
     /// The maximum number of messages in the ring's queue, because the cluster's own messages wait behind them.
@@ -17,7 +17,7 @@ internal sealed class SpliceReplication(
     /// <summary>The pause between two slices of a resync, so that the receiver's splicer can keep up.</summary>
     private const int PaceMs = 2;
     private readonly Queue<byte[]> _waiting = new();
-    private EventLoop.LoopTimer? _later, _pace;
+    private EventLoop.LoopTimer? _pace;
     private int _members, _underWay;
     private bool _hasMore;
 
@@ -58,7 +58,6 @@ internal sealed class SpliceReplication(
     /// <inheritdoc/>
     public void Dispose()
     {
-        _later?.Cancel();
         _pace?.Cancel();
         _members = 0;
         _hasMore = false;
@@ -106,22 +105,6 @@ internal sealed class SpliceReplication(
         Resync();
     });
 
-    /// <summary>
-    /// Resends all records once every member's release understands them, to make up for those that could not be sent.
-    /// </summary>
-    private void SendAllLater() => _later ??= loop.Schedule(LaterMs, () =>
-    {
-        _later = null;
-        if (allKnow())
-        {
-            SendAll();
-        }
-        else
-        {
-            SendAllLater();
-        }
-    });
-
     private void Note(RecordKind kind, in SpliceRecord record, bool isUrgent)
     {
         long now = DataSyscalls.MonotonicMs();
@@ -163,15 +146,11 @@ internal sealed class SpliceReplication(
 
         loop.Post(() =>
         {
-            if (_members > 1 && allKnow())
+            if (_members > 1)
             {
                 messages.ForEach(_waiting.Enqueue);
                 _hasMore |= hasMore;
                 Send();
-            }
-            else if (_members > 1)
-            {
-                SendAllLater();
             }
         });
     }

@@ -10,7 +10,7 @@ internal static class UnprotectedReasons
     public static readonly Reason Alone = new("no_other_node", "no other node is online"),
         Unconfirmed = new("unconfirmed", "another node has not confirmed them; if this lasts, check its routes"),
         Off = new("off", "protection is off for this floating IP on its active node"),
-        Unreported = new("unknown", "the active node runs another release; upgrade all nodes to see the reason");
+        Unreported = new("unknown", "the active node reports a reason that this version does not know");
 
     internal readonly record struct Reason(string Label, string Text);
 

@@ -251,7 +251,7 @@ internal sealed class ProbeHost(
 
     private void Publish()
     {
-        if (!_isSent && controller.AllKnow)
+        if (!_isSent && controller.HasAgreed)
         {
             _isSent = true;
             send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(Own, ControlJson.Default.NodeProbes)]);

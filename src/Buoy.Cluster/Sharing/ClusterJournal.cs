@@ -57,7 +57,7 @@ internal sealed class ClusterJournal
     public T? Read<T>(JsonTypeInfo<T> type, params ReadOnlySpan<string> key)
         where T : class => Find(key) is { } entry ? Parse(entry, type) : null;
 
-    /// <summary>Reads the entries below a key. Those of a later release are left out.</summary>
+    /// <summary>Reads the entries below a key. Those that cannot be parsed are left out.</summary>
     public List<T> ReadAll<T>(JsonTypeInfo<T> type, params ReadOnlySpan<string> key)
         where T : class => [.. All(key).Select(entry => Parse(entry, type)).OfType<T>()];
 

@@ -13,7 +13,7 @@ internal sealed class FileComparison
 
     private const int MaxServed = 32;
 
-    /// <summary>In the place of a node's id in a key of digests, so older releases skip the entry.</summary>
+    /// <summary>In the place of a node's id in a key of digests.</summary>
     private const string UnloadedKey = "unloaded", VariablesKey = "variables", StoredKey = "stored";
 
     private readonly BalancerContext _context;

@@ -68,8 +68,8 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
     private const int Format = 1;
 
     /// <summary>
-    /// Format 2 is format 1 with a last item of this name, which holds the <see cref="Layout"/>. Release 0.2.0 must
-    /// read it too, also on a node that is offline now. To it this is an absent file, and none can exist there.
+    /// Format 2 is format 1 with a last item of this name, which holds the <see cref="Layout"/>. No file can exist
+    /// there. Format 1 is still read, because the digest of a stored version is its name.
     /// </summary>
     private const string Format2 = "/dev/null/format-2";
 

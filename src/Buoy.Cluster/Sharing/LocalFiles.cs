@@ -24,7 +24,7 @@ public sealed record LocalFiles(string Patterns, string Root)
     {
         var set = FileSet.Pack([.. paths.Where(path => !Contains(path))], withKeys);
 
-        // Release 0.2.0 removes from a directory what the version lacks. Later ones find it in the layout.
+        // The directories are in the layout. As items too they would change the version's digest, which is its name.
         return Patterns.Length == 0 ? set
             : set with { Items = [.. set.Items.Where(static i => i.Kind != FileKind.Directory)] };
     }

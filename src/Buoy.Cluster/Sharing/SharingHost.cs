@@ -84,7 +84,6 @@ internal sealed class SharingHost : IDisposable
         {
             Setups = () => Setups,
             HostOf = HostOf,
-            Cluster = Cluster,
             Probes = () => ClientEvidence().Probes,
         };
         History = new SharedHistory(_journal, engine.LocalNodeId);
@@ -172,8 +171,8 @@ internal sealed class SharingHost : IDisposable
             _worker.Contain(EndOverruledHolds);
         }
 
-        if (r.Command is not (FileCommand.Pack or FileCommand.Previous or FileCommand.Compare or FileCommand.Stage
-            or FileCommand.Commit or FileCommand.Copy or FileCommand.Apply or FileCommand.Explain))
+        if (r.Command is not (FileCommand.Pack or FileCommand.Compare or FileCommand.Stage or FileCommand.Copy
+            or FileCommand.Apply or FileCommand.Explain))
         {
             return false;
         }
@@ -257,8 +256,8 @@ internal sealed class SharingHost : IDisposable
             return $"{absent} is not online";
         }
 
-        var old = _members.FirstOrDefault(m => !Nodes.Contains(m.NodeId));
-        return old is null ? null : $"{_nameOf(old.NodeId)} runs an older release, or has only just joined";
+        var joining = _members.FirstOrDefault(m => !Nodes.Contains(m.NodeId));
+        return joining is null ? null : $"{_nameOf(joining.NodeId)} has only just joined; try again";
     }
 
     private ApplyHost HostOf(string name)
@@ -444,7 +443,7 @@ internal sealed class SharingHost : IDisposable
     private void PruneRegularly()
     {
         _loop.ScheduleAligned(PruneMs, () => _worker.Contain(PruneRegularly));
-        _keeper.PruneRegularly();
+        _keeper.Prune();
     }
 
     /// <summary>A new resource of the same name must load its own files.</summary>

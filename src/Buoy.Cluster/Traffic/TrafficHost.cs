@@ -335,7 +335,7 @@ internal sealed class TrafficHost(
                 $"{p.Port} {p.State} {p.Accepted > 0} {p.Answered > 0} {p.Drop is null} {p.Limit},") ?? ["-"])));
         long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered)
             + (long)Math.Ceiling(reports.Sum(static r => r.ClientRate ?? 0));
-        if (controller.AllKnow
+        if (controller.HasAgreed
             && (states != _sent.States || (numbers != _sent.Numbers && EventLoop.Now - _sent.At >= NumbersMs)))
         {
             _sent = (states, numbers, EventLoop.Now);

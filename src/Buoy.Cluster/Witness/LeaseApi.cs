@@ -22,11 +22,6 @@ public sealed class LeaseApi : IDisposable
     /// </summary>
     private JsonObject[] _seen = [];
 
-    /// <summary>
-    /// Set if the service account may not update the Lease. The Role of release 0.1.0 allows only get and patch.
-    /// </summary>
-    private volatile bool _mustPatch;
-
     /// <param name="authority">Certificates of the cluster's authority: PEM, in Base64.</param>
     /// <exception cref="FormatException">The token or the CA certificate is invalid.</exception>
     public LeaseApi(LeaseAddress address, string token, string authority)
@@ -107,7 +102,7 @@ public sealed class LeaseApi : IDisposable
     public async Task<JsonObject?> Ask(Uri server, string? patch, int timeoutMs)
     {
         using var limit = new CancellationTokenSource(timeoutMs);
-        string? whole = patch is null || _mustPatch ? null : Patched(patch);
+        string? whole = patch is null ? null : Patched(patch);
         var writeMethod = whole is null ? HttpMethod.Patch : HttpMethod.Put;
         var method = patch is null ? HttpMethod.Get : writeMethod;
         using var request = new HttpRequestMessage(method, new Uri(server, _address.Path));
@@ -121,16 +116,12 @@ public sealed class LeaseApi : IDisposable
         {
             using var response = await _http.SendAsync(request, limit.Token);
             var body = Parse(await response.Content.ReadAsByteArrayAsync(limit.Token));
-            if (whole is not null && response.StatusCode == HttpStatusCode.Forbidden)
-            {
-                _mustPatch = true;
-                return await Ask(server, patch, timeoutMs);
-            }
-
             return response.StatusCode switch
             {
                 HttpStatusCode.OK when body is not null => Remember(body),
                 HttpStatusCode.Conflict when patch is not null => null,
+                HttpStatusCode.Forbidden when whole is not null => throw new IOException(
+                    $"{server.Authority}: 403 the Lease may not be updated. Allow the verb 'update' in its Role"),
                 var status => throw new IOException($"{server.Authority}: {(int)status} "
                     + (LeaseJson.Text(body, "message") ?? "and the response is not from an API server")),
             };

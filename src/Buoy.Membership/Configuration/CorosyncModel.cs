@@ -186,9 +186,7 @@ public sealed record CorosyncConfig
     public required TransportKind Transport { get; init; }
     public required CryptoSettings Crypto { get; init; }
 
-    /// <summary>
-    /// True if the ring has its key only by default. Corosync, and Buoy up to 0.9.0, run such a file without one.
-    /// </summary>
+    /// <summary>True if the ring has its key only by default. Corosync runs such a file without one.</summary>
     public bool IsKeyImplied { get; init; }
 
     /// <summary>True if neither a key nor a node list would keep other machines out. No such ring starts.</summary>

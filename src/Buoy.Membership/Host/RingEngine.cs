@@ -267,7 +267,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
 
                 break;
             case EngineChannel.SpareAddress when parts.IsSynced && SpareAddress.TryDecode(message, out var address):
-                // A member of version 0.5.0 may offer the address of a configured link.
+                // The sender's corosync.conf may not have this link yet.
                 bool isUsable = address is not null && !_transport.IsConfigured(address.Address);
                 if (_spare.Take(sender, isUsable ? address : null))
                 {

@@ -6,7 +6,7 @@ using Buoy.Membership.Transport;
 namespace Buoy.Membership.Host;
 
 /// <param name="Description">
-/// The member's description, or null if it uses a different key or runs a release that sends none.
+/// The member's description, or null if it uses a different key or sends none.
 /// </param>
 public sealed record RunningMember(string Name, byte[]? Description);
 
@@ -121,7 +121,7 @@ public sealed class RingInquiry
         }
     }
 
-    /// <summary>Pings all nodes. Every release of Buoy responds to a ping.</summary>
+    /// <summary>Pings all nodes.</summary>
     private void PingAll()
     {
         foreach (var link in _transport.Links.Where(static l => l.IsOpen))

@@ -69,8 +69,8 @@ internal sealed class SpareLink
     }
 
     /// <summary>
-    /// Drops the addresses that a configured link uses, and returns true if there were any. Version 0.5.0 stored such
-    /// addresses, and a link may also have been added since an address was stored.
+    /// Drops the addresses that a configured link uses, and returns true if there were any. The link may have been
+    /// added since an address was stored.
     /// </summary>
     public bool Forget(Func<UdpAddress, bool> isConfigured)
     {

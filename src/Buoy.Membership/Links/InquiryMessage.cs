@@ -4,8 +4,7 @@ namespace Buoy.Membership.Links;
 
 /// <summary>
 /// Requests or carries one page of a member's description: <c>type:1 offset:4 total:4 page</c>. Request and response
-/// have the same size, so a ring without a key cannot be used for traffic amplification. Releases up to 0.7.0 drop this
-/// message.
+/// have the same size, so a ring without a key cannot be used for traffic amplification.
 /// </summary>
 internal sealed record InquiryMessage(bool IsResponse, int Offset, int Total, byte[] Page)
 {

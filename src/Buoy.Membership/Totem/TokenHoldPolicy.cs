@@ -12,8 +12,8 @@ internal sealed class TokenHoldPolicy
     private int _repeatMs = FirstRepeatMs;
 
     /// <summary>
-    /// If true, the token is held as soon as all members have all messages. Members that run 0.2.0 would not request it
-    /// that early.
+    /// If true, the token is held as soon as all members have all messages. It is set after each ring's state exchange,
+    /// because only from then on do all members request a token that is held so early.
     /// </summary>
     public bool IsEarly { get; set; }
 

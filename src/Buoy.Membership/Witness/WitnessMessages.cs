@@ -19,10 +19,7 @@ public readonly record struct WitnessStamp(ulong Run, ulong Number);
 /// </param>
 public readonly record struct WitnessRequest(uint Node, ulong Number, WitnessStamp Seen, int TokenMs, bool Wants)
 {
-    /// <summary>
-    /// W6: true if the node's daemon has exited and runs no resources. A witness up to version 0.3.0 only notes this
-    /// request.
-    /// </summary>
+    /// <summary>W6: true if the node's daemon has exited and runs no resources.</summary>
     public bool IsFarewell => TokenMs == 1 && !Wants;
 }
 

@@ -30,7 +30,7 @@ public sealed record Incident(string Key, DateTimeOffset At, string Text)
     }
 
     /// <summary>
-    /// A record has its cause only as text, also from earlier releases. A node that stops in order has "left". The loss
+    /// A record has its cause only as text. A node that stops in order has "left". The loss
     /// of a passive node has a record too, but nothing starts in it.
     /// </summary>
     private static bool IsAfterCrash(FailoverRecord record)

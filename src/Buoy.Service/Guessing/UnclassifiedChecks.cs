@@ -5,8 +5,8 @@ using Buoy.Cib;
 namespace Buoy.Service.Guessing;
 
 /// <summary>
-/// Guesses the meaning of checks that clusters up to 0.6.0 stored without a kind. Those clusters rely on the current
-/// results, so add no pattern in this directory. An operator corrects a wrong guess by declaring the kind.
+/// Guesses the meaning of checks that declare no kind. Running clusters rely on the current results, so add no pattern
+/// in this directory. An operator corrects a wrong guess by declaring the kind.
 /// </summary>
 public static partial class UnclassifiedChecks
 {

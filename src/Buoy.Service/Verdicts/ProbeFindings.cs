@@ -59,7 +59,7 @@ public sealed class ProbeFindings(ClusterOverview o)
         return $"Then: buoy probe remove '{probe.Url.Replace("'", @"'\''")}' --address {probe.Address}";
     }
 
-    /// <summary>Returns the online nodes that run a probe. Nodes with an earlier release run none.</summary>
+    /// <summary>Returns the online nodes that run a probe. One that has just joined may not yet.</summary>
     public IEnumerable<string> RunnersOf(Probe probe) => NodesFor(probe).Intersect(_nodes.Select(static n => n.Node));
 
     /// <summary>The online nodes that should run a probe.</summary>

@@ -137,15 +137,8 @@ internal static class AlertCommand
 
     private static List<AlertRecipient> Ask(DailyTask task, string action, params (string, string)[] arguments)
     {
-        try
-        {
-            string json = task.Daemon.Call(AlertRequest.Command, null, [("action", action), .. arguments]);
-            return JsonSerializer.Deserialize(json, AlertJson.Default.ListAlertRecipient) ?? [];
-        }
-        catch (CibException e) when (e.Status is ControlStatus.Usage or ControlStatus.NotSupported)
-        {
-            throw Refusal("the daemon still runs an earlier release; restart it first");
-        }
+        string json = task.Daemon.Call(AlertRequest.Command, null, [("action", action), .. arguments]);
+        return JsonSerializer.Deserialize(json, AlertJson.Default.ListAlertRecipient) ?? [];
     }
 
     private static (string Kind, string Target) Choose(string? url, string? program, string? heartbeat)
@@ -224,8 +217,7 @@ internal static class AlertCommand
     ];
 
     private static void WarnOfLacking(MembershipReport membership) => Lacking(membership).ForEach(static node =>
-        Console.Error.WriteLine($"WARNING: {node} has not confirmed the recipients. "
-            + "If it runs an earlier release, it sends no alert until it is upgraded"));
+        Console.Error.WriteLine($"WARNING: {node} has not confirmed the recipients, and may send no alert"));
 
     private static void Remove(DailyTask task, string name)
     {

@@ -81,10 +81,6 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
             throw new CibException(ControlStatus.Error, $"the result is not known here: {e.Message}\n"
                 + "if the files were loaded, the daemons judge them all the same; buoy revisions shows what serves");
         }
-        catch (CibException e) when (e.Status is ControlStatus.Usage or ControlStatus.NotSupported)
-        {
-            throw new CibException(ControlStatus.Error, "the daemon still runs an earlier release; restart it first");
-        }
     }
 
     private void Print(ApplyOutput line)

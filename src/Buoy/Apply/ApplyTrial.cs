@@ -173,9 +173,7 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
 
     private bool MayRecover(BackendCounts backend) => backend is { Up: 0, Starting: > 0 } || MayUseDeadServer(backend);
 
-    /// <summary>
-    /// A reload takes a dead server for up until its first check if its address has changed, or on a node with 0.8.0.
-    /// </summary>
+    /// <summary>A reload takes a dead server for up until its first check if its address has changed.</summary>
     private bool MayUseDeadServer(BackendCounts backend) =>
         backend.Pending > 0 && Earlier(backend) is { Up: > 0 } before && before.Down + before.Pending > backend.Down;
 

@@ -27,8 +27,7 @@ internal static class BackendSurvey
         Path.Combine(ControlPaths.RunDirectory, $"balancer-{resource}.sock"), "check backends", LimitMs) ?? "";
 
     /// <summary>
-    /// Asks the nodes that run a balancer for their counts. A node that does not respond, or runs an earlier release,
-    /// is left out.
+    /// Asks the nodes that run a balancer for their counts. A node that does not respond is left out.
     /// </summary>
     public static List<BackendCounts> Ask(ControlConnection daemon, ClusterOverview o, string resource)
     {

@@ -32,13 +32,7 @@ internal static class RevisionsCommand
 
     private static void Print(DailyTask task, bool isJson)
     {
-        var sharing = task.Daemon.Membership().Sharing;
-        if (sharing is { Revisions: null })
-        {
-            throw DailyTask.Refusal("the daemon still runs an earlier release; restart it first");
-        }
-
-        var reports = sharing?.Revisions ?? [];
+        var reports = task.Daemon.Membership().Sharing?.Revisions ?? [];
         if (isJson)
         {
             DailyTask.Print([.. reports.SelectMany(Listed)], DailyJson.Default.ListListedRevision, [], static _ => []);

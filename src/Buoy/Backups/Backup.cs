@@ -19,7 +19,7 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
 
     public IReadOnlyDictionary<string, string> Packages => packages;
 
-    /// <summary>The node that made the backup, or null if a release up to 0.8.0 made it.</summary>
+    /// <summary>The node that made the backup, or null if the archive does not name it.</summary>
     public BackupOrigin? Origin { get; init; }
 
     public NodeLocalFiles NodeLocal => field ??= new(this, Cib());
@@ -31,6 +31,17 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
     public BackupItem CibFile => Find($"{Composition.ClusterCommand.StateDirectory}/cib/{CibStore.FileName}")
         ?? items.LastOrDefault(static i => Path.GetFileName(i.Path) == CibStore.FileName)
         ?? throw MissingFile(CibStore.FileName);
+
+    /// <summary>The text of the state directory's format number, or null if the backup has none.</summary>
+    public string? Format
+    {
+        get
+        {
+            string? state = Path.GetDirectoryName(Path.GetDirectoryName(CibFile.Path));
+            byte[]? content = Find($"{state}/{Cluster.Migrations.StateMigrations.FileName}")?.Content;
+            return content is null ? null : Encoding.UTF8.GetString(content);
+        }
+    }
 
     /// <summary>Finds the entry for a path, following the symbolic links inside the archive.</summary>
     public BackupItem? Find(string path) =>

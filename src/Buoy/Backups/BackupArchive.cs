@@ -14,7 +14,7 @@ internal sealed record BackupItem(string Path, FilePermissions Permissions, byte
 /// <summary>
 /// Reads and writes a backup as a tar.gz of absolute paths. Format 1 begins with a manifest that holds the format
 /// number, the number of other entries, a line "node NAME ADDRESS", and lines "package NAME PATH". An archive without a
-/// manifest was made with tar, as the manual of 0.6.0 describes.
+/// manifest was made with tar.
 /// </summary>
 internal static class BackupArchive
 {

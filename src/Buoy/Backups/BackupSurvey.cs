@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cluster.Alerts;
+using Buoy.Cluster.Migrations;
 using Buoy.Linux;
 using Buoy.Setup;
 using static Buoy.Backups.BackupFiles;
@@ -29,7 +30,7 @@ internal sealed class BackupSurvey
         [
             "/etc/haproxy", "/etc/corosync", NodeFiles.BalancerVariables, .. Matching("/etc/default", "buoy*"),
             .. Matching("/etc/systemd/system", "buoy*.d"), "/etc/systemd/system/haproxy.service.d",
-            $"{state}/cib", $"{state}/acme", $"{state}/{AlertStore.FileName}",
+            $"{state}/cib", $"{state}/acme", $"{state}/{AlertStore.FileName}", $"{state}/{StateMigrations.FileName}",
             .. Matching("/var/lib/corosync", "ringid_*"),
         ];
         Files.AddWhole(_whole);

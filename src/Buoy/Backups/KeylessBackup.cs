@@ -5,7 +5,7 @@ using Buoy.Setup;
 
 namespace Buoy.Backups;
 
-/// <summary>Releases up to 0.9.0 ran rings without a key that do not start today. Their backups get one.</summary>
+/// <summary>Gives a key to the backup of a ring that ran without one, and that would not start so.</summary>
 internal static class KeylessBackup
 {
     /// <summary>Returns the backup with the files that its ring needs, and reports each change.</summary>

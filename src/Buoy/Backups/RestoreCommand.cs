@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cluster.Evidence;
+using Buoy.Cluster.Migrations;
 using Buoy.Composition;
 using Buoy.Control;
 using Buoy.Daily;
@@ -70,6 +71,11 @@ internal static class RestoreCommand
         }
 
         var backup = Read(path);
+        if (backup.Format is { } format && StateMigrations.Refusal("the backup", format) is { } tooNew)
+        {
+            throw Refusal(tooNew);
+        }
+
         var cib = backup.Cib();
         backup = KeylessBackup.WithKey(backup, Warn);
         var guards = new RestoreGuards(backup, path, task.Daemon);
@@ -109,6 +115,7 @@ internal static class RestoreCommand
             Unpack(backup, plan, cib);
             warnings.ForEach(Warn);
             AdaptToThisMachine(backup);
+            WarnOfErrors(cib);
         }
 
         task.HasBegun = true;
@@ -120,8 +127,7 @@ internal static class RestoreCommand
         task.Finish(settles: MachineSetup.HasSystemd);
         if (ControlClient.Absence() is null && ServiceFailure(task.ReadOverview()) is { } failure)
         {
-            // The exit status stays 0, because scripts start the user's own service after the restore.
-            Warn(failure);
+            throw Refusal(failure);
         }
     }
 
@@ -157,8 +163,8 @@ internal static class RestoreCommand
     }
 
     /// <summary>
-    /// Returns the node-local files that stay as this machine has them, because another node made the backup. A backup
-    /// from an earlier release does not name its node, so <c>--force</c> decides in that case. On a machine that is a
+    /// Returns the node-local files that stay as this machine has them, because another node made the backup. If the
+    /// backup does not name its node, <c>--force</c> decides. On a machine that is a
     /// node already, <c>--force</c> asks for the whole backup.
     /// </summary>
     private static List<BackupItem> KeptFiles(Backup backup, bool force)
@@ -250,6 +256,22 @@ internal static class RestoreCommand
         }
 
         return [.. later.Except(PackageDatabase.Find(later).Keys)];
+    }
+
+    /// <summary>
+    /// Names the lines of the restored files that an apply or a reload would refuse. They do not end the restore,
+    /// because the balancer may still start with them.
+    /// </summary>
+    private static void WarnOfErrors(XElement cib)
+    {
+        foreach (var files in NamedPaths.Balancers(cib).Where(static files => files.TrueForAll(Path.Exists)))
+        {
+            if (Check.CheckCommand.ErrorsOfBalancer(files) is [_, ..] errors)
+            {
+                Warn($"this version refuses {files[0]}. Correct it before the next apply or reload:\n"
+                    + string.Join('\n', errors));
+            }
+        }
     }
 
     private static void AdaptToThisMachine(Backup backup)

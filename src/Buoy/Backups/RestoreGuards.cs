@@ -79,7 +79,7 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
     {
         if (member.Description is null)
         {
-            return $"{member.Name} runs with another key, or with an earlier release that cannot be compared";
+            return $"{member.Name} runs with another key, or does not describe its files";
         }
 
         var differences = Differences(member);

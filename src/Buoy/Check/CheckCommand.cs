@@ -60,6 +60,14 @@ internal static class CheckCommand
         return root;
     }
 
+    /// <summary>Returns the messages with which a check refuses a balancer's files, or none.</summary>
+    public static string[] ErrorsOfBalancer(List<string> files)
+    {
+        using var messages = new StringWriter();
+        bool isValid = LoadBalancerConfig(files, messages) is not null;
+        return isValid ? [] : $"{messages}".Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    }
+
     private static int Check(string? directory, TextWriter output, TextWriter error, CheckReport report)
     {
         string In(string name, string otherwise) => directory is null ? otherwise : Path.Combine(directory, name);

@@ -3,7 +3,7 @@ using Buoy.Kubernetes;
 
 namespace Buoy.Check;
 
-/// <summary>Warns of the outdated Kubernetes API listener that releases up to 0.3.0 wrote into haproxy.cfg.</summary>
+/// <summary>Warns of a Kubernetes API listener that closes its connections when the API servers are slow.</summary>
 internal static class KubernetesWarnings
 {
     /// <summary>The advice contains this release's listener, filled in with the file's binds and servers.</summary>

@@ -75,7 +75,7 @@ internal static class RingUpgrade
 
     private static string WithCure(string cause, CorosyncConfig config, string key)
     {
-        // Up to 0.9.0 a ring splits if a reload repeats a key that only some members had at the last one.
+        // The running ring may split if a reload repeats a key that only some members had at the last one.
         return $"""
             After a restart with Buoy {Composition.Commands.VersionText}, this node would not be in the cluster:
             {cause}
@@ -106,7 +106,7 @@ internal static class RingUpgrade
             return null;
         }
 
-        // A node that is offline counts too, since it comes back with its earlier release.
+        // A node that is offline counts too, since it comes back with the program that it has.
         var ring = AskDaemon();
         if (config.IsKeyImplied && ring?.IsKeyless is null)
         {

@@ -7,7 +7,7 @@ namespace Buoy.Check;
 /// <param name="Arguments">The arguments after the program's name.</param>
 /// <param name="Directory">Its working directory.</param>
 internal sealed record RunningService(
-    string Program, string[] Arguments, string Directory, IReadOnlyDictionary<string, string> Variables)
+    int Pid, string Program, string[] Arguments, string Directory, IReadOnlyDictionary<string, string> Variables)
 {
     /// <summary>Returns null if there is no such process.</summary>
     public static RunningService? Of(string pidText)
@@ -20,7 +20,7 @@ internal sealed record RunningService(
         var variables = File.ReadAllText($"/proc/{pid}/environ").Split('\0').Select(static v => v.Split('=', 2))
             .Where(static v => v.Length == 2).DistinctBy(static v => v[0]);
         string program = new FileInfo($"/proc/{pid}/exe").LinkTarget ?? "";
-        return new RunningService(program.Replace(" (deleted)", "", StringComparison.Ordinal), arguments,
+        return new RunningService(pid, program.Replace(" (deleted)", "", StringComparison.Ordinal), arguments,
             $"/proc/{pid}/cwd", variables.ToDictionary(static v => v[0], static v => v[1]));
     }
 

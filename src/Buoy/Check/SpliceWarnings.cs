@@ -55,14 +55,15 @@ internal static class SpliceWarnings
 
     public static bool ProtectsOnlyKubernetes() => DefaultOf(AskDaemon()) == ProtectionMode.Kubernetes;
 
-    private static ProtectionMode DefaultOf(MembershipReport? daemon) => daemon switch
+    private static ProtectionMode DefaultOf(MembershipReport? daemon)
     {
-        null => ProtectionMode.Kubernetes,
-        { ProtectionDetails: { } details } => ProtectionSetting.Parse(details.Default) ?? ProtectionMode.Off,
+        if (daemon is null)
+        {
+            return ProtectionMode.Kubernetes;
+        }
 
-        // A daemon of an earlier release reports no details until it is restarted.
-        _ => daemon.Protection is null ? ProtectionMode.Off : ProtectionMode.On,
-    };
+        return ProtectionSetting.Parse(daemon.ProtectionDetails?.Default ?? "") ?? ProtectionMode.Off;
+    }
 
     private static IEnumerable<ConfigWarning> OfSettings(List<ProtectionSetting> settings, string? ending)
     {

@@ -4,6 +4,7 @@ using System.Net;
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
 using Buoy.Cib;
+using Buoy.Cluster.Migrations;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Shell.Terminal;
@@ -13,7 +14,7 @@ namespace Buoy.Check;
 /// <summary>
 /// <c>buoy check --upgrade</c>: does this program accept the files of the running services? Each file is checked with
 /// its service's arguments, directory and environment, since all three decide what it means. The ring must
-/// also take this node back after its restart.
+/// also take this node back after its restart, and no process may be too old to run beside this program.
 /// </summary>
 internal static class UpgradeCheck
 {
@@ -55,6 +56,12 @@ internal static class UpgradeCheck
         var balancer = BalancerUnit.IsHandle() ? null : RunningService.Of(Property(Unit, "MainPID"));
         if (balancer is not null)
         {
+            if (OutdatedProcess.Of(balancer.Pid, "balancer") is { } old)
+            {
+                yield return $"This version cannot take over from a release before {SupportedReleases.Oldest}, and "
+                    + $"{old.Description}.\nUpgrade to {SupportedReleases.Oldest} first, or stop {Unit}.";
+            }
+
             yield return CheckBalancer(
                 Unit, balancer, [.. balancer.Arguments.SkipWhile(static a => !a.StartsWith('-'))]);
         }
@@ -64,9 +71,21 @@ internal static class UpgradeCheck
             || RunningService.Of(File.ReadAllText(pidFile)) is not { Arguments: ["cluster", ..] } daemon)
         {
             bool hasRunHere = Directory.Exists(Path.Combine(Composition.ClusterCommand.StateDirectory, "cib"));
-            yield return hasRunHere ? RingUpgrade.ObstacleWhileStopped() : null;
+            if (hasRunHere)
+            {
+                yield return RingUpgrade.ObstacleWhileStopped();
+                yield return OutdatedProcess.RefusalOfLeftovers();
+                yield return StateMigrations.Refusal(Composition.ClusterCommand.StateDirectory);
+                yield return SpliceObstacle(
+                    UnitVariables.Read(["/etc/default/buoy"]), Composition.ClusterCommand.StateDirectory);
+            }
+
             yield break;
         }
+
+        yield return ReleaseUpgrade.Obstacle(daemon) ?? OutdatedProcess.RefusalOfLeftovers();
+        yield return StateMigrations.Refusal(StateOf(daemon));
+        yield return SpliceObstacle(daemon.Variables, StateOf(daemon));
 
         // With --engine corosync, corosync.conf belongs to Corosync, and the daemon starts regardless of its content.
         if (!daemon.Arguments.Any(static a => a is "corosync" or "--engine=corosync"))
@@ -76,7 +95,7 @@ internal static class UpgradeCheck
         }
 
         // Resources that run elsewhere are checked too, because the next node's upgrade moves them here.
-        foreach (var resource in Resources(daemon))
+        foreach (var resource in Resources(StateOf(daemon)))
         {
             if (resource.IsBalancer)
             {
@@ -95,11 +114,36 @@ internal static class UpgradeCheck
         }
     }
 
-    /// <summary>Reads the resources from the disk, as the upgraded daemon will.</summary>
-    private static IReadOnlyList<CibPrimitive> Resources(RunningService daemon)
+    /// <summary>Without a refusal, servers would see other source addresses after the upgrade.</summary>
+    private static string? SpliceObstacle(IReadOnlyDictionary<string, string> variables, string state)
+    {
+        if (variables.GetValueOrDefault("BUOY_SPLICE") != "on")
+        {
+            return null;
+        }
+
+        var commands = Resources(state)
+            .Where(static resource => resource.IsBuiltInFloatingIp && resource.Value("protection") is null)
+            .Select(static resource => $"\n  crm resource param {resource.Id} set protection on").ToList();
+        if (commands.Count == 0)
+        {
+            return null;
+        }
+
+        return "This version ignores BUOY_SPLICE=on, so connections would lose their protection. Set it on each "
+            + $"floating IP, and then remove the variable from /etc/default/buoy:{string.Concat(commands)}";
+    }
+
+    private static string StateOf(RunningService daemon)
     {
         string state = daemon.Variables.GetValueOrDefault("BUOY_STATE") is { Length: > 0 } s ? s : "/var/lib/buoy";
-        string cib = Path.Combine(daemon.Directory, state, "cib", "cib.xml");
+        return Path.Combine(daemon.Directory, state);
+    }
+
+    /// <summary>Reads the resources from the disk, as the upgraded daemon will.</summary>
+    private static IReadOnlyList<CibPrimitive> Resources(string state)
+    {
+        string cib = Path.Combine(state, "cib", "cib.xml");
         if (!File.Exists(cib))
         {
             return [];

@@ -113,6 +113,11 @@ internal static class ClusterCommand
             return Fail(missing);
         }
 
+        if (Check.OutdatedProcess.RefusalOfLeftovers() is { } outdated)
+        {
+            return Fail(outdated);
+        }
+
         DescriptorBudget.Raise();
         using var log = new DaemonLog(config.Logging);
         var lines = new LineLogger(log.Write,
@@ -121,7 +126,7 @@ internal static class ClusterCommand
         string? fatal = null;
         var addresses = new Network.Floating.AddressNode();
         using var network = new Network.NetworkStack();
-        var splice = new SpliceContext { Variable = SpliceVariable(logger) };
+        var splice = new SpliceContext { IsOff = IsSpliceOff(logger) };
         var balancers = new BalancerContext { QuicKey = QuicKey(config, authkey) };
         Web.OverviewPublisher? overview = null;
         try
@@ -254,16 +259,16 @@ internal static class ClusterCommand
         loop.ScheduleAligned(RepeatLimiter.PeriodMs, () => CountRepeats(loop, logger));
     }
 
-    /// <summary>Reads BUOY_SPLICE. Returns null if it is not set. An invalid value counts as off.</summary>
-    private static bool? SpliceVariable(ILogger logger)
+    /// <summary>Reads BUOY_SPLICE.</summary>
+    private static bool IsSpliceOff(ILogger logger)
     {
         string value = Environment.GetEnvironmentVariable("BUOY_SPLICE") ?? "";
-        if (value is not ("on" or "off" or ""))
+        if (value is not ("off" or ""))
         {
             RingLog.UnknownSplice(logger, value);
         }
 
-        return value == "" ? null : value == "on";
+        return value == "off";
     }
 
     /// <summary>
@@ -331,7 +336,7 @@ internal static partial class RingLog
     public static partial void Overview(ILogger logger, string text);
 
     [LoggerMessage(903, LogLevel.Warning,
-        "BUOY_SPLICE is '{value}', expected on or off: connection protection is off")]
+        "BUOY_SPLICE is '{value}', expected off, so it is ignored. To protect connections, set protection=on")]
     public static partial void UnknownSplice(ILogger logger, string value);
 
     [LoggerMessage(904, LogLevel.Information, "before the container ends: {text}")]

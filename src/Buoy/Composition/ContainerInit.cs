@@ -36,8 +36,9 @@ internal static class ContainerInit
         }
 
         var drains = DetachedDrain.All(ControlPaths.RunDirectory).ToList();
-        foreach (var drain in drains.Where(d => d.Shorten(seconds * 1000L, idle: false)))
+        foreach (var drain in drains)
         {
+            drain.Shorten(seconds * 1000L, idle: false);
             log($"connections of {drain.Address} drain for up to {seconds} s ({Variable})");
         }
 

@@ -51,6 +51,13 @@ internal static class DrainCommand
                 throw new CibException(ControlStatus.Usage, $"--limit is {seconds}, expected 0 or more seconds");
             }
 
+            // A balancer that a reload has replaced belongs to no drain, and may keep its clients for days.
+            foreach (var process in Check.OutdatedProcess.Leftovers())
+            {
+                (json ? Console.Error : Console.Out).WriteLine(
+                    $"{process.Description}, which blocks an upgrade. To end it: kill {process.Pid}");
+            }
+
             var detached = DetachedDrain.All(ControlPaths.RunDirectory).Where(k => IsSelected(k.Resource)).ToList();
             if (detached.Count == 0 && !connection.IsUp)
             {
@@ -142,10 +149,9 @@ internal static class DrainCommand
                     + $"ss -tnp src {detached.Address} names their process");
             }
         }
-        else if (!detached.Shorten(seconds * 1000L, idle))
+        else
         {
-            throw new CibException(ControlStatus.Error,
-                $"cannot shorten the drain of {detached.Resource}, which an older release began: use --now");
+            detached.Shorten(seconds * 1000L, idle);
         }
     }
 }

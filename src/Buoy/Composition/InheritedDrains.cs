@@ -6,7 +6,7 @@ using Buoy.Network;
 
 namespace Buoy.Composition;
 
-/// <summary>Completes the daemon's list of drains with those that a former daemon left on this node.</summary>
+/// <summary>Completes the daemon's list of drains with those that a previous daemon left on this node.</summary>
 internal static class InheritedDrains
 {
     private const int TimeoutMs = 500;

@@ -79,8 +79,7 @@ internal static class MetricsCommand
     /// </summary>
     private static Scrape Ask()
     {
-        // The metrics service may use only the read-only socket. Members of haclient use the control socket, which is
-        // also the only one of daemons up to 0.3.0.
+        // The metrics service may use only the read-only socket. Members of haclient use the control socket.
         using var daemon = new ControlConnection(
             ControlClient.Absence(ControlPaths.ReadSocket) is null ? ControlPaths.ReadSocket : null, DaemonTimeout);
         try

@@ -246,7 +246,6 @@ internal static class NodeCommand
                 + "first, or use --force");
         }
 
-        NodeRequests.RefuseEarlierRelease(task.Daemon, member);
         Vacate(task, member.Name, force);
         Console.WriteLine($"stopping the daemon of {member.Name}");
         Console.Write(NodeRequests.Ask(task.Daemon, member, NodeRequests.Disable));

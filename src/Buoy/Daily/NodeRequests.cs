@@ -26,16 +26,7 @@ internal static class NodeRequests
             return response[Done.Length..];
         }
 
-        RefuseEarlierRelease(daemon, node);
         throw DailyTask.Refusal($"{node.Name}: {response}");
-    }
-
-    public static void RefuseEarlierRelease(ControlConnection daemon, MemberReport node)
-    {
-        if (daemon.Membership().Evidence?.Any(e => e.Node == node.Name) != true)
-        {
-            throw DailyTask.Refusal($"{node.Name} runs an earlier release; upgrade all nodes first");
-        }
     }
 
     /// <summary>

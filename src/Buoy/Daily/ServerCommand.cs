@@ -173,18 +173,6 @@ internal static class ServerCommand
         {
             Warn($"DNS decides which server {slot} is, so the next reload or apply ends this state");
         }
-
-        if (order.IsReady)
-        {
-            return;
-        }
-
-        // A node that reports no probes is also too old to keep server states across a reload.
-        var older = ring.Members.Where(m => m.Present && ring.Probes?.Any(p => p.Node == m.Name) != true);
-        foreach (var node in older)
-        {
-            Warn($"{node.Name} runs an earlier release, so a reload there ends this state. End it on this node");
-        }
     }
 
     private static void SetEverywhere(DailyTask task, string[] lines, string state)

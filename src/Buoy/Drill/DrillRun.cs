@@ -110,16 +110,6 @@ internal sealed class DrillRun(
             return fault;
         }
 
-        // A node that has only just become active has not reported its traffic yet.
-        var ring = plan.Facts.Membership;
-        bool canProbe = ring.Evidence?.Any(e => e.Node == plan.From) == true
-            || ring.Traffic?.Any(t => t.Node == plan.From) == true;
-        if (!check.IsReturn && !canProbe)
-        {
-            report($"{plan.From} runs 0.3.0 or older and cannot probe, so the way to {node} is not checked");
-            return "";
-        }
-
         try
         {
             if (check.IsReturn)
@@ -128,7 +118,7 @@ internal sealed class DrillRun(
             }
 
             return daemon.Call(ControlCommand.Probe, check.ToJson(),
-                ("node", $"{ring.Members.First(m => m.Name == plan.From).NodeId}"));
+                ("node", $"{plan.Facts.Membership.Members.First(m => m.Name == plan.From).NodeId}"));
         }
         catch (CibException e)
         {

@@ -212,18 +212,15 @@ internal sealed class LabWorld : IDisposable
         InNode(node, ["sh", "-c",
             "ulimit -Sn 1024; " + // as under systemd
             "BUOY_SPLICE=$3 BUOY_FENCE_AGENTS=$2 setsid \"$1\" cluster </dev/null >>/var/log/buoy.out 2>&1 & echo $!",
-            "sh", ProgramOf(node), Scratch + "/sbin", Splices switch { true => "on", false => "off", null => "" }])
+            "sh", ProgramOf(node), Scratch + "/sbin", IsSpliceOff ? "off" : ""])
         .Require("start of the cluster daemon").Output.Trim();
 
     /// <summary>Whether the daemon that <see cref="StartDaemon"/> started last on a node has not exited.</summary>
     public bool DaemonRuns(string node) =>
         _daemonPids.TryGetValue(node, out string? pid) && Signal(node, "0", pid).Status == 0;
 
-    /// <summary>
-    /// The value of BUOY_SPLICE for daemons that start later. Null leaves it unset, as on a new node.
-    /// </summary>
-    public bool? Splices { get; set; } =
-        Environment.GetEnvironmentVariable("BUOY_SPLICE") is { Length: > 0 } value ? value == "on" : null;
+    /// <summary>Whether daemons that start later have BUOY_SPLICE=off.</summary>
+    public bool IsSpliceOff { get; set; } = Environment.GetEnvironmentVariable("BUOY_SPLICE") == "off";
 
     /// <summary>
     /// Simulates a machine's death. The link is cut before the processes are killed, so that the kernel cannot send FIN

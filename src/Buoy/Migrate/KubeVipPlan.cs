@@ -193,7 +193,7 @@ internal sealed class KubeVipPlan : IMigrationPlan
 
         string announce = _isRouted ? " announce=route" : "";
 
-        // With the default of earlier releases, an IPv6 address would be the source of all that the node sends.
+        // With the default lifetime, an IPv6 address would be the source of all that the node sends.
         string lifetime = address.AddressFamily == AddressFamily.InterNetwork ? "" : " preferred_lft=0";
         return Length(address) + nic + announce + lifetime;
     }

@@ -136,15 +136,14 @@ internal static class ProbeCommand
             throw Refusal($"a cluster has at most {ProbeSettings.MaxProbes} probes; remove one first");
         }
 
-        List<string> Older() => [.. o.Probes.NodesFor(probe).Except(o.Probes.RunnersOf(probe))];
-        for (int waited = 0; Older().Count > 0 && waited < JoinSeconds; waited++)
+        // A node that has just joined reports its probes a moment later, and only then can it try this one.
+        bool HasSilentNode() => o.Probes.NodesFor(probe).Except(o.Probes.RunnersOf(probe)).Any();
+        for (int waited = 0; HasSilentNode() && waited < JoinSeconds; waited++)
         {
             Thread.Sleep(1000);
             o = task.ReadOverview();
         }
 
-        Older().ForEach(static node =>
-            Console.Error.WriteLine($"WARNING: {node} runs an earlier release, and no probe until it is upgraded"));
         var outcomes = Try(o, probe);
         probe = probe with { Status = outcomes[0].Result.Status };
         var draft = new CibDraft(task.ReadOverview());

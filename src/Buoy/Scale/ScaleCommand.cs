@@ -21,7 +21,6 @@ internal static class ScaleCommand
     /// How often a change is tried. Automation runs the same command on all nodes at once, and only one change wins.
     /// </summary>
     private const int MaxTries = 3;
-    private const string Older = "runs an earlier release; upgrade all nodes first";
 
     public static Command Create()
     {
@@ -77,12 +76,6 @@ internal static class ScaleCommand
 
     internal static string? Obstacle(ScalePlan plan, ClusterFacts facts, string[] further)
     {
-        // A node with an earlier release would claim all protected connections.
-        if (facts.Membership.ProtectionDetails?.OlderNodes is [var standby, ..])
-        {
-            return $"{standby} {Older}";
-        }
-
         var own = facts.Membership.Members.SelectMany(static m => m.Addresses).SelectMany(ExistingCluster.Resolve)
             .Select(static ip => UdpAddress.Parse($"{ip}")).ToList();
         if (Array.Find(further, a => own.Contains(InitCommand.AddressOf(a))) is { } taken)
@@ -108,12 +101,6 @@ internal static class ScaleCommand
         if (new StatusView(facts.Cib, DateTimeOffset.Now).Status.MaintenanceMode)
         {
             return "the cluster is in maintenance mode; end it first: crm configure property maintenance-mode=false";
-        }
-
-        // An active node with an earlier release would not apply the change while it runs.
-        if (facts.Membership.Traffic?.FirstOrDefault(static t => t.ClientRate is null) is { } active)
-        {
-            return $"{active.Node} {Older}";
         }
 
         return null;

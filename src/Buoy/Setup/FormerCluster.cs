@@ -1,3 +1,4 @@
+using Buoy.Cluster.Migrations;
 using Buoy.Composition;
 using Buoy.Control;
 using Buoy.Install;
@@ -31,7 +32,9 @@ internal static class FormerCluster
 
         try
         {
-            foreach (string name in (string[])["cib", "journal", "files", "stations", "alerts"])
+            // The number goes too, so that the migrations run on what a restore puts here.
+            string[] names = ["cib", "journal", "files", "stations", "alerts", StateMigrations.FileName];
+            foreach (string name in names)
             {
                 if (Path.Exists(Path.Combine(state, name)))
                 {

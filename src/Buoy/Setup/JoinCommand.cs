@@ -112,13 +112,7 @@ internal static class JoinCommand
             return 1;
         }
 
-        if (Buoy.Install.MachineSetup.HasSystemd)
-        {
-            // The exit status stays 0, as in earlier releases, which did not wait.
-            _ = Daily.DailyTask.Run("join", AwaitMembership);
-        }
-
-        return 0;
+        return Buoy.Install.MachineSetup.HasSystemd ? Daily.DailyTask.Run("join", AwaitMembership) : 0;
     }
 
     private static void AwaitMembership(Daily.DailyTask task)

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Buoy.Setup;
 
 /// <summary>The request in which a new node describes itself.</summary>
-/// <param name="Addresses">The addresses of all its interfaces, or null if it runs an earlier release.</param>
+/// <param name="Addresses">The addresses of all its interfaces.</param>
 internal sealed record JoinRequest(string Node, string[]? Addresses = null, bool TakesVersions = false);
 
 /// <summary>The response to a new node: its files, or why it is refused.</summary>
@@ -25,7 +25,7 @@ internal sealed record JoinResponse(string? Problem, byte[] CorosyncConf, byte[]
     /// <summary>For each balancer, the files that its configuration names.</summary>
     public List<byte[]>? Versions { get; init; }
 
-    /// <summary>The files' modes by path, or null if an older release sent the response.</summary>
+    /// <summary>The files' modes by path.</summary>
     public Dictionary<string, UnixFileMode>? Modes { get; init; }
 
     /// <summary>The group of haproxy.cfg.</summary>

@@ -129,10 +129,6 @@ internal sealed class ExplainUrlCommand
             var response = JsonSerializer.Deserialize(json, FileJson.Default.ListFileResponse)![0];
             return response.Trial ?? new(response.Error);
         }
-        catch (CibException e) when (e.Status is ControlStatus.Usage or ControlStatus.NotSupported)
-        {
-            return new("the daemon still runs an earlier release; restart it first");
-        }
         catch (CibException e)
         {
             return new($"{ControlConnection.Explain(e)}\nwith --files DIR it needs neither a cluster nor root");

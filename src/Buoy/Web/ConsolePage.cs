@@ -130,16 +130,12 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
         return Row(n.Name, subtitle, health, n.State, $"{n.ResourcesRunning} resource{plural}{Version(n)}", button);
     }
 
-    /// <summary>
-    /// Describes a node's version. Nodes send <c>Evidence</c> reports since 0.7.0, and these include the version since
-    /// 0.8.0.
-    /// </summary>
     private string Version(NodeView node) =>
         overview.Facts.Membership.Evidence?.FirstOrDefault(e => e.Node == node.Name) switch
         {
             _ when !node.Online => "",
-            null => ", version not reported",
-            var evidence => $", Buoy {evidence.Version ?? "0.7.0"}",
+            { Version: { } version } => $", Buoy {version}",
+            _ => ", version not reported",
         };
 
     private static Health HealthOf(ResourceView resource) => resource switch

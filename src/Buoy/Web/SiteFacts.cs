@@ -4,9 +4,7 @@ using Buoy.Shell.Top;
 namespace Buoy.Web;
 
 /// <summary>What this node's balancer serves, as its runtime API lists it.</summary>
-/// <param name="Binds">
-/// The bind addresses of each frontend. Like the backends, it is empty for a balancer of version 0.7.0.
-/// </param>
+/// <param name="Binds">The bind addresses of each frontend.</param>
 /// <param name="Backends">The backends of each frontend.</param>
 /// <param name="Names">The SNI names of each certificate file.</param>
 internal sealed record SiteFacts(

@@ -77,13 +77,6 @@ public sealed class ParameterValidationTests
         Assert.Equal(isRefused, Refusal(Address(""), ruled) is not null);
     }
 
-    [Fact]
-    public void Fraction_BesideAnEarlierRelease_IsRefusedWithItsOlderForm()
-    {
-        Assert.Contains("expected 2500ms", Refusal(Address(""), Address("reset_delay=2.5s"), hasOlderMember: true));
-        Assert.Null(Refusal(Address(""), Address("reset_delay=2500ms"), hasOlderMember: true));
-    }
-
     [Theory]
     [InlineData("2.5s", 2500L)]
     [InlineData(".5", 500L)]
@@ -144,8 +137,8 @@ public sealed class ParameterValidationTests
     private static AgentRequest Validation(AgentDeclaration agent, string pairs) =>
         new(new AgentName("ocf", agent.Provider, agent.Type), agent.Type, "validate-all", 0, 60_000, 0, Pairs(pairs));
 
-    private static string? Refusal(XElement before, XElement after, bool hasOlderMember = false) =>
-        ParameterValidation.Refusal(CibOf(before), CibOf(after), hasOlderMember);
+    private static string? Refusal(XElement before, XElement after) =>
+        ParameterValidation.Refusal(CibOf(before), CibOf(after));
 
     private static XElement CibOf(XElement primitive) =>
         new("cib", new XElement("configuration", new XElement("resources", primitive)));

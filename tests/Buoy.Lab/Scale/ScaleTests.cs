@@ -64,13 +64,6 @@ public sealed class ScaleTests : IDisposable
         Assert.Throws<CibException>(() => Out(Cib($"{Segment}{more}\n"), further == "" ? [] : [further])).Message);
 
     [Fact]
-    public void Out_WithAStandbyOfAnEarlierRelease_IsRefused()
-    {
-        var facts = Running(Pair with { ProtectionDetails = new("", [], [], false) { OlderNodes = ["b"] } });
-        Assert.StartsWith("b runs an earlier release", ScaleCommand.Obstacle(new(facts.Cib.Root), facts, []));
-    }
-
-    [Fact]
     public void Check_OfTwoServicesWithAnAddressEach_MissesNoBind()
     {
         var layout = AllActive.Of(Out(Cib(Segment), "192.0.2.10").Root)!;

@@ -84,7 +84,7 @@ internal sealed class LabCluster : IDisposable
     {
         files ??= ExampleFiles.Load();
         var cluster = Bare(files);
-        cluster.World.Splices = drains ? false : cluster.World.Splices;
+        cluster.World.IsSpliceOff |= drains;
         try
         {
             cluster.StartServers();

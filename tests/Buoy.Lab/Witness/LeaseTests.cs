@@ -20,16 +20,26 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    /// <param name="refused">The Role of release 6d3d760d allows no PUT.</param>
-    [Theory]
-    [InlineData("PATCH")]
-    [InlineData("PUT")]
+    [Fact]
     [Long(Tier.RealTime)]
-    public void Lease_ThroughACutAHungServerAndACrash_LeavesOneOwner(string refused)
+    public void Lease_ThatMayNotBeUpdated_IsRefusedWithTheCure()
+    {
+        using var c = LabCluster.Running();
+        string at = c.World.Network.Dns;
+        _ = Start(c, at, "PUT");
+        string secret = File.ReadAllText(Path.Combine(_folder, "secret.json"));
+        c.World.InNode(c.First, ["tee", "/run/secret.json"], secret).Require("secret");
+        Refused(c.World.Buoy(c.First, null, ["crm", "cluster", "witness", "lease", "/run/secret.json", at]),
+            "Allow the verb 'update'");
+    }
+
+    [Fact]
+    [Long(Tier.RealTime)]
+    public void Lease_ThroughACutAHungServerAndACrash_LeavesOneOwner()
     {
         using var c = LabCluster.Running(LabCluster.WithToken(1000));
         string at = c.World.Network.Dns;
-        var servers = Start(c, at, refused);
+        var servers = Start(c, at, "PATCH");
         string secret = File.ReadAllText(Path.Combine(_folder, "secret.json"));
         LabResult Add(string json, params string[] to)
         {

@@ -52,7 +52,6 @@ internal static class SpliceBench
             var files = ExampleFiles.Load();
             using var world = LabWorld.Create(
                 program, files with { HaproxyCfg = Config("*:6443") + Unspliced }, shared: LabTools.Home);
-            world.Splices = true;
             _ = world.InHost("client", ["sh", "-c", "echo 1 >/proc/sys/net/ipv4/tcp_tw_reuse"]);
             string backend = $"{world.Network.Server(1)}:{ServerPort}";
             var server = world.StartInHost(LabNetwork.Servers[0], [LabTools.Self, "benchbackend", backend]);
@@ -73,7 +72,7 @@ internal static class SpliceBench
                 ("buoy", $"{world.Network.Vip}:6443", () => world.NodePid(world.OwnerNodes()[0])),
                 ("sockets", $"{world.Network.Vip}:6444", () => world.NodePid(world.OwnerNodes()[0])),
             ];
-            Serve(world, files.ClusterCrm);
+            Serve(world, files.ClusterCrm.Replace(" nic=", " protection=on nic=", StringComparison.Ordinal));
             int[] softirqs = SoftirqThreads();
             Console.WriteLine($"{"workload",-10}{"unit",-16}" + string.Concat(ways.Select(w => $"{w.Name,10}"))
                 + $"{"buoy/haproxy",14}{"noise",8}{"p99",8}{"errors",8}");

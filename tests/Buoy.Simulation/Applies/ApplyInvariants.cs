@@ -122,7 +122,7 @@ internal sealed class ApplyInvariants(ApplyWorld world)
 
         Count("succeeded", true);
         string version = command.Version ?? applied!.Version;
-        string named = command.Text.Split("has the files on ")[1].Split(';')[0];
+        string named = command.Text.Split("has the files on ")[1].Split('.')[0];
         if (command.Text.Contains("Nothing differs"))
         {
             return;

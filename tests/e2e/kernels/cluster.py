@@ -61,7 +61,6 @@ class Cluster:
                 node.write("/usr/bin/buoy", arm64_program().read_bytes(), 0o755)
             for path in HAPROXY_CFG, "/etc/nftables.conf":
                 node.write(path, (HERE / Path(path).name).read_text())
-            node.write("/etc/default/buoy", "BUOY_SPLICE=on\n")
             stack.start(node, corosync_conf({member.name: member.address for member in self.nodes}, TOTEM))
         each(Guest.power_on, self.nodes)
         first = self.nodes[0]

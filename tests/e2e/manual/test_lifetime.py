@@ -10,15 +10,11 @@ from lab.known import Broken
 from lab.machine import Machine
 from lab.manual.site import EXAMPLE, FLOATING, HEALTH, IDLE, INSTALL, UNPACK, boot, on, shows, wait
 from lab.releases import copy_release, from_each
-from lab.stack import AUTHKEY, HAPROXY_CFG, RELEASES, Stack
+from lab.stack import AUTHKEY, HAPROXY_CFG, RELEASES, TOO_OLD, Stack
 from lab.system import WORK, require, sh
 
 BREAK, REPAIR = f"echo nonsense >>{HAPROXY_CFG}", f"sed -i /^nonsense/d {HAPROXY_CFG}"
 DAEMON = "kill -0 $(cat /run/buoy/cluster.pid) && cat /run/buoy/cluster.pid"
-# The first release had no package, and left users and directories to the operator.
-FIRST_INSTALL = """older/buoy install --prefix /usr/local && useradd -r haproxy &&
-    mkdir -p /etc/corosync /etc/haproxy /var/lib/haproxy /var/log/corosync /run/haproxy &&
-    cp -r /usr/local/share/buoy/errors /etc/haproxy"""
 
 
 def lives_on(site, target=FLOATING, remove="apt remove buoy"):
@@ -75,15 +71,15 @@ def test_cloud(site):
     lives_on(site)
 
 
-def upgrade_under_load(site, is_packaged):
-    first, by_hand = site.nodes[0], "./buoy install --prefix /usr/local"
+def upgrade_under_load(site):
+    first = site.nodes[0]
     with site.load():
         # A refused file stops the upgrade, and no process.
         daemon = on(first, DAEMON)
-        assert on(first, BREAK, "! dpkg -i newer.deb" if is_packaged else f"! {by_hand}", DAEMON) == daemon
-        on(first, REPAIR, *["dpkg --configure buoy"] * is_packaged)
+        assert on(first, BREAK, "! dpkg -i newer.deb", DAEMON) == daemon
+        on(first, REPAIR, "dpkg --configure buoy")
         for node in site.nodes:
-            on(node, "apt install ./newer.deb" if is_packaged else f"{by_hand} && systemctl restart buoy")
+            on(node, "apt install ./newer.deb")
             site.settle()
             on(node, IDLE, "cmp buoy /proc/$(cat /run/buoy/cluster.pid)/exe")
             journal = on(node, "journalctl -b -u buoy")
@@ -92,40 +88,41 @@ def upgrade_under_load(site, is_packaged):
 
 def check_a_stopped_unit(node):
     """A unit that the cluster may start is checked with its own variables."""
-    status, output = node.attempt("crm configure primitive unit systemd:haproxy meta target-role=Stopped")
-    if status:
-        raise Broken({"unit-refused": output})
-    on(node, "buoy check --upgrade")
+    on(node, "crm configure primitive unit systemd:haproxy meta target-role=Stopped", "buoy check --upgrade")
     node.write("/etc/other.cfg", "nonsense\n")
     node.write("/etc/default/haproxy", 'EXTRAOPTS="-f /etc/other.cfg"\n')
     shows(node, "buoy check --upgrade", "other.cfg:1")
     on(node, "rm /etc/default/haproxy", "crm configure delete unit")
 
 
-@pytest.mark.parametrize("revision", [*from_each(RELEASES), "current"])
-def test_upgrade(site, revision):
-    first, _ = site.add(2)
-    is_packaged = revision != RELEASES[0]
+def install_before_an_upgrade(site, revision):
+    site.add(2)
     sh(f"""cd {WORK}; dpkg-deb -R {packages()}/buoy_*.deb newer; sed -i 's/^Version: .*/&+1/' newer/DEBIAN/control
         dpkg-deb --root-owner-group -Znone -b newer""")
     for node in site.nodes:
         shutil.copy(WORK / "newer.deb", node.file("/root"))
-        if revision in RELEASES:
+        if revision != "current":
             copy_release(revision, node)
-    site.with_example({"current": INSTALL, RELEASES[0]: FIRST_INSTALL}.get(revision, "apt install ./older/buoy_*.deb"))
+    site.with_example(INSTALL if revision == "current" else "apt install ./older/buoy_*.deb")
     site.settle()
-    on(first, "crm configure show >cluster.crm", "crm_verify -L")
+
+
+@pytest.mark.parametrize("revision", [*from_each(RELEASES), "current"])
+def test_upgrade(site, revision):
+    install_before_an_upgrade(site, revision)
+    on(site.nodes[0], "crm configure show >cluster.crm", "crm_verify -L")
     on(site.nodes, UNPACK)
-    findings = {}
-    for step in lambda: upgrade_under_load(site, is_packaged), lambda: check_a_stopped_unit(first):
-        try:
-            step()
-        except Broken as broken:
-            # A known failure must not hide the remaining steps.
-            findings |= dict.fromkeys(broken.promises, str(broken))
-    if revision in RELEASES:
-        # An upgrade does not turn protection on, and the power-off needs it.
-        on(first, "crm resource param virtual-ip-resource set protection auto")
-    lives_on(site, remove="apt remove buoy" if is_packaged else "buoy uninstall")
-    if findings:
-        raise Broken(findings)
+    upgrade_under_load(site)
+    check_a_stopped_unit(site.nodes[0])
+    lives_on(site)
+
+
+@pytest.mark.parametrize("revision", from_each([TOO_OLD]))
+def test_package_refuses_before_anything_stops(site, revision):
+    install_before_an_upgrade(site, revision)
+    with site.load():
+        for node in site.nodes:
+            daemon = on(node, DAEMON)
+            status, said = node.attempt("dpkg -i newer.deb")
+            assert status and "to 0.9.0 first" in said and "Nothing was stopped" in said, said
+            assert on(node, DAEMON) == daemon

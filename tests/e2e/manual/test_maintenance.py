@@ -156,7 +156,7 @@ def test_drained_server(site):
     assert site.responds()
 
 
-@pytest.mark.parametrize("revision", from_each(["33c0b20d", "f1068cb9", "fd56a343", "d6e402c7", "bc45cb08"]))
+@pytest.mark.parametrize("revision", from_each(["6399b30e"]))
 def test_go_back(site, revision):
     def check(version):
         for node in site.nodes:
@@ -166,12 +166,10 @@ def test_go_back(site, revision):
         site.settle()
 
     leave, (drain,), install = blocks("Go back")
-    earlier = {"33c0b20d": "0.4.0", "f1068cb9": "0.5.0", "fd56a343": "0.6.0", "d6e402c7": "0.7.0",
-               "bc45cb08": "0.8.0"}[revision]
+    earlier = {"6399b30e": "0.9.0"}[revision]
     upgrade, = blocks("Upgrade without downtime")
     first, second = open_shop(site)
-    # The changelog asks for this before the way back to 0.4.0.
-    current = on(first, "crm resource param address set protection auto", "buoy --version")
+    current = on(first, "buoy --version")
     for node in site.nodes:
         copy_release(revision, node)
         # dpkg asks only about files that were edited.
@@ -181,7 +179,6 @@ def test_go_back(site, revision):
             follow(node, leave)
             assert node.attempt(drain)[0] == status
             follow(node, [line.replace("VERSION", earlier) for line in install])
-            assert earlier != "0.4.0" or "udp-asked" not in on(node, "nft list ruleset")
     check(earlier)
     with site.load():
         for node in site.nodes:

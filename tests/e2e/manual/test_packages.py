@@ -58,13 +58,11 @@ class Machine:
 
 
 def pytest_generate_tests(metafunc):
-    """Without --full, a release is installed only beside none and all of the programs. The first has no package."""
+    """Without --full, a release is installed only beside none and all of the programs."""
     cells = []
-    for older, real, package in itertools.product([pytest.param(""), *from_each(RELEASES[1:])], SETS, REPLACES):
+    for older, real, package in itertools.product([pytest.param(""), *from_each(RELEASES)], SETS, REPLACES):
         revision, = older.values
-        # Release 0.1.0 of the balancer cannot be installed beside crmsh.
-        is_possible = (revision, package) != (RELEASES[1], "buoy-balancer") or "crmsh" not in real
-        if is_possible and (not revision or metafunc.config.option.full or real in (SETS[0], SETS[-1])):
+        if not revision or metafunc.config.option.full or real in (SETS[0], SETS[-1]):
             name = "+".join([package, *sorted(real)]) + (revision and f"-from-{revision}")
             cells.append(pytest.param(package, real, revision, marks=older.marks, id=name))
     metafunc.parametrize("package, real, older", cells)

@@ -8,7 +8,7 @@ import pytest
 
 from lab.pair import HEAD, HERE, VIP, AllActive, get, tls_context, until
 from lab.releases import from_each
-from lab.stack import release
+from lab.stack import RELEASES, release
 from lab.system import PROGRAM, certificate
 
 SITE = HEAD + f"""frontend f
@@ -107,8 +107,7 @@ def test_difference_is_shown(start):
     assert f'node="{pair.passive.name}",kind="runtime"}} 1' in pair.passive.buoy("metrics")
 
 
-@pytest.mark.parametrize("revision", from_each(["b901071d", "44f5f870", "33c0b20d", "f1068cb9", "fd56a343", "d6e402c7",
-                                                "bc45cb08"]))
+@pytest.mark.parametrize("revision", from_each(RELEASES))
 def test_mixed_versions(start, revision):
     """Each version is active once and passive once, and then the node is upgraded."""
     pair = start(site())

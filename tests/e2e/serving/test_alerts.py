@@ -12,7 +12,6 @@ from lab.receiver import TOKEN, Receiver
 from lab.stack import HAPROXY_CFG, Stack, release, statistics
 from lab.system import PROGRAM, now, require
 
-LAST_WITHOUT_ALERTS = "bc45cb08"
 STALLED = PAGE.replace("  http-request return", "  http-request pause 20s\n  http-request return")
 # A problem is sent after 30 s, and the status is read every 5 s.
 QUIET = 40
@@ -207,18 +206,3 @@ backend web
     assert senders_at_a_failure() == {"10.7.0.11"}
     site.nodes[0].shell("buoy move lb2")
     assert senders_at_a_failure() == {"10.7.0.12"}
-
-
-@pytest.mark.prepare(call=functools.partial(release, LAST_WITHOUT_ALERTS))
-def test_node_beside_an_earlier_release_sends():
-    site = Site(Stack(release(LAST_WITHOUT_ALERTS)))
-    old, new = site.nodes
-    receiver = Receiver(site.client, CLIENT)
-    new.write("/usr/bin/buoy", PROGRAM.read_bytes(), 0o755)
-    new.shell("systemctl restart buoy")
-    site.await_ok()
-    assert "WARNING: lb1 has not confirmed" in new.shell(f"buoy alert add {receiver.url}")
-    site.await_ok()
-    old.cut_power()
-    message = receiver.next()
-    assert "is offline" in message["summary"] and "lb1 was lost" in "".join(message["incidents"])

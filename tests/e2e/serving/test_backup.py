@@ -126,7 +126,7 @@ def test_restore_says_that_the_service_fails():
     # Without systemd, only a second run meets a daemon.
     require(60, lambda: "alive fails" in first.attempt("buoy status")[1], "the check has failed")
     status, said = first.attempt(RESTORE)
-    assert status == 0 and "the service fails on lb1: the check alive fails" in said, said
+    assert status == 2 and "the service fails on lb1: the check alive fails" in said, said
     for node in first, second:
         node.shell("touch /run/works")
     site.await_ok()
@@ -231,7 +231,7 @@ def test_backup_of_a_release_restores():
     first, second = site.nodes
     first.shell(f"buoy backup {BACKUP}")
     second, = site.replace(second, backup_of=first)
-    assert "earlier release" in refusal(second, RESTORE)
+    assert "does not describe its files" in refusal(second, RESTORE)
     site.await_page("former")
     for node in site.replace(first, second, backup_of=first):
         node.shell(RESTORE)

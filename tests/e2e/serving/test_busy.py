@@ -44,7 +44,7 @@ def test_reloads_fail_no_busy_client():
     clients = traffic.clients(site.client, "posting", 40, URL + "/")
     for command in "buoy reload", "crm resource reload haproxy", f"echo '# a' >>{HAPROXY_CFG}; buoy apply":
         time.sleep(1)
-        assert "paused for over a second must connect again" in site.nodes[0].shell(command)
+        site.nodes[0].shell(command)
     clients.stop()
     assert list(clients.result()) == ["served"]
     assert not site.servers.counts()

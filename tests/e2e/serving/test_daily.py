@@ -10,7 +10,6 @@ from lab.daily import ADDRESS, CLIENT, PAGE, Site
 from lab.stack import HAPROXY_CFG, Stack, release, runtime, statistics
 from lab.system import PROGRAM, require
 
-LAST_WITHOUT_HOLDS = "d6e402c7"
 SERVERS = f"""listen web
   bind :81
   server a {CLIENT}:8081
@@ -137,25 +136,6 @@ def test_server_leaves_other_lines_alone():
     assert statistics(first)["db", "s"]["status"] == "no check"
     assert "DNS decides" in first.shell("buoy server maint slots/s1 --force")
     assert set(json.loads(first.attempt("buoy status --json")[1])["held_servers"]) == {"admin/same", "mail/s"}
-
-
-@pytest.mark.prepare(call=functools.partial(release, LAST_WITHOUT_HOLDS))
-def test_server_beside_a_release():
-    site = Site(Stack(release(LAST_WITHOUT_HOLDS)), SERVERS)
-    first, second = site.nodes
-
-    def upgrade(node):
-        node.write("/usr/bin/buoy", PROGRAM.read_bytes(), 0o755)
-        node.shell("systemctl restart buoy")
-        site.await_ok()
-
-    upgrade(second)
-    assert "lb1 runs an earlier release" in second.shell("buoy server drain web/a --only")
-    assert "DRAIN" in first.shell("buoy server list")
-    upgrade(first)
-    first.shell("buoy reload")
-    time.sleep(3)
-    await_states(site, "DRAIN", "no check")
 
 
 def test_refusals_come_first():

@@ -17,7 +17,7 @@ from lab.stack import HAPROXY_CFG, release, runtime
 from lab.system import LOGS, now, require, sh
 
 SITE, SERVER = f"https://{DOMAIN}/", f"  server first {SERVERS[0]}:8080 check\n"
-DENY, WITHOUT_PROBES = WEB + "  http-request deny\n", "d6e402c7"
+DENY = WEB + "  http-request deny\n"
 # Without help, the first check of the site's own backend would come after 50 s.
 LATE_CHECK = WEB.replace("backend servers\n", "".join(
     f"backend other{n}\n{SERVER}" for n in range(5)) + "backend servers\n", 1).replace("check", "check inter 1m")
@@ -245,22 +245,3 @@ def test_probes_are_added_and_removed(scene):
     node.shell(f"buoy probe remove {SITE}admin")
     assert json.loads(node.shell("buoy probe list --json")) == []
     assert "more new clients" in refusal(node, f"buoy address add {SECOND} && buoy address remove {FLOATING}")
-
-
-@pytest.mark.prepare(call=functools.partial(release, WITHOUT_PROBES))
-def test_earlier_release_keeps_and_ignores_probes(scene):
-    def restart_with(node, program):
-        node.write("/usr/bin/buoy", program, 0o755)
-        node.shell("systemctl restart buoy")
-        scene.await_ok()
-
-    active, passive = setups.web(scene)
-    current, earlier = active.file("/usr/bin/buoy").read_bytes(), release(WITHOUT_PROBES).read_bytes()
-    for node in passive, active:
-        restart_with(node, earlier)
-    restart_with(active, current)
-    await_status(active, f"{SITE} passes on {active.name}\n")
-    assert "passes again" in apply(active, DENY)[1]
-    assert apply(active, WEB.replace("30s", "31s"))[0] == 0
-    restart_with(passive, current)
-    require(30, lambda: "passes on lb1 and lb2" in passive.shell("buoy probe list"), "both nodes run the probe")

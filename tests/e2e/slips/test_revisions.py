@@ -318,38 +318,6 @@ def test_reloads_for_ten_minutes_keep_the_store_small(scene, record_property):
 
 
 @pytest.mark.prepare(call=functools.partial(release, WITHOUT_REVISIONS))
-def test_revisions_beside_an_earlier_release(scene):
-    def restart_with(node, program):
-        node.write("/usr/bin/buoy", program, 0o755)
-        node.shell("systemctl restart buoy")
-        return scene.await_ok()
-
-    nodes = scene.add()
-    current, earlier = nodes[0].file("/usr/bin/buoy").read_bytes(), release(WITHOUT_REVISIONS).read_bytes()
-    scene.write("/usr/bin/buoy", earlier, 0o755)
-    setups.web(scene)
-    nodes[0].write(HAPROXY_CFG, changed(31))
-    nodes[0].shell("buoy apply")
-
-    restart_with(nodes[1], current)
-    for active in nodes:
-        active.attempt(f"buoy move {active.name}")
-        assert scene.await_ok()[0] is active
-        for node in nodes:
-            node.write(HAPROXY_CFG, DENY)
-            assert "passes again" in refusal(node, "buoy apply")
-            node.write(HAPROXY_CFG, changed(32))
-            node.shell("buoy apply && buoy apply --undo")
-            assert all_have(scene, HAPROXY_CFG, changed(31))
-
-    nodes[0].write(HAPROXY_CFG, changed(33))
-    nodes[0].shell("buoy apply")
-    restart_with(nodes[0], current)
-    nodes[0].shell("buoy apply --undo")
-    assert all_have(scene, HAPROXY_CFG, changed(31))
-
-
-@pytest.mark.prepare(call=functools.partial(release, WITHOUT_REVISIONS))
 def test_store_of_an_earlier_release_becomes_revisions(scene):
     nodes = scene.add()
     current = nodes[0].file("/usr/bin/buoy").read_bytes()
@@ -358,9 +326,11 @@ def test_store_of_an_earlier_release_becomes_revisions(scene):
     nodes[0].write(HAPROXY_CFG, changed(31))
     nodes[0].shell("buoy apply")
     for node in nodes:
+        node.shell("systemctl stop buoy; buoy drain --now; true")
         node.write("/usr/bin/buoy", current, 0o755)
-        node.shell("systemctl restart buoy")
-        scene.await_ok()
+    for node in nodes:
+        node.shell("systemctl start buoy")
+    scene.await_ok()
     assert [(r["number"], r["how"], r["kept"]) for r in revisions(nodes[1])] == [(1, "apply", True), (2, "apply", True)]
     nodes[1].shell("buoy apply --undo")
     assert all_have(scene, HAPROXY_CFG, WEB)

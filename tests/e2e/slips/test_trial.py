@@ -18,7 +18,6 @@ from lab.trial import CA, CONFIG, MAIN_PEM, SHOP, SHOP_PEM, WWW, Servers, TwoSit
 
 CONFIRM, RULES = "crm configure property apply-confirm=true", "  http-request track-sc0 src\n"
 REFUSED, NAMED, WENT_BACK, MISSED = "refused", "named", "went back", "missed"
-LAST_RELEASE = "bc45cb08"
 
 
 @pytest.fixture
@@ -387,18 +386,6 @@ def test_apply_with_fewer_capabilities(site, lacks):
     code, output = site.active.attempt("buoy apply")
     assert ("not tried on lb1: no candidate can run here" in output) == (lacks == "sys_admin"), output
     assert verdict_of(code, output) == (WENT_BACK if lacks == "sys_admin" else REFUSED), output
-
-
-@pytest.mark.prepare(call=functools.partial(release, LAST_RELEASE))
-def test_active_node_of_the_last_release_tries_nothing():
-    with contextlib.closing(TwoSites(Stack(release(LAST_RELEASE)))) as site:
-        site.active.shell("buoy backup /root/backup.tar.gz")
-        [new] = site.replace(site.passive, backup_of=site.active)
-        new.write(CA, root().read_text())
-        new.shell("buoy restore /root/backup.tar.gz")
-        site.start(new)
-        new.write(HAPROXY_CFG, edit("1m", "2m")[HAPROXY_CFG])
-        assert "not tried on lb1: it runs an earlier release" in new.shell("buoy apply")
 
 
 def drawn_requests(text, chance, count):

@@ -74,27 +74,12 @@ def test_upgrade_heals_the_spare_link(suite):
     wait(first, "journalctl -u buoy | grep 'link 0: UDP port .* is in use'")
 
     pair.make_newer_package()
+    on(pair.nodes, "systemctl stop buoy", "buoy drain --now || true")
     for node in pair.nodes:
         pair.install(node)
+    on(pair.nodes, "systemctl start buoy")
+    pair.await_ready()
     pair.check("the upgrade")
     steps.reboot_in_turn(pair)
     assert not pair.findings
     assert not any("\nnode " in node.file("/var/lib/corosync/spare_link").read_text() for node in pair.nodes)
-
-
-@pytest.mark.prepare(call=functools.partial(release, RELEASE))
-@on_debian(DEBIAN_13)
-def test_upgrade_after_a_switch_from_pacemaker(suite):
-    """The release's own stop would hang on Pacemaker's drop-in."""
-    pair = Pair(Way(ways.tutorial, suite=suite))
-    node, = pair.add(1)
-    pair.deb = next(packages(release(RELEASE), release(RELEASE).parents[1]).glob("buoy_*.deb"))
-    pair.install(node)
-    node.write("/etc/systemd/system/web.service", UNIT.format(""))
-    on(node, "mkdir /run/systemd/system/web.service.d",
-       r"printf '[Unit]\nBefore=pacemaker.service\n' >/run/systemd/system/web.service.d/50-pacemaker.conf",
-       "systemctl daemon-reload", "systemctl start web", f"buoy init --no-invite --address {FLOATING}",
-       "crm configure primitive web systemd:web", IDLE)
-    pair.make_newer_package()
-    pair.install(node)
-    wait(node, "crm status | grep 'web.*Started' && ! crm status | grep -i fail", 30)

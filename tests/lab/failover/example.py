@@ -29,7 +29,7 @@ def rounds(usual: int = 3) -> range:
 
 
 class Example:
-    """The nodes are on, and no daemon runs yet. `token` is in ms, and `splice` is BUOY_SPLICE."""
+    """The nodes are on, and no daemon runs yet. `token` is in ms, and `splice` is that of `Node`."""
 
     def __init__(self, token: int | None = None, ipv6: bool = False, splice: str | None = "off") -> None:
         network, self.stack, self.ipv6 = Network(ipv6=ipv6), Stack(), ipv6
@@ -42,6 +42,8 @@ class Example:
             for path in COROSYNC_CONF, HAPROXY_CFG, CLUSTER_CRM:
                 node.write(path, (REPOSITORY / "examples/seed" / Path(path).name).read_text())
             (LOGS / f"{node.name}-corosync.log").symlink_to(node.file("/var/log/corosync/corosync.log"))
+        if splice == "on":
+            self.edit(CLUSTER_CRM, " ip=", " protection=on ip=")
         if token:
             self.edit(COROSYNC_CONF, r"token: 3000\n.*_const: 10", f"token: {token}")
         if ipv6:

@@ -54,6 +54,8 @@ class Cluster:
         self._sections = sections
         for node in self.nodes:
             self._configure(node)
+        if "protection=" not in parameters and any(node.splice == "on" for node in self.nodes):
+            parameters += " protection=on"
         self.boot(RESOURCES.format(ip=self.network.floating, prefix=self.network.prefix, parameters=parameters))
 
     def _configure(self, node: Node) -> None:

@@ -8,11 +8,11 @@ namespace Buoy.Balancer.Control.Replication;
 /// older commands"). Comparing times is not enough, because a file that was only copied or touched must not drop any
 /// command.
 /// </summary>
-/// <param name="mark">Publishes an empty entry, which releases up to 0.4.0 keep and ignore.</param>
+/// <param name="mark">Publishes an empty entry.</param>
 internal sealed class NewerFiles(
     BalancerConfig config, Journal journal, RuntimeDigests digests, Action<string, long> mark)
 {
-    private const string VersionsKey = Journal.VersionsPart, UnknownVersion = "unknown";
+    private const string VersionsKey = Journal.VersionsPart;
 
     private Source WholeConfiguration => new(Journal.KeyOf(VersionsKey, "configuration"),
         $"{config.Files.Configuration.Checksum:x}", config.Files.Configuration.ChangedAt);
@@ -40,13 +40,6 @@ internal sealed class NewerFiles(
         }
 
         bool isNewer = source.ChangedAt > stamp;
-        if (isNewer && source.IsOwnFile && !IsList(change.Key) && !journal.Below(source.Key).Any())
-        {
-            // A release up to 0.4.0 made the entry, so only the time can decide. That is not enough to drop a list
-            // entry, which may deny a client, but a renewed certificate must win.
-            Record(source with { Version = UnknownVersion, ChangedAt = 0 });
-        }
-
         Note(change);
 
         // A version that was already outdated before the command does not count. Its node merely received the files
@@ -54,8 +47,6 @@ internal sealed class NewerFiles(
         return isNewer && (Versions(source).Any(v => v.WrittenAt > stamp && v.Version != source.Version)
             || (VersionAt(source, stamp) ?? source.Version) != source.Version);
     }
-
-    private static bool IsList(string key) => key.Split(Journal.Separator) is ["list", ..];
 
     private static bool IsHealth(string key) => key.Split(Journal.Separator) is ["server", _, "health", _];
 
@@ -94,7 +85,7 @@ internal sealed class NewerFiles(
     private Source FileSource(string name)
     {
         var (checksum, changedAt) = config.Files.Find(Language.ByteText.ToSystem(name));
-        return new(Journal.KeyOf(VersionsKey, "file", name), $"{checksum:x}", changedAt, IsOwnFile: true);
+        return new(Journal.KeyOf(VersionsKey, "file", name), $"{checksum:x}", changedAt);
     }
 
     /// <summary>Where an object is defined.</summary>
@@ -102,5 +93,5 @@ internal sealed class NewerFiles(
     /// Below this key, the journal has each version that a process has loaded since the first command, with the time of
     /// its file.
     /// </param>
-    private sealed record Source(string Key, string Version, long ChangedAt, bool IsOwnFile = false);
+    private sealed record Source(string Key, string Version, long ChangedAt);
 }

@@ -94,7 +94,7 @@ internal sealed class SharedTables(
     /// </summary>
     /// <param name="isStandby">
     /// Whether this node is a standby. A passive node's resync would needlessly overwrite the tables of an active
-    /// balancer of version 0.2.0.
+    /// balancer.
     /// </param>
     public void AskFirst(bool isStandby, Action taught)
     {
@@ -184,13 +184,8 @@ internal sealed class SharedTables(
         bool HasRoom() => entries.Out.Count + edits.Length + lesson.Out.Count < BatchBytes;
     }
 
-    /// <summary>
-    /// Whether a process with these roles sends edits. Version 0.2.0 ignores edits, so with mixed versions only an
-    /// active node sends them, which would lose more by sending whole entries.
-    /// </summary>
-    private static bool EditsAreFor(BalancerRoles roles) =>
-        roles.HasFlag(BalancerRoles.OtherIsActive)
-            && (roles.HasFlag(BalancerRoles.Active) || !roles.HasFlag(BalancerRoles.MixedVersions));
+    /// <summary>Whether a process with these roles sends edits.</summary>
+    private static bool EditsAreFor(BalancerRoles roles) => roles.HasFlag(BalancerRoles.OtherIsActive);
 
     private PeerMerge MergeOf(long kind)
     {

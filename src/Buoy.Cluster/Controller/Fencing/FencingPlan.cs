@@ -32,7 +32,7 @@ internal sealed record FencingPlan(IReadOnlyList<PlannedLevel> Levels, long? Wat
     /// <summary>The pseudo device that a topology may name.</summary>
     public const string Watchdog = "watchdog";
 
-    /// <summary>The node of an order to the watchdog. No member has this name, so earlier releases ignore it.</summary>
+    /// <summary>The node of an order to the watchdog. No member has this name.</summary>
     public const string NoNode = "";
 
     /// <summary>Why each enabled device that the plan leaves out cannot fence this node.</summary>

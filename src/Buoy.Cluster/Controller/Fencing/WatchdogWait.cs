@@ -58,7 +58,7 @@ internal sealed class WatchdogWait(long waitMs, long nowMs, bool wasMember, bool
 
         if (wasMember)
         {
-            return "the node is still a member, and did not confirm the order: it runs an earlier release";
+            return "the node is still a member, and did not confirm the order";
         }
 
         if (hasQuorum)

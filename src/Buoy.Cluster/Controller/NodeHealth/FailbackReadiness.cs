@@ -36,13 +36,8 @@ internal sealed class FailbackReadiness(
     private CibVersion? _configured;
     private bool _hasMetOthers, _hasSeenActive;
 
-    /// <summary>
-    /// The ids of the balancers and floating IPs that wait. They include addresses with a failing vital check, because
-    /// a DC with 0.7.0 does not know <see cref="OnlyFailing"/> and must still wait after such a check.
-    /// </summary>
-    public IEnumerable<string> Waiting => _waiting.Keys.Union(
-        _preemptions.Where(p => _failing.GetValueOrDefault(p.Address, []).Intersect(p.Vital).Any())
-            .Select(static p => p.Address));
+    /// <summary>The ids of the balancers and floating IPs that wait.</summary>
+    public IEnumerable<string> Waiting => _waiting.Keys;
 
     /// <summary>The floating IPs that do not wait now, but will as soon as one of these checks passes again.</summary>
     public IEnumerable<KeyValuePair<string, List<string>>> OnlyFailing =>

@@ -6,7 +6,7 @@ namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>Clears resources' failures, at an operator's request or when their cause is gone.</summary>
 internal sealed class FailureCleanup(
-    ControllerContext context, ViewState state, ActionReceiver actions, TransitionPlanner planner)
+    ControllerContext context, ActionReceiver actions, TransitionPlanner planner)
 {
     public void Ask(long id, ControlRequest r)
     {
@@ -76,19 +76,8 @@ internal sealed class FailureCleanup(
         }
     }
 
-    public void ReportFailureOver(FailureOver f)
-    {
-        if (state.AllKnow)
-        {
-            context.Send(new FailureOverMessage(context.NodeName, f.ResourceId, !f.IsKnown));
-        }
-        else if (f.IsKnown && StatusWriter.FindNodeByName(context.Cib.Status, context.NodeName) is { } node
-            && StartRetries.MayBeForgotten(node, f.ResourceId))
-        {
-            // A member of the first release knows only the manual cleanup.
-            context.Send(new CleanupMessage(0, 0, f.ResourceId, context.NodeName));
-        }
-    }
+    public void ReportFailureOver(FailureOver f) =>
+        context.Send(new FailureOverMessage(context.NodeName, f.ResourceId, !f.IsKnown));
 
     /// <summary>
     /// Clears a resource's failure on a node because its cause is gone. The history is kept if it has a result from

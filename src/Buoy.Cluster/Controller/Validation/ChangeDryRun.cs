@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Controller.Validation;
 /// Tries a change on the node that was asked for it, before any other node sees it. All nodes run the same code, so a
 /// change that breaks one would break all.
 /// </summary>
-internal sealed class ChangeDryRun(ControllerContext context, ViewState state)
+internal sealed class ChangeDryRun(ControllerContext context)
 {
     /// <summary>The attribute on the root element that marks the CIB of a dry run.</summary>
     public const string DryRunAttribute = "trial";
@@ -71,10 +71,8 @@ internal sealed class ChangeDryRun(ControllerContext context, ViewState state)
         {
             next = context.Options.Editor(new XElement(present), change.Operations);
 
-            // This is checked only here and not on delivery, where a member of an earlier release would accept the
-            // change and the CIBs would differ.
-            bool hasOlderMember = state.Protocols.Values.Any(static p => p <= ClusterProtocol.Fifth);
-            if (ParameterValidation.Refusal(present, next, hasOlderMember) is { } wrong)
+            // This is checked only here and not on delivery, because members of two releases could judge differently.
+            if (ParameterValidation.Refusal(present, next) is { } wrong)
             {
                 return wrong;
             }

@@ -4,8 +4,7 @@ namespace Buoy.Cluster.Controller.Validation;
 
 /// <summary>
 /// Splits and reassembles a message that is too large for the ring, such as a node's long history. Each part has the
-/// header <c>kind:1 index:1 count:1</c>. Nodes up to 0.3.0 drop the parts, which is why a tool's change has to fit one
-/// message.
+/// header <c>kind:1 index:1 count:1</c>.
 /// </summary>
 internal sealed class MessageParts
 {

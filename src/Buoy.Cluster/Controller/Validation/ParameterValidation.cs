@@ -14,8 +14,7 @@ namespace Buoy.Cluster.Controller.Validation;
 internal static class ParameterValidation
 {
     /// <summary>Returns the first error that the change introduces, or null if there is none.</summary>
-    /// <param name="hasOlderMember">A node runs 0.6.0 or earlier, and must read the values too.</param>
-    public static string? Refusal(XElement present, XElement next, bool hasOlderMember)
+    public static string? Refusal(XElement present, XElement next)
     {
         if (XNode.DeepEquals(present.Element("configuration"), next.Element("configuration")))
         {
@@ -26,7 +25,7 @@ internal static class ParameterValidation
         var removed = before.Primitives.Where(p => after.Find(p.Id) is null).ToList();
         foreach (var resource in after.Primitives)
         {
-            if (AgentOf(resource) is not { } agent || Problems(resource, agent, hasOlderMember) is not [_, ..] problems)
+            if (AgentOf(resource) is not { } agent || Problems(resource, agent) is not [_, ..] problems)
             {
                 continue;
             }
@@ -38,7 +37,7 @@ internal static class ParameterValidation
             // A script may create a resource first, and give it its mandatory parameters afterwards.
             var stored = former.Count == 0
                 ? BuiltInParameters.Problems(agent, new Dictionary<string, string>())
-                : [.. former.SelectMany(p => Problems(p, agent, hasOlderMember))];
+                : [.. former.SelectMany(p => Problems(p, agent))];
             foreach (var problem in problems.Except(stored))
             {
                 // The repair of one mistake can bring another one to light.
@@ -86,7 +85,7 @@ internal static class ParameterValidation
     /// Validates a resource's parameters. If rules choose among values, each value is checked but their combinations
     /// are not, since it is unknown which of them apply together on a node.
     /// </summary>
-    private static List<ParameterProblem> Problems(CibPrimitive resource, AgentDeclaration agent, bool hasOlderMember)
+    private static List<ParameterProblem> Problems(CibPrimitive resource, AgentDeclaration agent)
     {
         var choices = resource.Parameters.ToDictionary(static p => p.Key, Choices);
         int rounds = choices.Values.Select(static values => values.Count).DefaultIfEmpty(1).Max();
@@ -101,10 +100,6 @@ internal static class ParameterValidation
 
             problems.AddRange(BuiltInParameters.Problems(agent, attributes)
                 .Where(problem => rounds == 1 || !problem.IsCombination));
-            if (hasOlderMember)
-            {
-                problems.AddRange(NewerTimes(agent, attributes));
-            }
         }
 
         return problems;
@@ -119,14 +114,4 @@ internal static class ParameterValidation
         .. values.Where(static v => v.HasRule).Concat(values.Where(static v => !v.HasRule).Take(1))
             .Select(static v => v.Value == "#default" ? "" : v.Value),
     ];
-
-    private static IEnumerable<ParameterProblem> NewerTimes(
-        AgentDeclaration agent, Dictionary<string, string> attributes) =>
-        from parameter in agent.Parameters
-        where parameter.Type == ParameterType.Time
-        let text = attributes.GetValueOrDefault(parameter.Name, "")
-        let ms = Interval.Parse(text, 1000)
-        where ms is not null && !Interval.IsInFirstSyntax(text)
-        select new ParameterProblem(parameter.Name, $"parameter {parameter.Name}=\"{text}\": a node with an earlier "
-            + $"release cannot read that; expected {ms}ms until all nodes are upgraded");
 }

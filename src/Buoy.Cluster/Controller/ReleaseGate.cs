@@ -1,0 +1,77 @@
+using System.Xml;
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Cluster.Controller.Fencing;
+using Buoy.Control;
+using Buoy.Membership;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>
+/// Ends a view that has a member whose release is too old. One side exits, and the side that serves goes on. Leaving
+/// the old member out of the ring would not do: alone it may have quorum, and would fence the node that serves.
+/// </summary>
+internal static class ReleaseGate
+{
+    /// <summary>How much the clients depend on a member.</summary>
+    private enum Service
+    {
+        Starting,
+        Established,
+        RunsResources,
+        AnswersArp,
+    }
+
+    public static bool IsTooOld(StateMessage member) => SupportedReleases.IsTooOld(member.DcVersion);
+
+    /// <summary>Makes the old members exit, or else this node.</summary>
+    /// <param name="states">The states of all members, of which at least one is too old.</param>
+    public static void Separate(
+        ControllerContext context, ClusterView view, IReadOnlyDictionary<uint, StateMessage> states)
+    {
+        var old = states.Where(static member => IsTooOld(member.Value)).ToList();
+        string found = string.Join(", ",
+            old.Select(static member => $"{member.Value.Name} runs Buoy {member.Value.DcVersion.Split('-')[0]}"));
+
+        // Members that this node has just met do not count, because they may have worked with the old ones until now.
+        var ownSide = states.Except(old).Where(m => m.Key == context.NodeId || !view.Came.Contains(m.Key));
+        if (ownSide.Max(static m => ServiceOf(m.Value)) > old.Max(static m => ServiceOf(m.Value)))
+        {
+            context.Log(LogTopic.Problem, $"{found}, which is too old for this cluster, so its daemon is told to exit. "
+                + "Stop it there, upgrade that node, and start it again");
+            context.Effects.AddRange(old.Select(static member => new ExpelMember(member.Key)));
+            return;
+        }
+
+        context.Log(LogTopic.Problem, $"this node cannot take part: {found}. {SupportedReleases.Cure}");
+        context.Effects.Add(new LeaveAndExit(WatchdogRules.FencedStatus));
+    }
+
+    private static Service ServiceOf(StateMessage member)
+    {
+        if (member.Speaks)
+        {
+            return Service.AnswersArp;
+        }
+
+        if (RunsResources(member))
+        {
+            return Service.RunsResources;
+        }
+
+        return member.Established ? Service.Established : Service.Starting;
+    }
+
+    private static bool RunsResources(StateMessage member)
+    {
+        try
+        {
+            var node = XElement.Parse(member.NodeState ?? "<node_state/>");
+            return node.Descendants("lrm_resource").Any(resource => LrmHistory.RanLast(node, resource.Id ?? ""));
+        }
+        catch (XmlException)
+        {
+            return false;
+        }
+    }
+}
