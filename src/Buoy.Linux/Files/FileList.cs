@@ -5,9 +5,7 @@ namespace Buoy.Linux;
 /// <summary>Paths, each with a number that changes when the file or directory there does.</summary>
 public sealed class FileList
 {
-    /// <summary>
-    /// Formats 2 and 3 each added a kind of entry that has one of these prefixes. Older releases skip such entries.
-    /// </summary>
+    /// <summary>The prefixes of the stored entries that are not versions.</summary>
     private const char ChecksumPrefix = '#', VariablePrefix = '$';
 
     private readonly SortedDictionary<string, ulong> _versions = new(StringComparer.Ordinal);
@@ -110,15 +108,11 @@ public sealed class FileList
 
     public bool IsSame(FileList? other) => other is not null && _versions.SequenceEqual(other._versions);
 
-    /// <summary>
-    /// Returns the files whose content differs, with those that are in both lists first. If a list has no checksums, a
-    /// file that was only touched counts too.
-    /// </summary>
+    /// <summary>Returns the files whose content differs, with those that are in both lists first.</summary>
     public List<string> ChangedSince(FileList earlier, bool countsTouched = false)
     {
-        bool comparesContent = !countsTouched && _checksums.Count > 0 && earlier._checksums.Count > 0;
-        IReadOnlyDictionary<string, ulong> now = comparesContent ? _checksums : _versions;
-        IReadOnlyDictionary<string, ulong> then = comparesContent ? earlier._checksums : earlier._versions;
+        IReadOnlyDictionary<string, ulong> now = countsTouched ? _versions : _checksums;
+        IReadOnlyDictionary<string, ulong> then = countsTouched ? earlier._versions : earlier._checksums;
         return [.. Paths.Intersect(earlier.Paths).Union(Paths).Union(earlier.Paths)
             .Where(path => now.GetValueOrDefault(path) != then.GetValueOrDefault(path))];
     }
