@@ -113,7 +113,7 @@ public sealed class ProtectionLedgerTests
         Assert.True(Plan().NeedsService(_ledger));
         Assert.False(Plan(isNodeOff: true).NeedsService(_ledger));
         Assert.False(Plan(ProtectionMode.Off).NeedsService(_ledger));
-        _ledger.Set(2, Array.Empty<AddressCounts>());
+        _ledger.Set(2, s_ready);
         Assert.True(Plan(ProtectionMode.Off).NeedsService(_ledger));
         _ledger.Set(2, idle);
         Assert.False(Plan(ProtectionMode.Off).NeedsService(_ledger));

@@ -66,6 +66,7 @@ public sealed class ReleaseGateTests
         _c.View(1, 2);
         _c.Run(5000);
         _c.Releases[2] = "0.8.0";
+        _c.Releases[1] = "0.9.0";
         var fresh = Boot(3);
         _c.View(1, 2, 3);
         _c.Run(100);

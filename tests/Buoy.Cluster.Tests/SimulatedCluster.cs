@@ -47,7 +47,7 @@ internal sealed class SimulatedCluster
     /// <summary>What stored CIBs may call a node.</summary>
     public Func<uint, IReadOnlyList<string>> FormerNames { get; set; } = static _ => [];
 
-    /// <summary>The nodes that report another release than this program's.</summary>
+    /// <summary>The nodes that seem to the others to run another release. They have no gate themselves.</summary>
     public Dictionary<uint, string> Releases { get; } = [];
 
     /// <summary>Each node's watchdog ends it when it is unfed for so long; 0: there is none.</summary>
@@ -153,7 +153,7 @@ internal sealed class SimulatedCluster
             _pending.Add(component, list = []);
         }
 
-        var p = new Pending(from.Id, AsRelease(from.Id, payload));
+        var p = new Pending(from.Id, payload);
         list.Add(p);
         At(MessageMs, () =>
         {
@@ -164,14 +164,15 @@ internal sealed class SimulatedCluster
         });
     }
 
-    private byte[] AsRelease(uint sender, byte[] payload)
+    private byte[] AsRelease(Pending p)
     {
-        if (Releases.TryGetValue(sender, out string? release) && ClusterJson.Decode(payload, out _) is StateMessage s)
+        if (Releases.TryGetValue(p.Sender, out string? release)
+            && ClusterJson.Decode(p.Payload, out _) is StateMessage state)
         {
-            return ClusterJson.Encode(s with { DcVersion = $"{release}-buoy" });
+            return ClusterJson.Encode(state with { DcVersion = $"{release}-buoy" });
         }
 
-        return payload;
+        return p.Payload;
     }
 
     private void Deliver(int component, Pending p, IEnumerable<uint> to)
@@ -185,7 +186,7 @@ internal sealed class SimulatedCluster
                     continue;
                 }
 
-                n.Feed(new MessageDelivered(p.Sender, p.Payload));
+                n.Feed(new MessageDelivered(p.Sender, Releases.ContainsKey(id) ? p.Payload : AsRelease(p)));
             }
         }
     }

@@ -79,8 +79,8 @@ internal sealed record ApplyFailure(
 internal sealed record InstallResult(
     long Applied, bool IsInstalled, string? Error, string? StandbyError = null, string? Kept = null)
 {
-    /// <summary>The waiting balancer fails because the node lacks an address.</summary>
-    public bool LacksAddress { get; init; }
+    /// <summary>The waiting balancer fails because the node lacks an address. Null if it does not fail.</summary>
+    public bool? LacksAddress { get; init; }
 
     /// <summary>For people: the files in whose place the balancer loads stored copies.</summary>
     public string? StoredCopies { get; init; }

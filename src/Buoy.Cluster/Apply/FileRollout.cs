@@ -183,7 +183,7 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
         else if (result.StandbyError is not null)
         {
             services.Worker.Run(LacksAddress(job.Setup), lacks => End(job, result with { LacksAddress = lacks }),
-                _ => End(job, result));
+                _ => End(job, result with { LacksAddress = false }));
         }
         else
         {

@@ -42,7 +42,7 @@ internal sealed class InstallResults(ApplyRun run, IReadOnlyList<NodeResult> nod
 
         // A missing address is an expected one, because the stage has refused any other.
         bool isExcused = run.IsForced || run.Failure is not null || run.BrokenStandbys?.Contains(node.Name) == true;
-        if (result.Error is not null || isExcused || result.LacksAddress)
+        if (result.Error is not null || isExcused || result.LacksAddress == true)
         {
             return result.Error;
         }

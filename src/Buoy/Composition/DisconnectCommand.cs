@@ -13,7 +13,7 @@ internal static class DisconnectCommand
 {
     public static Command Create()
     {
-        var client = new Argument<string>("client") { Description = "IP address, or network as in 192.0.2.0/24" };
+        var client = new Argument<string>("client") { Description = "IP address, or network as in 10.0.0.0/8" };
         var root = new Command("disconnect",
             "Closes a client's TCP connections to the floating IPs on all nodes, also protected and draining ones. "
                 + "It does not keep the client from connecting again.")
@@ -54,7 +54,7 @@ internal static class DisconnectCommand
         try
         {
             var clients = Read(client) ?? throw new CibException(ControlStatus.Error,
-                $"the client is '{client}', expected an IP address, or a network as in 192.0.2.0/24");
+                $"the client is '{client}', expected an IP address, or a network as in 10.0.0.0/8");
             using var daemon = new ControlConnection(null);
             if (!daemon.IsUp)
             {

@@ -300,7 +300,7 @@ internal static class InviteCommand
         using var daemon = new ControlConnection(null, TimeSpan.FromMilliseconds(IoTimeoutMs));
         try
         {
-            if (request.TakesVersions && daemon.IsUp)
+            if (daemon.IsUp)
             {
                 var files = new SharedFiles(daemon, Console.Out);
                 return [.. from resource in new CibResources(new LiveCibSource(daemon).Query().Root).Primitives

@@ -14,7 +14,7 @@ internal static class JoinCommand
 {
     private const int TimeoutMs = 20_000;
 
-    /// <summary>The command exits with 0 if the node runs.</summary>
+    /// <summary>The command exits with 0 if the node runs, and with 2 if it has started but not joined.</summary>
     public static Command Create()
     {
         var host = new Argument<string>("host") { Description = "a node that runs buoy init or buoy invite" };

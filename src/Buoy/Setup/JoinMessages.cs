@@ -5,6 +5,7 @@ namespace Buoy.Setup;
 
 /// <summary>The request in which a new node describes itself.</summary>
 /// <param name="Addresses">The addresses of all its interfaces.</param>
+/// <param name="TakesVersions">Always true. An inviting node may send no versions of files without it.</param>
 internal sealed record JoinRequest(string Node, string[]? Addresses = null, bool TakesVersions = false);
 
 /// <summary>The response to a new node: its files, or why it is refused.</summary>

@@ -6,7 +6,6 @@ import shutil
 import pytest
 
 from lab.container import packages
-from lab.known import Broken
 from lab.machine import Machine
 from lab.manual.site import EXAMPLE, FLOATING, HEALTH, IDLE, INSTALL, UNPACK, boot, on, shows, wait
 from lab.releases import copy_release, from_each

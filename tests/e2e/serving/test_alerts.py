@@ -1,6 +1,5 @@
 """`buoy alert` on a real pair, with stand-ins for the recipients."""
 import contextlib
-import functools
 import json
 import socket
 import time
@@ -9,8 +8,8 @@ import pytest
 
 from lab.daily import ADDRESS, BACKUP, CLIENT, PAGE, Site
 from lab.receiver import TOKEN, Receiver
-from lab.stack import HAPROXY_CFG, Stack, release, statistics
-from lab.system import PROGRAM, now, require
+from lab.stack import HAPROXY_CFG, Stack, statistics
+from lab.system import now, require
 
 STALLED = PAGE.replace("  http-request return", "  http-request pause 20s\n  http-request return")
 # A problem is sent after 30 s, and the status is read every 5 s.

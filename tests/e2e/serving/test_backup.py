@@ -254,3 +254,32 @@ def test_restore_finds_a_member_by_multicast():
     first.shell(f"buoy backup {BACKUP} && crm configure location l haproxy 5: lb1")
     second, = site.replace(second, backup_of=first)
     assert "10.7.0.11 runs, and differs from the backup in the CIB" in refusal(second, RESTORE)
+
+
+def test_format_number_follows_the_backup():
+    """A backup by tar has no number, so the machine's own must go. A newer one is refused."""
+    site, number = Site(), "/var/lib/buoy/format"
+    first, second = site.nodes
+    assert first.shell(f"cat {number}").strip() == "1"
+    first.shell(f"tar -czf /root/old.tar.gz /etc/haproxy /etc/corosync /var/lib/buoy/cib; echo 2 >{number}")
+    first.shell(f"buoy backup {BACKUP}")
+    for node in second, first:
+        node.shell("systemctl stop buoy")
+    for command in "buoy cluster", "buoy check --upgrade", f"{RESTORE} --force":
+        assert "in format 2" in refusal(first, command)
+    first.attempt("buoy restore /root/old.tar.gz --force")
+    assert not first.file(number).exists()
+    for node in site.nodes:
+        node.shell("systemctl start buoy")
+    site.await_ok()
+    assert first.shell(f"cat {number}").strip() == "1"
+
+
+def test_restore_names_an_error_and_goes_on():
+    site = Site()
+    first, _ = site.nodes
+    first.shell(f"echo nonsense >>{HAPROXY_CFG}; buoy backup {BACKUP}")
+    first, _ = site.replace(*site.nodes, backup_of=first)
+    said = first.shell(RESTORE)
+    assert f"this version refuses {HAPROXY_CFG}" in said and re.search(r"haproxy.cfg:\d+", said), said
+    assert "nonsense" in first.file(HAPROXY_CFG).read_text()

@@ -1,14 +1,12 @@
 """`buoy server`, and what the everyday commands refuse."""
-import functools
 import json
 import socket
-import time
 
 import pytest
 
 from lab.daily import ADDRESS, CLIENT, PAGE, Site
-from lab.stack import HAPROXY_CFG, Stack, release, runtime, statistics
-from lab.system import PROGRAM, require
+from lab.stack import HAPROXY_CFG, runtime, statistics
+from lab.system import require
 
 SERVERS = f"""listen web
   bind :81

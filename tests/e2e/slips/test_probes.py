@@ -1,6 +1,5 @@
 """Probes, and the apply that goes back. Unlike the slips, these scenarios expect certain results."""
 import contextlib
-import functools
 import json
 import re
 import time
@@ -13,8 +12,8 @@ from lab.slips import setups
 from lab.slips.authority import DAY, DOMAIN, NEW_KEY, issue, root
 from lab.slips.scene import CA, Scene
 from lab.slips.setups import PEM, SECOND, WEB
-from lab.stack import HAPROXY_CFG, release, runtime
-from lab.system import LOGS, now, require, sh
+from lab.stack import HAPROXY_CFG, runtime
+from lab.system import LOGS, now, sh
 
 SITE, SERVER = f"https://{DOMAIN}/", f"  server first {SERVERS[0]}:8080 check\n"
 DENY = WEB + "  http-request deny\n"

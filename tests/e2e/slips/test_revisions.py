@@ -13,7 +13,7 @@ from lab.slips import setups
 from lab.slips.authority import DAY, DOMAIN, issue
 from lab.slips.scene import Scene
 from lab.slips.setups import PEM, WEB
-from lab.stack import HAPROXY_CFG, release
+from lab.stack import HAPROXY_CFG, RELEASES, release
 from lab.system import LOGS, each, now, require
 
 DENY, WITHOUT_REVISIONS = WEB + "  http-request deny\n", "bc45cb08"
@@ -334,3 +334,35 @@ def test_store_of_an_earlier_release_becomes_revisions(scene):
     assert [(r["number"], r["how"], r["kept"]) for r in revisions(nodes[1])] == [(1, "apply", True), (2, "apply", True)]
     nodes[1].shell("buoy apply --undo")
     assert all_have(scene, HAPROXY_CFG, WEB)
+
+
+@pytest.mark.prepare(call=functools.partial(release, RELEASES[-1]))
+def test_revisions_beside_the_last_release(scene):
+    def restart_with(node, program):
+        node.write("/usr/bin/buoy", program, 0o755)
+        node.shell("systemctl restart buoy")
+        return scene.await_ok()
+
+    nodes = scene.add()
+    current, earlier = nodes[0].file("/usr/bin/buoy").read_bytes(), release(RELEASES[-1]).read_bytes()
+    scene.write("/usr/bin/buoy", earlier, 0o755)
+    setups.web(scene)
+    nodes[0].write(HAPROXY_CFG, changed(31))
+    nodes[0].shell("buoy apply")
+
+    restart_with(nodes[1], current)
+    for active in nodes:
+        active.attempt(f"buoy move {active.name}")
+        assert scene.await_ok()[0] is active
+        for node in nodes:
+            node.write(HAPROXY_CFG, DENY)
+            assert "passes again" in refusal(node, "buoy apply")
+            node.write(HAPROXY_CFG, changed(32))
+            node.shell("buoy apply && buoy apply --undo")
+            assert all_have(scene, HAPROXY_CFG, changed(31))
+
+    nodes[0].write(HAPROXY_CFG, changed(33))
+    nodes[0].shell("buoy apply")
+    restart_with(nodes[0], current)
+    nodes[0].shell("buoy apply --undo")
+    assert all_have(scene, HAPROXY_CFG, changed(31))

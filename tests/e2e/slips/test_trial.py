@@ -1,6 +1,5 @@
 """A change is tried on recent requests before any client meets it. The slips and their labels are model-labelled."""
 import contextlib
-import functools
 import json
 import random
 import re
@@ -11,8 +10,8 @@ import pytest
 
 from lab.daily import ADDRESS, CLIENT, Site
 from lab.network import Host
-from lab.slips.authority import DAY, NEW_KEY, issue, root
-from lab.stack import HAPROXY_CFG, Stack, release, runtime, statistics
+from lab.slips.authority import DAY, NEW_KEY, issue
+from lab.stack import HAPROXY_CFG, runtime, statistics
 from lab.system import LOGS, REPOSITORY, WORK, certificate, require, sh, until
 from lab.trial import CA, CONFIG, MAIN_PEM, SHOP, SHOP_PEM, WWW, Servers, TwoSites, Visit, fetch
 
