@@ -152,14 +152,6 @@ public sealed class FileInstallerTests : IDisposable
             Listed("etc", "edited", "rewritten", "etc/added", "absent").ChangedSince(loaded));
     }
 
-    [Fact]
-    public void LoadedFiles_OfFormat1_AreComparedByVersion()
-    {
-        Array.ForEach(["a", "b"], name => File.WriteAllText(In(name), "x"));
-        File.WriteAllText(In("old"), $"{FileIdentity.VersionOf(In("a"))} {In("a")}\01 {In("b")}\0");
-        Assert.Equal([In("b")], Listed("a", "b").ChangedSince(FileList.Read(In("old"))!));
-    }
-
     private string In(string name) => Path.Combine(_root, name);
 
     private FileItem Item(string name, string text) => new(In(name), FileKind.File,

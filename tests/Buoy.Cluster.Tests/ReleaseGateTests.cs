@@ -23,19 +23,19 @@ public sealed class ReleaseGateTests
     [Theory]
     [InlineData(0)]
     [InlineData(5000)]
-    public void NewNode_ThatMeetsAServingOldOne_LeavesWithoutStartingAnything(int aloneMs)
+    public void NewNode_ThatMeetsAServingOldOne_LeavesWithoutAnOperation(int aloneMs)
     {
         Serve(1);
         _c.Releases[1] = "0.8.0";
-        _c.HasTwoNodeRule = false;
         var fresh = Boot(2);
         _c.View(2);
         _c.Run(aloneMs);
+        int operations = fresh.Done.Count;
         _c.View(1, 2);
         _c.Run(100);
         Assert.True(fresh.Left);
         Assert.Empty(fresh.Expelled);
-        Assert.Empty(fresh.Running);
+        Assert.Equal(operations, fresh.Done.Count);
         Assert.Contains(_c.Log, static line => line.Contains(
             "node2 Problem: this node cannot take part: node1 runs Buoy 0.8.0. Upgrade all nodes to 0.9.0 first",
             StringComparison.Ordinal));

@@ -22,7 +22,7 @@ public sealed class SpliceTests
 
         Assert.Contains(trap, Check(c.First), StringComparison.Ordinal);
         Assert.Contains("crm resource param virtual-ip-resource set protection on",
-            c.World.Buoy(c.Second, null, "check", "--upgrade").Output, StringComparison.Ordinal);
+            c.World.Buoy(c.Second, null, "check", "--upgrade").Errors, StringComparison.Ordinal);
         Assert.Contains("BUOY_SPLICE is 'on', expected off, so it is ignored",
             c.World.InNode(c.Second, ["cat", "/var/log/corosync/corosync.log"]).Output, StringComparison.Ordinal);
 
