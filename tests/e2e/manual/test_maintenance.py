@@ -172,8 +172,10 @@ def test_go_back(site, revision):
     current = on(first, "buoy --version")
     for node in site.nodes:
         copy_release(revision, node)
+        # Until the next release both packages have the same name.
+        on(node, "mkdir newer", "mv buoy_*.deb newer", "cp older/buoy_*.deb .")
         # dpkg asks only about files that were edited.
-        on(node, "cp older/buoy_*.deb .", "echo '# ours' | tee -a /etc/default/haproxy /etc/logrotate.d/haproxy")
+        on(node, "echo '# ours' | tee -a /etc/default/haproxy /etc/logrotate.d/haproxy")
     with site.load():
         for node, status in (second, NOTHING_DRAINS), (first, 0):
             follow(node, leave)
@@ -182,7 +184,7 @@ def test_go_back(site, revision):
     check(earlier)
     with site.load():
         for node in site.nodes:
-            follow(node, [f"rm buoy_{earlier}*.deb", *upgrade])
+            follow(node, ["rm buoy_*.deb", "mv newer/buoy_*.deb .", *upgrade])
             await_status(node)
     check(current)
 
