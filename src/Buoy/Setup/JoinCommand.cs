@@ -14,7 +14,7 @@ internal static class JoinCommand
 {
     private const int TimeoutMs = 20_000;
 
-    /// <summary>The command exits with 0 if the node runs.</summary>
+    /// <summary>The command exits with 0 if the node runs, and with 2 if it has started but not joined.</summary>
     public static Command Create()
     {
         var host = new Argument<string>("host") { Description = "a node that runs buoy init or buoy invite" };
@@ -112,13 +112,7 @@ internal static class JoinCommand
             return 1;
         }
 
-        if (Buoy.Install.MachineSetup.HasSystemd)
-        {
-            // The exit status stays 0, as in earlier releases, which did not wait.
-            _ = Daily.DailyTask.Run("join", AwaitMembership);
-        }
-
-        return 0;
+        return Buoy.Install.MachineSetup.HasSystemd ? Daily.DailyTask.Run("join", AwaitMembership) : 0;
     }
 
     private static void AwaitMembership(Daily.DailyTask task)

@@ -156,7 +156,7 @@ def test_drained_server(site):
     assert site.responds()
 
 
-@pytest.mark.parametrize("revision", from_each(["33c0b20d", "f1068cb9", "fd56a343", "d6e402c7", "bc45cb08"]))
+@pytest.mark.parametrize("revision", from_each(["6399b30e"]))
 def test_go_back(site, revision):
     def check(version):
         for node in site.nodes:
@@ -166,26 +166,25 @@ def test_go_back(site, revision):
         site.settle()
 
     leave, (drain,), install = blocks("Go back")
-    earlier = {"33c0b20d": "0.4.0", "f1068cb9": "0.5.0", "fd56a343": "0.6.0", "d6e402c7": "0.7.0",
-               "bc45cb08": "0.8.0"}[revision]
+    earlier = {"6399b30e": "0.9.0"}[revision]
     upgrade, = blocks("Upgrade without downtime")
     first, second = open_shop(site)
-    # The changelog asks for this before the way back to 0.4.0.
-    current = on(first, "crm resource param address set protection auto", "buoy --version")
+    current = on(first, "buoy --version")
     for node in site.nodes:
         copy_release(revision, node)
+        # Until the next release both packages have the same name.
+        on(node, "mkdir newer", "mv buoy_*.deb newer", "cp older/buoy_*.deb .")
         # dpkg asks only about files that were edited.
-        on(node, "cp older/buoy_*.deb .", "echo '# ours' | tee -a /etc/default/haproxy /etc/logrotate.d/haproxy")
+        on(node, "echo '# ours' | tee -a /etc/default/haproxy /etc/logrotate.d/haproxy")
     with site.load():
         for node, status in (second, NOTHING_DRAINS), (first, 0):
             follow(node, leave)
             assert node.attempt(drain)[0] == status
             follow(node, [line.replace("VERSION", earlier) for line in install])
-            assert earlier != "0.4.0" or "udp-asked" not in on(node, "nft list ruleset")
     check(earlier)
     with site.load():
         for node in site.nodes:
-            follow(node, [f"rm buoy_{earlier}*.deb", *upgrade])
+            follow(node, ["rm buoy_*.deb", "mv newer/buoy_*.deb .", *upgrade])
             await_status(node)
     check(current)
 

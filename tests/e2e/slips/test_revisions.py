@@ -13,7 +13,7 @@ from lab.slips import setups
 from lab.slips.authority import DAY, DOMAIN, issue
 from lab.slips.scene import Scene
 from lab.slips.setups import PEM, WEB
-from lab.stack import HAPROXY_CFG, release
+from lab.stack import HAPROXY_CFG, RELEASES, release
 from lab.system import LOGS, each, now, require
 
 DENY, WITHOUT_REVISIONS = WEB + "  http-request deny\n", "bc45cb08"
@@ -318,14 +318,33 @@ def test_reloads_for_ten_minutes_keep_the_store_small(scene, record_property):
 
 
 @pytest.mark.prepare(call=functools.partial(release, WITHOUT_REVISIONS))
-def test_revisions_beside_an_earlier_release(scene):
+def test_store_of_an_earlier_release_becomes_revisions(scene):
+    nodes = scene.add()
+    current = nodes[0].file("/usr/bin/buoy").read_bytes()
+    scene.write("/usr/bin/buoy", release(WITHOUT_REVISIONS).read_bytes(), 0o755)
+    setups.web(scene)
+    nodes[0].write(HAPROXY_CFG, changed(31))
+    nodes[0].shell("buoy apply")
+    for node in nodes:
+        node.shell("systemctl stop buoy; buoy drain --now; true")
+        node.write("/usr/bin/buoy", current, 0o755)
+    for node in nodes:
+        node.shell("systemctl start buoy")
+    scene.await_ok()
+    assert [(r["number"], r["how"], r["kept"]) for r in revisions(nodes[1])] == [(1, "apply", True), (2, "apply", True)]
+    nodes[1].shell("buoy apply --undo")
+    assert all_have(scene, HAPROXY_CFG, WEB)
+
+
+@pytest.mark.prepare(call=functools.partial(release, RELEASES[-1]))
+def test_revisions_beside_the_last_release(scene):
     def restart_with(node, program):
         node.write("/usr/bin/buoy", program, 0o755)
         node.shell("systemctl restart buoy")
         return scene.await_ok()
 
     nodes = scene.add()
-    current, earlier = nodes[0].file("/usr/bin/buoy").read_bytes(), release(WITHOUT_REVISIONS).read_bytes()
+    current, earlier = nodes[0].file("/usr/bin/buoy").read_bytes(), release(RELEASES[-1]).read_bytes()
     scene.write("/usr/bin/buoy", earlier, 0o755)
     setups.web(scene)
     nodes[0].write(HAPROXY_CFG, changed(31))
@@ -347,20 +366,3 @@ def test_revisions_beside_an_earlier_release(scene):
     restart_with(nodes[0], current)
     nodes[0].shell("buoy apply --undo")
     assert all_have(scene, HAPROXY_CFG, changed(31))
-
-
-@pytest.mark.prepare(call=functools.partial(release, WITHOUT_REVISIONS))
-def test_store_of_an_earlier_release_becomes_revisions(scene):
-    nodes = scene.add()
-    current = nodes[0].file("/usr/bin/buoy").read_bytes()
-    scene.write("/usr/bin/buoy", release(WITHOUT_REVISIONS).read_bytes(), 0o755)
-    setups.web(scene)
-    nodes[0].write(HAPROXY_CFG, changed(31))
-    nodes[0].shell("buoy apply")
-    for node in nodes:
-        node.write("/usr/bin/buoy", current, 0o755)
-        node.shell("systemctl restart buoy")
-        scene.await_ok()
-    assert [(r["number"], r["how"], r["kept"]) for r in revisions(nodes[1])] == [(1, "apply", True), (2, "apply", True)]
-    nodes[1].shell("buoy apply --undo")
-    assert all_have(scene, HAPROXY_CFG, WEB)
