@@ -22,6 +22,7 @@ public sealed class ReleasedSharingTests
     [InlineData("fd56a343", Fourth, 1798899153252161427, 4)]
     [InlineData("d6e402c7", Fourth, 1799000402916998736, 4)]
     [InlineData("bc45cb08", Fourth, 1799088025417662003, 4)]
+    [InlineData("6399b30e", Fourth, 1799215690605812262, 4)]
     public void Journal_OpensWhole(string release, string version, long? packed, int events = 3)
     {
         using var loop = new EventLoop();
@@ -47,9 +48,10 @@ public sealed class ReleasedSharingTests
     [InlineData("fd56a343", Fourth, true)]
     [InlineData("d6e402c7", Fourth, true)]
     [InlineData("bc45cb08", Fourth, true)]
+    [InlineData("6399b30e", Fourth, true)]
     public void Files_OpenWhole(string release, string version, bool hasLayout)
     {
-        var set = FileSet.Read(File.ReadAllBytes(Stored(release, $"files/{version}")));
+        var set = FileSet.Read(new FileStore(Stored(release, "files")).Load(version));
         var items = set.Items;
         Assert.Equal(hasLayout ? new FilePermissions((UnixFileMode)0b111_101_101, "root", "root") : null,
             set.Layout?["/run/work/lb"].Permissions);

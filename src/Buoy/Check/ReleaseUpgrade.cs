@@ -1,7 +1,10 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Network;
 using Buoy.Shell.Cluster;
+using Buoy.Splice;
 
 namespace Buoy.Check;
 
@@ -27,6 +30,27 @@ internal static class ReleaseUpgrade
         }
 
         return members.Count == 0 ? null : WithCure(string.Join(", and ", members.Select(Describe)));
+    }
+
+    /// <summary>Returns why the protected connections on this node would end, with the cure, or null.</summary>
+    public static string? KernelObstacle()
+    {
+        try
+        {
+            using var stack = new NetworkStack();
+            if (!SpliceKernel.HasOtherLayout(stack.View.Links().Select(static link => link.Index)))
+            {
+                return null;
+            }
+        }
+        catch (LinuxException)
+        {
+            // Whoever cannot see the programs could not have attached them either.
+            return null;
+        }
+
+        return "The kernel keeps the protected connections in a layout that this version cannot take over.\n"
+            + "Reboot this node, and then finish the upgrade.";
     }
 
     private static string Describe((string Node, string? Release) member) =>

@@ -84,6 +84,7 @@ internal static class UpgradeCheck
         }
 
         yield return ReleaseUpgrade.Obstacle(daemon) ?? OutdatedProcess.RefusalOfLeftovers();
+        yield return ReleaseUpgrade.KernelObstacle();
         yield return StateMigrations.Refusal(StateOf(daemon));
         yield return SpliceObstacle(daemon.Variables, StateOf(daemon));
 

@@ -259,16 +259,18 @@ internal static class ClusterCommand
         loop.ScheduleAligned(RepeatLimiter.PeriodMs, () => CountRepeats(loop, logger));
     }
 
-    /// <summary>Reads BUOY_SPLICE.</summary>
+    /// <summary>Reads BUOY_SPLICE. An invalid value, such as 0 or no, counts as off.</summary>
     private static bool IsSpliceOff(ILogger logger)
     {
         string value = Environment.GetEnvironmentVariable("BUOY_SPLICE") ?? "";
+        bool isOff = value is not ("on" or "");
         if (value is not ("off" or ""))
         {
-            RingLog.UnknownSplice(logger, value);
+            RingLog.UnknownSplice(
+                logger, value, isOff ? "protection is off here" : "it is ignored. Set the parameter protection=on");
         }
 
-        return value == "off";
+        return isOff;
     }
 
     /// <summary>
@@ -335,9 +337,8 @@ internal static partial class RingLog
     [LoggerMessage(902, LogLevel.Warning, "the statistics page cannot show the cluster's state: {text}")]
     public static partial void Overview(ILogger logger, string text);
 
-    [LoggerMessage(903, LogLevel.Warning,
-        "BUOY_SPLICE is '{value}', expected off, so it is ignored. To protect connections, set protection=on")]
-    public static partial void UnknownSplice(ILogger logger, string value);
+    [LoggerMessage(903, LogLevel.Warning, "BUOY_SPLICE is '{value}', expected off, so {effect}")]
+    public static partial void UnknownSplice(ILogger logger, string value, string effect);
 
     [LoggerMessage(904, LogLevel.Information, "before the container ends: {text}")]
     public static partial void Stopping(ILogger logger, string text);

@@ -24,6 +24,7 @@ public sealed class ReleasedRunDirectoryTests : IDisposable
     [InlineData("fd56a343")]
     [InlineData("d6e402c7")]
     [InlineData("bc45cb08")]
+    [InlineData("6399b30e")]
     public void LoadedFiles_OpenWithTheirChecksums(string release)
     {
         string stored = $"{Run.Replace("44f5f870", release)}/balancer-lb.loaded";
