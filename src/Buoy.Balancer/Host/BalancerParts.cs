@@ -32,7 +32,6 @@ public sealed class BalancerParts : IBalancerParts
         private readonly ControlPlane _plane;
         private readonly Stats.ClusterPanel? _cluster = ClusterSocket.OpenPanel();
         private readonly string? _counters = Environment.GetEnvironmentVariable("BUOY_COUNTERS");
-        private bool _isWorker;
 
         public Control(BalancerState state)
         {
@@ -69,21 +68,10 @@ public sealed class BalancerParts : IBalancerParts
                     $"BUOY_COUNTERS is '{_counters}', expected 'node' or 'cluster': each node counts for itself.");
             }
 
-            // A master's workers would all share the inherited socket, so they do not use it. The daemon connects to
-            // each worker itself.
-            if (!_isWorker && ClusterSocket.OpenReplica() is { } fd)
-            {
-                Replicate(fd);
-            }
-
             _plane.Start(dataPlane);
         }
 
-        public void AttachMaster(int channel, Action gone)
-        {
-            _isWorker = true;
-            _plane.AttachMaster(channel, gone);
-        }
+        public void AttachMaster(int channel, Action gone) => _plane.AttachMaster(channel, gone);
 
         public void Replicate(int fd) => _plane.Post(() => _plane.Cli.Replicate(fd));
 

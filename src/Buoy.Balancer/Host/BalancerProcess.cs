@@ -39,7 +39,6 @@ internal sealed class BalancerProcess : IDisposable
     private readonly Messages _messages;
     private readonly bool _notify;
     private readonly Dictionary<int, PosixSignalRegistration> _signals = [];
-    private volatile int _heartbeat = -1;
 
     private readonly SupervisorLink _supervisor;
 
@@ -150,7 +149,7 @@ internal sealed class BalancerProcess : IDisposable
     {
         _plane.Start();
         _supervisor.ReportReady(sharesListeners: _state.Config.Binds.All(static b => b.Namespace is null));
-        StartHeartbeat();
+        Heartbeat();
         Ready();
         _serves = true;
         if (_stopAsked)
@@ -167,7 +166,8 @@ internal sealed class BalancerProcess : IDisposable
         }
         else
         {
-            ClusterSocket.AskForReload(_messages);
+            _messages.Log(
+                Severity.Warning, "SIGUSR2 ignored: only a master (-W) or a cluster reloads the configuration.");
         }
     }
 
@@ -258,7 +258,6 @@ internal sealed class BalancerProcess : IDisposable
         if (_worker is not null)
         {
             // From here on the new worker sends the heartbeats.
-            _heartbeat = -1;
             _supervisor.LeaveToNextWorker();
         }
 
@@ -407,23 +406,10 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
-    private void StartHeartbeat()
-    {
-        if (Descriptor("BUOY_HEARTBEAT_FD") is { } fd && ProcessControl.MakeNonBlocking(fd))
-        {
-            // Send the first heartbeat at once. The daemon starts watching at the first byte, and must also detect
-            // shards that never respond.
-            _heartbeat = fd;
-            OnAllResponded();
-        }
-
-        Heartbeat();
-    }
-
     /// <summary>Pings all shards. While a response is missing, no new ping and no heartbeat is sent.</summary>
     private void Heartbeat()
     {
-        if (_heartbeat < 0 && !_supervisor.IsListening)
+        if (!_supervisor.IsListening)
         {
             return;
         }
@@ -443,15 +429,7 @@ internal sealed class BalancerProcess : IDisposable
     /// </summary>
     private void OnAllResponded()
     {
-        const int Again = 11;
         _supervisor.SendHeartbeat(_state.InternalErrors.Count);
-        int pipe = _heartbeat;
-        if (pipe >= 0 && ProcessControl.WriteByte(pipe, (byte)'.') is not (0 or Again))
-        {
-            _heartbeat = -1;
-            ProcessControl.Close(pipe);
-        }
-
         _pinging = false;
     }
 

@@ -1,26 +1,21 @@
-using System.Globalization;
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 using Buoy.Balancer.Trials;
-using Buoy.Linux;
 
 namespace Buoy.Balancer.Host;
 
 /// <summary>
 /// The sockets that a cluster gives the balancer that it starts. One is a runtime API socket from which the next
-/// balancer fetches the listening sockets (<c>-x</c>), so that a reload loses no connection. A daemon up to 0.3.0,
-/// which starts this program during an upgrade, also passes descriptors for SIGUSR2 and for the runtime state. Later
-/// daemons use the <see cref="SupervisorLink"/>.
+/// balancer fetches the listening sockets (<c>-x</c>), so that a reload loses no connection.
 /// </summary>
 internal static class ClusterSocket
 {
-    private const string Socket = "BUOY_BALANCER_SOCKET", Reload = "BUOY_RELOAD_FD", Replica = "BUOY_REPLICA_FD";
+    private const string Socket = "BUOY_BALANCER_SOCKET";
     private const int OwnerOnly = 0x180;
 
-    public static bool IsReplicated => Environment.GetEnvironmentVariable(SupervisorLink.Variable) is not null
-        || Environment.GetEnvironmentVariable(Replica) is not null;
+    public static bool IsReplicated => Environment.GetEnvironmentVariable(SupervisorLink.Variable) is not null;
 
     /// <summary>
     /// Returns the configuration with the cluster's stats socket added, if the cluster has named one.
@@ -103,33 +98,6 @@ internal static class ClusterSocket
         catch (Exception e) when (e is SocketException or IOException or ArgumentException)
         {
             return null;
-        }
-    }
-
-    /// <summary>
-    /// Returns the socket on which the daemon replicates the runtime state, or null if there is none.
-    /// </summary>
-    public static int? OpenReplica()
-    {
-        if (int.TryParse(Environment.GetEnvironmentVariable(Replica), CultureInfo.InvariantCulture, out int fd)
-            && DescriptorPassing.SetInheritable(fd, false))
-        {
-            return fd;
-        }
-
-        return null;
-    }
-
-    /// <summary>
-    /// Asks the cluster daemon for a reload. Called when a process that is not a master receives SIGUSR2.
-    /// </summary>
-    public static void AskForReload(Messages messages)
-    {
-        if (!int.TryParse(Environment.GetEnvironmentVariable(Reload), CultureInfo.InvariantCulture, out int fd)
-            || ProcessControl.WriteByte(fd, (byte)'R') != 0)
-        {
-            messages.Log(
-                Severity.Warning, "SIGUSR2 ignored: only a master (-W) or a cluster reloads the configuration.");
         }
     }
 }

@@ -17,9 +17,6 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
 {
     public const string Variable = "BUOY_ATTACH_FD";
 
-    /// <summary>A daemon up to 0.3.0 starts this program during an upgrade, with a connected socket.</summary>
-    private const string FormerVariable = "BUOY_SUPERVISOR_FD";
-
     /// <summary>
     /// How long to wait for a daemon to reconnect. One that only restarts is usually back within this time.
     /// </summary>
@@ -57,10 +54,6 @@ internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlP
             _listener = listener;
             loop.Add(listener, PollEvents.Readable, _ => Accept());
             Accept();
-        }
-        else if (Inherited(FormerVariable) is { } connected)
-        {
-            Attach(connected);
         }
     }
 

@@ -117,7 +117,7 @@ public sealed class SpliceTrialTests : IDisposable
 
     private static KnownFloatingIps Known(
         IPAddress[] here, IPAddress[] elsewhere, KnownFloatingIps? former, long now) =>
-        new(new ProtectionScope(here, 1, 2) { Elsewhere = elsewhere }, true, 1, former, now);
+        new(new ProtectionScope(here, 1, 2) { Elsewhere = elsewhere }, 1, former, now);
 
     private static SpliceProbes.ProbedIp Front(int number) => new(IPAddress.Parse($"127.0.1.{number}"), 1);
 

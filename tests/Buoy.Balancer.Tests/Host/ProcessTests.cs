@@ -15,7 +15,7 @@ public sealed class ProcessTests : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy-host").FullName;
     private readonly int _port = Harness.FreePort();
     private readonly List<FileStream> _pipes = [];
-    private FileStream? _beat;
+    private FileStream? _alive;
     private FileStream? _ready;
 
     public void Dispose()
@@ -56,20 +56,11 @@ public sealed class ProcessTests : IDisposable
     }
 
     [Fact]
-    public void Run_WithHeartbeat_WritesBytesUntilItEnds()
-    {
-        using var p = Start(Config(), "-db");
-        Assert.Equal("...", string.Concat(Enumerable.Range(0, 3).Select(_ => (char)_beat!.ReadByte())));
-        ProcessControl.Kill(p.Id, ProcessControl.SigUsr1);
-        Assert.Equal(0, End(p).Code);
-    }
-
-    [Fact]
     public void Run_InTheForeground_WritesNoPidFile()
     {
         string pidFile = Path.Combine(_folder, "no-such-folder", "pid");
         using var p = Start(Config(), $"-db -p {pidFile}");
-        Assert.Equal('.', (char)_beat!.ReadByte());
+        Assert.Equal('R', (char)_ready!.ReadByte());
         ProcessControl.Kill(p.Id, ProcessControl.SigUsr1);
         Assert.Equal(0, End(p).Code);
         Assert.False(File.Exists(pidFile));
@@ -90,7 +81,7 @@ public sealed class ProcessTests : IDisposable
 
         Assert.Equal("/dev/null", new FileInfo($"/proc/{pid}/fd/2").LinkTarget);
         Assert.True(ProcessControl.Kill(pid, ProcessControl.SigTerm));
-        while (_beat!.ReadByte() >= 0)
+        while (_alive!.ReadByte() >= 0)
         {
             // until its last writer, the daemon, is gone
         }
@@ -200,17 +191,17 @@ public sealed class ProcessTests : IDisposable
         return path;
     }
 
-    /// <summary>Starts the balancer with two named pipes as its ready and heartbeat descriptors.</summary>
+    /// <summary>Starts the balancer with two named pipes: one for its readiness, and one that ends with it.</summary>
     private Process Start(string config, string options)
     {
         string program = Path.Combine(AppContext.BaseDirectory, "Buoy.Balancer.Tests");
         var process = Shell(
-            $"cd {_folder}; [ -p ready ] || mkfifo ready beat; exec 6>beat 7>ready; "
-            + $"BUOY_TEST_BALANCER=1 BUOY_HEARTBEAT_FD=6 BUOY_READY_FD=7 exec {program} balancer {options} -f "
+            $"cd {_folder}; [ -p ready ] || mkfifo ready alive; exec 6>alive 7>ready; "
+            + $"BUOY_TEST_BALANCER=1 BUOY_READY_FD=7 exec {program} balancer {options} -f "
             + $"{config}");
 
-        // The shell waits for these readers: the balancer gives up a pipe that nobody reads.
-        _beat = Fifo("beat");
+        // The shell waits for these readers.
+        _alive = Fifo("alive");
         _ready = Fifo("ready");
         return process;
     }

@@ -160,7 +160,7 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
             }
         }
 
-        // A generated server list may give the name to another machine, and earlier releases send no server key.
+        // A generated server list may give the name to another machine, and a reload may rename a server.
         bool IsThere(ServerConfig s) => at.Equals(SpliceProbes.AddressOf(shard.Servers[s.Index]));
         if (_servers.GetValueOrDefault(key) is { } named)
         {

@@ -10,10 +10,9 @@ internal sealed class KnownFloatingIps
     private readonly Dictionary<WireAddress, Arrival> _elsewhere = [];
 
     /// <param name="former">The previous report. A floating IP that stays keeps its probe results.</param>
-    public KnownFloatingIps(ProtectionScope fronts, bool namesPaths, int servers, KnownFloatingIps? former, long now)
+    public KnownFloatingIps(ProtectionScope fronts, int servers, KnownFloatingIps? former, long now)
     {
         Fronts = fronts;
-        NamesPaths = namesPaths;
         Nodes = [.. fronts.Nodes.Concat(fronts.Addresses).Select(WireAddress.Of)];
         HashSet<IPAddress> auto = [.. fronts.Auto], shared = [.. fronts.Shared], kubernetes = [.. fronts.Kubernetes];
         foreach (var address in fronts.Addresses)
@@ -35,8 +34,6 @@ internal sealed class KnownFloatingIps
     public sealed record Local(SpliceProbes.ProbedIp Front, bool IsAuto, bool IsForKubernetes, bool IsShared);
 
     public ProtectionScope Fronts { get; }
-
-    public bool NamesPaths { get; }
 
     /// <summary>The floating IPs that only this node has.</summary>
     public SpliceProbes.ProbedIp[] Own { get; }

@@ -14,7 +14,7 @@ namespace Buoy.Balancer.Engine;
 internal sealed unsafe class SpliceDaemonClient : IDisposable
 {
     private const string Variable = "BUOY_SPLICE_FD";
-    private const int FirstMessageMs = 250, IsListening = 30;
+    private const int FirstMessageMs = 250;
     private readonly Plane _plane;
     private readonly int _listener;
     private readonly EventLoop _loop = new();
@@ -61,8 +61,7 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
             return null;
         }
 
-        // A daemon of release 0.1.0 passes a connected socket, and uses another protocol version.
-        if (TcpSequenceState.Option(fd, SOL_SOCKET, IsListening) == 0 || ControlSocket.Adopt(fd) != 0)
+        if (ControlSocket.Adopt(fd) != 0)
         {
             return null;
         }
@@ -179,7 +178,7 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
             switch (message.Kind)
             {
                 case SpliceMessageKind.Fronts:
-                    Use(message.ReadFronts(), message.NamesPaths);
+                    Use(message.ReadFronts());
                     break;
                 case SpliceMessageKind.Port when message.Flag:
                     _ = Sources.Ports.Reserve(message.Path, message.Ports.First);
@@ -220,13 +219,13 @@ internal sealed unsafe class SpliceDaemonClient : IDisposable
             _channel = -1;
         }
 
-        Use(ProtectionScope.None, namesPaths: false);
+        Use(ProtectionScope.None);
         PostAll(new Command(CommandKind.SpliceLost));
     }
 
-    private void Use(ProtectionScope fronts, bool namesPaths)
+    private void Use(ProtectionScope fronts)
     {
-        Sources.Use(fronts, namesPaths);
+        Sources.Use(fronts);
         _findings.ReportSoon();
         Volatile.Write(ref _firstReportDeadline, 0);
     }

@@ -41,7 +41,7 @@ internal sealed unsafe class SpliceSources
     /// <summary>The connection counts of the current and the previous second, by frontend.</summary>
     private readonly (long Second, int Now, int Before)[] _rates;
 
-    private volatile KnownFloatingIps _known = new(ProtectionScope.None, false, 0, null, 0);
+    private volatile KnownFloatingIps _known = new(ProtectionScope.None, 0, null, 0);
 
     public SpliceSources(BalancerState state, EventLoop loop)
     {
@@ -87,10 +87,10 @@ internal sealed unsafe class SpliceSources
     }
 
     /// <summary>Applies the daemon's latest report of floating IPs. Runs on the event loop.</summary>
-    public void Use(ProtectionScope fronts, bool namesPaths)
+    public void Use(ProtectionScope fronts)
     {
         var former = _known;
-        _known = new KnownFloatingIps(fronts, namesPaths, _state.Servers.Count, former, MonotonicMs());
+        _known = new KnownFloatingIps(fronts, _state.Servers.Count, former, MonotonicMs());
         foreach (var front in _known.Own.Except(former.Own))
         {
             _probes.TryAll(front);
@@ -209,10 +209,6 @@ internal sealed unsafe class SpliceSources
         c->Flags &= ~(StreamFlags.MayLeave | StreamFlags.LeavesAtOnce);
         c->Unprotected = reason;
     }
-
-    /// <summary>A daemon of 0.2.0 frees ports by their number alone, so all its connections share one path.</summary>
-    public Flow PathOf(IPAddress source, IPEndPoint server) =>
-        _known.NamesPaths ? Flow.Between(source, server) : default;
 
     private UnprotectedReason Bind(Stream* c, int fd)
     {
@@ -398,6 +394,6 @@ internal sealed unsafe class SpliceSources
     private int NextPort(IPAddress source, IPEndPoint server)
     {
         var fronts = _known.Fronts;
-        return Ports.Next(PathOf(source, server), fronts.FirstPort, fronts.LastPort);
+        return Ports.Next(Flow.Between(source, server), fronts.FirstPort, fronts.LastPort);
     }
 }

@@ -235,7 +235,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         return new SpliceMessage(SpliceMessageKind.Offer, _adopted.TagOf(c))
         {
             ClientFd = c->Client.Fd, ServerFd = s->Fd, Ports = (ends?.Local.Port ?? 0, 0),
-            Path = ends is { } e ? _shard.Plane.Splices!.Sources.PathOf(e.Local.Address, e.Remote) : default,
+            Path = ends is { } e ? Flow.Between(e.Local.Address, e.Remote) : default,
             ForServer = Pending(s), ForClient = Pending(&c->Client),
             Settings = new SpliceSettings(client, server, key, begun),
             End = new SpliceEnd((ulong)c->BytesIn, (ulong)c->BytesOut, default),
