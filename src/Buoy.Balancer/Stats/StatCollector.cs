@@ -35,7 +35,7 @@ public sealed class StatRow(StatObject type, ProxyConfig proxy, int id, string?[
     public void Set(string name, long value) => this[name] = value.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Sets the modules' columns to 0.</summary>
-    public void ZeroModules() => _values.AsSpan(StatFields.FirstOfModules..StatFields.Position["srid"]).Fill("0");
+    public void ZeroModules() => _values.AsSpan(StatFields.FirstOfModules).Fill("0");
 
     /// <summary>A server with health checks.</summary>
     public bool Checked { get; init; }

@@ -23,12 +23,12 @@ public enum StatObject
 public sealed record StatField(string Name, string Tags, string BackendTags, string Type);
 
 /// <summary>
-/// The columns, in HAProxy 2.6's order (management manual 9.1). A column that Buoy does not fill keeps its place.
+/// The columns, in HAProxy 3.2's order (management manual 9.1), without those of its QUIC and HTTP/3 modules.
 /// </summary>
 public static class StatFields
 {
     /// <summary>Position of the first column after the "-" that separates the modules' columns in the CSV.</summary>
-    public const int FirstOfModules = 103;
+    public const int FirstOfModules = 113;
 
     /// <summary>All columns by position.</summary>
     public static IReadOnlyList<StatField> All { get; } = [.. Table().Select(t =>
@@ -63,19 +63,17 @@ public static class StatFields
         "cache_hits MCP u64", "srv_icur MGP u32", "src_ilim CLP u32", "qtime_max MMP u32", "ctime_max MMP u32",
         "rtime_max MMP u32", "ttime_max MMP u32", "eint MCP u64", "idle_conn_cur MGP u32", "safe_conn_cur MGP u32",
         "used_conn_cur MGP u32", "need_conn_est MGP u32", "uweight MaP u32", "agg_server_status MGP u32",
-        "agg_server_check_status MGP u32", "agg_check_status MGP u32", "ssl_sess MCP u64", "ssl_reused_sess MCP u64",
-        "ssl_failed_handshake MCP u64", "h2_headers_rcvd MCP u64", "h2_data_rcvd MCP u64", "h2_settings_rcvd MCP u64",
+        "agg_server_check_status MGP u32", "agg_check_status MGP u32",
+        "srid MCP u32", "sess_other MCP u64", "h1sess MCP u64", "h2sess MCP u64", "h3sess MCP u64", "req_other MCP u64",
+        "h1req MCP u64", "h2req MCP u64", "h3req MCP u64", "proto SGP str",
+        "ssl_sess MCP u64", "ssl_reused_sess MCP u64", "ssl_failed_handshake MCP u64", "ssl_ocsp_staple MCP u64",
+        "ssl_failed_ocsp_staple MCP u64", "h2_headers_rcvd MCP u64", "h2_data_rcvd MCP u64",
+        "h2_settings_rcvd MCP u64",
         "h2_rst_stream_rcvd MCP u64", "h2_goaway_rcvd MCP u64", "h2_detected_conn_protocol_errors MCP u64",
         "h2_detected_strm_protocol_errors MCP u64", "h2_rst_stream_resp MCP u64", "h2_goaway_resp MCP u64",
         "h2_open_connections MGP u64", "h2_backend_open_streams MGP u64", "h2_total_connections MCP u64",
         "h2_backend_total_streams MCP u64", "h1_open_connections MGP u64", "h1_open_streams MGP u64",
         "h1_total_connections MCP u64", "h1_total_streams MCP u64", "h1_bytes_in MCP u64", "h1_bytes_out MCP u64",
         "h1_spliced_bytes_in MCP u64", "h1_spliced_bytes_out MCP u64",
-
-        // HAProxy 3.2 has these before the modules' columns. Here they come last, so that the columns of earlier Buoy
-        // releases keep their positions.
-        "srid MCP u32", "sess_other MCP u64", "h1sess MCP u64", "h2sess MCP u64", "h3sess MCP u64", "req_other MCP u64",
-        "h1req MCP u64", "h2req MCP u64", "h3req MCP u64", "proto SGP str",
-        "ssl_ocsp_staple MCP u64", "ssl_failed_ocsp_staple MCP u64",
     ];
 }

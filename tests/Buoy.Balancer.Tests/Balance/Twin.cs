@@ -78,11 +78,10 @@ internal sealed class Twin : IDisposable
     }
 
     /// <summary>
-    /// <c>show table</c> without addresses and times. HAProxy lists the keys by their hashes, and has <c>shard</c> in
-    /// the middle of a line, where it would move Buoy's released fields.
+    /// <c>show table</c> without addresses and times. HAProxy lists the keys by their hashes.
     /// </summary>
     public static string Table(string text) => Regex.Replace(
-        Regex.Replace(Regex.Replace(text, "0x[0-9a-f]+: | shard=0", ""), @"exp=[1-9]\d*", "exp=N"),
+        Regex.Replace(Regex.Replace(text, "0x[0-9a-f]+: ", ""), @"exp=[1-9]\d*", "exp=N"),
         @"(?m)^key=.*(\nkey=.*)+", static keys => string.Join('\n', keys.Value.Split('\n').Order()));
 
     /// <summary>A command on both runtime APIs, answers not compared.</summary>

@@ -131,13 +131,11 @@ public sealed class DifferentialTests
     }
 
     /// <summary>
-    /// Buoy's columns from 103 on keep their released positions, and HTTP/3 has none. The two header lines are
-    /// recorded, so the fields are matched by name.
+    /// Buoy has no columns for QUIC and HTTP/3, so those of HTTP/2 and HTTP/1 after them have other positions.
     /// </summary>
     private static IEnumerable<string> ByName(string fields) => fields.Split('\n')
         .Where(l => !Regex.IsMatch(l, @"[."":](h3|quic|q?pack)_"))
-        .Select(l => Regex.Replace(l, @"(?<=\.|""pos"":)(?!10[012])\d{3}(?=\.[a-z]|,)", "#"))
-        .OrderBy(l => l.Contains('#') ? l : "", StringComparer.Ordinal);
+        .Select(l => Regex.Replace(l, @"(?<=\.|""pos"":)(?!10\d|11[0-7])\d{3}(?=\.[a-z]|,)", "#"));
 
     /// <summary>Names without values. The descriptions are Buoy's own.</summary>
     private static string[] Described(string text) =>

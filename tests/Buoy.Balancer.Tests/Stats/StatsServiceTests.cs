@@ -82,8 +82,10 @@ public sealed class StatsServiceTests
         string[] lines = body.Split('\n');
         Assert.Contains("content-type: text/plain\r\n", head);
         Assert.False(close);
-        Assert.Equal(sample[0] + "srid,sess_other,h1sess,h2sess,h3sess,req_other,h1req,h2req,h3req,proto,"
-            + "ssl_ocsp_staple,ssl_failed_ocsp_staple,", lines[0]);
+        string header = sample[0]
+            .Replace(",-,", ",srid,sess_other,h1sess,h2sess,h3sess,req_other,h1req,h2req,h3req,proto,-,")
+            .Replace("ssl_failed_handshake,", "ssl_failed_handshake,ssl_ocsp_staple,ssl_failed_ocsp_staple,");
+        Assert.Equal(header, lines[0]);
 
         // The sample's checks have run, and so has a session.
         int[] vary = [36, 38, 65, 56];
@@ -91,8 +93,12 @@ public sealed class StatsServiceTests
             sample.Skip(1).Where(l => l.Length > 0).Select(Holes), lines.Skip(1).Where(l => l.Length > 0)
                 .Select(Holes));
 
-        string Holes(string line) => string.Concat(line.Split(',').SkipLast(sample.Contains(line) ? 1 : 13)
-            .Select((c, i) => vary.Contains(i) ? '?' : c.Length > 0 ? 'x' : '-'));
+        string Holes(string line)
+        {
+            string[] names = (sample.Contains(line) ? sample[0] : header).Split(',');
+            var cells = line.Split(',').Where((_, i) => sample[0].Split(',').Contains(names[i]));
+            return string.Concat(cells.Select((c, i) => vary.Contains(i) ? '?' : c.Length > 0 ? 'x' : '-'));
+        }
     }
 
     [Theory]

@@ -73,7 +73,7 @@ printf '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x15\1\2\3\4\1\2\3\5\0\1\0\2\xe0\0\2hi\2\0
 for count in 9 90000; do for way in --http1.1 --http2-prior-knowledge; do
   seq $count > sent; get $way --compressed --data-binary @sent -o came -w '%{http_code} [%header{content-encoding}]\n' 127.0.0.1:8004; cmp sent came
 done; done
-api show table f | sed 's/ shard=0//' | grep -o 'gpc0.*'
+api show table f | grep -o 'gpc0.*'
 api 'echo one two'
 finish; sed '/^\/pause/!s/ [^ ]*$//' lines | sort
 #> 1 for=_a,proto=http;for=127.0.0.1

@@ -25,8 +25,8 @@ frontend bytes
   http-request track-sc0 src
   http-request return
 X
-entries() { # entries SOCKET TABLE: the fields of each in one order, since Buoy has shard= last
-  socat - "./$1" <<<"show table $2" | sed -n 's/.*key=\([^ ]*\) use=[0-9]* exp=[0-9]*\(.*\)\( shard=[0-9]*\)/\1\3\2/p' | sorted
+entries() { # entries SOCKET TABLE: the key and the fields of each
+  socat - "./$1" <<<"show table $2" | sed -n 's/.*key=\([^ ]*\) use=[0-9]* exp=[0-9]*/\1/p' | sorted
 }
 for n in 1 2 3 4 5 6 7 8; do
   api "set table p/t key k$n data.gpt0 1 data.gpc0 2 data.conn_cur 3; set table numbers key $n data.gpc0 1"

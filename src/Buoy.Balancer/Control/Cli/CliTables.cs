@@ -196,6 +196,7 @@ internal static class CliTables
         uint name = Engine.Balance.Hashes.Crc32(e.Key);
         s.Append(CultureInfo.InvariantCulture,
             $"0x{name:x}: key={StickKeys.Show(table.Config.Type, e.Key)} use={e.Users} exp={left}");
+        s.Append(CultureInfo.InvariantCulture, $" shard={table.Shards?.Of(e.Key) ?? 0}");
         foreach (var store in table.Stores)
         {
             for (int i = 0; i < store.Count; i++)
@@ -219,8 +220,7 @@ internal static class CliTables
             }
         }
 
-        // HAProxy prints "shard" after "exp". There it would move the fields that scripts read by position.
-        s.Append(CultureInfo.InvariantCulture, $" shard={table.Shards?.Of(e.Key) ?? 0}\n");
+        s.Append('\n');
     }
 
     /// <summary>

@@ -1,4 +1,4 @@
-# Texts that scripts read stay those of the releases, where HAProxy's differ.
+# Texts that scripts read, where HAProxy's differ: a check says that the file is valid, and keys are sorted.
 # shellcheck shell=bash
 serve <<'X'
 backend t
@@ -8,6 +8,6 @@ X
 api 'set table t key /b data.gpc0 2; set table t key /a data.gpc0 1; show table t' | grep -o 'key=.*'
 api nonsense | sed -n 1p
 #> Configuration file is valid
-#> key=/a use=0 exp=0 gpc0=1 shard=0
-#> key=/b use=0 exp=0 gpc0=2 shard=0
+#> key=/a use=0 exp=0 shard=0 gpc0=1
+#> key=/b use=0 exp=0 shard=0 gpc0=2
 #> Unknown command, but maybe one of the following ones is a better match:
