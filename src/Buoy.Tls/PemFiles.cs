@@ -8,6 +8,8 @@ public static class PemFiles
     /// <summary>The file name that stands for the system's trusted CAs.</summary>
     public const string SystemAuthorities = "@system-ca";
 
+    private static readonly string[] Extensions = [".pem", ".crt", ".cer", ".crl"];
+
     /// <summary>
     /// Returns the content of a file, or of all files in a directory, that contain a PEM block. If the list is empty,
     /// <paramref name="problem"/> has the reason.
@@ -43,7 +45,7 @@ public static class PemFiles
 
     private static IEnumerable<string> FilesIn(string directory, bool system)
     {
-        var files = system ? Directory.GetFiles(directory) : InUse(directory);
+        IEnumerable<string> files = system ? Directory.GetFiles(directory) : InUse(directory);
 
         // A system directory has each certificate several times, through symbolic links.
         return files.Order(StringComparer.Ordinal)
@@ -51,22 +53,25 @@ public static class PemFiles
     }
 
     /// <summary>
-    /// Returns the files of a CA directory that are in use. As in HAProxy, a file is retired by giving it another
-    /// extension. If no name has a usual extension at all, every file is used, because earlier releases started with
-    /// such a directory.
+    /// Whether the path is a directory with files, none of whose names has an extension that HAProxy reads. The loader
+    /// reports that as a mistake. The files are used all the same, for a start that survives it.
     /// </summary>
-    private static IEnumerable<string> InUse(string directory)
-    {
-        string[] endings = [".pem", ".crt", ".cer", ".crl"];
-        var files = ReferencedFiles.GetFiles(directory).Where(static f => !Path.GetFileName(f).StartsWith('.'))
-            .ToList();
-        if (files.Exists(f => endings.Any(Path.GetFileName(f).Contains)))
-        {
-            return files.Where(f => endings.Contains(Path.GetExtension(f)));
-        }
+    public static bool LacksExtensions(string path) => ReferencedFiles.IsDirectory(path)
+        && VisibleFiles(path) is [_, ..] files
+        && !files.Exists(static f => Extensions.Any(Path.GetFileName(f).Contains));
 
-        return files;
+    /// <summary>
+    /// Returns the files of a CA directory that are in use. As in HAProxy, a file is retired by giving it another
+    /// extension.
+    /// </summary>
+    private static List<string> InUse(string directory)
+    {
+        var files = VisibleFiles(directory);
+        return LacksExtensions(directory) ? files : files.FindAll(f => Extensions.Contains(Path.GetExtension(f)));
     }
+
+    private static List<string> VisibleFiles(string directory) =>
+        [.. ReferencedFiles.GetFiles(directory).Where(static f => !Path.GetFileName(f).StartsWith('.'))];
 
     /// <summary>OpenSSL's default CA file and directory, as Linux distributions build it.</summary>
     private static string[] Places =>

@@ -19,7 +19,7 @@ public sealed record CertificateTexts(byte[] Pem)
 
     /// <summary>
     /// Whether the certificate was loaded from a file that the configuration names. Truncated chains and weak keys are
-    /// then accepted, because earlier releases started with them.
+    /// then accepted, so that one such file does not keep a site from starting.
     /// </summary>
     public bool IsFromFile { get; init; }
 

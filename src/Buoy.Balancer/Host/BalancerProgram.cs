@@ -22,6 +22,10 @@ public static class BalancerProgram
 {
     private const int NotStartable = 2;
 
+    /// <summary>Whether a cluster's daemon starts this balancer, or asks what a start would need.</summary>
+    private static bool IsRunByCluster => ClusterSocket.IsReplicated || StartCheck.Wanted
+        || Environment.GetEnvironmentVariable(ReferencedFiles.ListVariable) is not null;
+
     /// <summary>
     /// Runs the program and returns its exit code. After a hard stop by a signal, the process dies by that signal
     /// instead.
@@ -149,7 +153,7 @@ public static class BalancerProgram
             {
                 LocalPeer = line.LocalPeer, Diagnosing = line.Diagnosing, GlobalLines = line.GlobalLines,
                 OnlyIpv4 = line.OnlyIpv4, RefusesDamagedPem = DamagedPemPolicy.Refuses(line, role),
-                MasterWorker = line.MasterWorker || role is not null,
+                MasterWorker = line.MasterWorker || role is not null, SurvivesMistakes = IsRunByCluster,
 
                 // The master does not apply setenv: all later workers would inherit its variables, even after they are
                 // removed from the configuration.

@@ -105,7 +105,7 @@ public static class CandidateProgram
         var options = new LoadOptions
         {
             LocalPeer = line.LocalPeer, GlobalLines = line.GlobalLines, OnlyIpv4 = line.OnlyIpv4,
-            MasterWorker = line.MasterWorker, Export = Environment.SetEnvironmentVariable,
+            MasterWorker = line.MasterWorker, Export = Environment.SetEnvironmentVariable, SurvivesMistakes = true,
         };
         string? tree = Environment.GetEnvironmentVariable(ReferencedFiles.StagingVariable);
         var loaded = ReferencedFiles.Record(new FileList(), tree, () => ConfigurationLoader.Load(line.Files, options));

@@ -4,8 +4,7 @@ namespace Buoy.Balancer.Host;
 
 /// <summary>
 /// Decides whether a damaged PEM file is an error. A configuration check and a reload refuse it, and the previous
-/// process goes on serving. A start and an upgrade accept it, because earlier releases have started with such files,
-/// and a refusal would take a working site down.
+/// process goes on serving. A start and an upgrade accept it, because a refusal would take a working site down.
 /// </summary>
 internal static class DamagedPemPolicy
 {

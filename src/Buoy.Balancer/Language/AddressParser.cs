@@ -193,7 +193,7 @@ internal static partial class AddressParser
         {
             if (offsets)
             {
-                int offset = port.Length == 1 ? 0 : context.Number(port);
+                int offset = port.Length == 1 ? 0 : context.StrictNumber(port);
                 return (offset, offset);
             }
 
@@ -210,7 +210,7 @@ internal static partial class AddressParser
                 throw new ConfigurationException($"invalid character '{bad}' in port number '{ends[i]}' in '{text}'");
             }
 
-            numbers[i] = context.Number(ends[i]);
+            numbers[i] = context.StrictNumber(ends[i]);
             if (numbers[i] > 65535)
             {
                 throw new ConfigurationException($"invalid port '{ends[i]}'");

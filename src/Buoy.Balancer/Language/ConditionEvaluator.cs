@@ -30,16 +30,15 @@ internal sealed class ConditionEvaluator
     private readonly string _text;
     private readonly Func<string, string?> _variable;
     private readonly RuntimeOptions _options;
-    private readonly int[] _version;
+    private readonly int[] _version = Numbers(CompatibleRelease.Version);
     private int _at;
     private int _depth;
 
-    private ConditionEvaluator(string text, Func<string, string?> variable, RuntimeOptions options, string version)
+    private ConditionEvaluator(string text, Func<string, string?> variable, RuntimeOptions options)
     {
         _text = text;
         _variable = variable;
         _options = options;
-        _version = Numbers(version);
     }
 
     /// <summary>
@@ -47,16 +46,14 @@ internal sealed class ConditionEvaluator
     /// through <see cref="Words"/> first.
     /// </summary>
     /// <exception cref="ConditionException">The expression is wrong.</exception>
-    public static bool Evaluate(
-        string text, Func<string, string?> variable, RuntimeOptions? options = null,
-        string version = CompatibleRelease.Version)
+    public static bool Evaluate(string text, Func<string, string?> variable, RuntimeOptions? options = null)
     {
         if (text.Length == 0)
         {
             return false;
         }
 
-        var e = new ConditionEvaluator(text, variable, options ?? new RuntimeOptions(), version);
+        var e = new ConditionEvaluator(text, variable, options ?? new RuntimeOptions());
         bool value = e.Or();
         if (e.Skip() != text.Length)
         {
@@ -230,8 +227,7 @@ internal sealed class ConditionEvaluator
         return name switch
         {
             "defined" => a.Length > 0 && _variable(a) is not null,
-            "feature" when a == "QUIC" => Compare(VersionBlocks.ReleasedVersion, _version) < 0
-                && Linux.Ngtcp2.Problem is null,
+            "feature" when a == "QUIC" => Linux.Ngtcp2.Problem is null,
             "feature" => a.Length == 0 || Features.Contains(a),
             "enabled" => _options.IsEnabled(a),
             "strstr" => a.Contains(arguments[1], StringComparison.Ordinal),

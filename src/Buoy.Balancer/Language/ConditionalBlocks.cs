@@ -19,7 +19,11 @@ internal sealed class ConditionalBlocks(ParseContext context)
     /// <param name="Active">Are its lines read now?</param>
     /// <param name="Taken">Was one of its branches read already?</param>
     /// <param name="Else">Was there an <c>.else</c>?</param>
-    private readonly record struct Level(bool Outside, bool Active, bool Taken, bool Else, SourcePlace Place);
+    /// <param name="AsksForRelease">Whether one of its conditions asks for a version or a feature.</param>
+    private readonly record struct Level(bool Outside, bool Active, bool Taken, bool Else, bool AsksForRelease);
+
+    /// <summary>Whether the current line is in a block that was written for certain releases or builds.</summary>
+    public bool DependsOnRelease => _levels.Any(static level => level.AsksForRelease);
 
     /// <summary>Whether the current line is in a skipped branch.</summary>
     public bool Skipping => _levels.TryPeek(out var level) && !level.Active;
@@ -34,13 +38,14 @@ internal sealed class ConditionalBlocks(ParseContext context)
         {
             case ".if":
                 bool outside = Skipping;
-                bool value = !outside && Condition(context.Place);
-                _levels.Push(new Level(outside, value, value, false, context.Place));
+                bool value = !outside && Condition();
+                _levels.Push(new Level(outside, value, value, false, AsksForRelease()));
                 return true;
             case ".elif" when Inside(k):
                 var at = _levels.Pop();
-                bool now = !at.Outside && !at.Taken && Condition(at.Place);
-                _levels.Push(at with { Active = now, Taken = at.Taken || now });
+                bool now = !at.Outside && !at.Taken && Condition();
+                bool asks = at.AsksForRelease || AsksForRelease();
+                _levels.Push(at with { Active = now, Taken = at.Taken || now, AsksForRelease = asks });
                 return true;
             case ".else" when NoArgument() && Inside(k):
                 var top = _levels.Pop();
@@ -85,26 +90,15 @@ internal sealed class ConditionalBlocks(ParseContext context)
         }
     }
 
-    /// <summary>
-    /// Called when the current line has caused an alert. Records the innermost enclosing block whose condition depends
-    /// on the version (see <see cref="VersionBlocks"/>).
-    /// </summary>
-    public void NoteRefusal() => context.VersionBlocks.Refused.UnionWith(
-        _levels.Select(static l => l.Place).Where(context.VersionBlocks.Differing.Contains).Take(1));
+    private bool AsksForRelease() => context.Words.Exists(static word =>
+        word.Contains("version_", StringComparison.Ordinal) || word.Contains("feature(", StringComparison.Ordinal));
 
-    private bool Condition(SourcePlace block)
+    private bool Condition()
     {
         string text = string.Join(' ', context.Words.Skip(1));
         try
         {
-            bool now = ConditionEvaluator.Evaluate(text, context.Variable, _options);
-            bool before = ConditionEvaluator.Evaluate(text, context.Variable, _options, VersionBlocks.ReleasedVersion);
-            if (now != before)
-            {
-                context.VersionBlocks.Differing.Add(block);
-            }
-
-            return context.VersionBlocks.AsReleased.Contains(block) ? before : now;
+            return ConditionEvaluator.Evaluate(text, context.Variable, _options);
         }
         catch (ConditionException e)
         {

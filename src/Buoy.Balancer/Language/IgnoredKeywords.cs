@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Language;
 
 /// <summary>
-/// Keywords that HAProxy acts on and Buoy does not, each with what happens instead. An earlier release of Buoy accepted
-/// them, so they cause a warning and are not refused.
+/// Keywords that HAProxy acts on and Buoy does not, each with what happens instead. They cause a warning and are not
+/// refused, so that a file written for HAProxy starts.
 /// </summary>
 internal static class IgnoredKeywords
 {

@@ -19,10 +19,10 @@ internal sealed record LineKind(string Name, string Options)
     public static readonly LineKind
         StatsSocket = new("a stats socket", $"{Stream} accept-proxy level expose-fd severity-output"),
         MasterSocket = new("the master's socket", $"{Stream} level") { Refuses = true },
-        PeersBind = new("a peers section's 'bind'", $"{Stream} ssl") { SkipsBadValues = true },
+        PeersBind = new("a peers section's 'bind'", $"{Stream} ssl"),
         ForwardBind = new("a log-forward section's 'bind'", $"{Stream} ssl accept-proxy"),
         Datagrams = new("'dgram-bind'", Address) { Refuses = true },
-        Peer = new("a peer", $"{Connection} shard") { SkipsBadValues = true },
+        Peer = new("a peer", $"{Connection} shard"),
         RingServer = new("a ring's server", $"{Connection} log-proto"),
         NameServer = new("a nameserver with TCP", $"{Connection} send-proxy send-proxy-v2 maxconn");
 
@@ -31,12 +31,6 @@ internal sealed record LineKind(string Name, string Options)
     /// its line asks for.
     /// </summary>
     public bool Refuses { get; init; }
-
-    /// <summary>
-    /// Whether invalid option values are skipped. Releases up to 0.4.0 did not read the values here, and their files
-    /// must still start.
-    /// </summary>
-    public bool SkipsBadValues { get; init; }
 
     public static bool IsTls(string option) => TlsPrefixes.Any(p => option.StartsWith(p, StringComparison.Ordinal));
 

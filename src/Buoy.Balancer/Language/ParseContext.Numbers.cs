@@ -1,8 +1,8 @@
 namespace Buoy.Balancer.Language;
 
 /// <content>
-/// Parses numbers that may have trailing characters. Earlier releases started with such files, so those characters
-/// cause a warning that does not fail <c>zero-warning</c>.
+/// Parses numbers that may have trailing characters. Where HAProxy drops those silently, they cause a warning that does
+/// not fail <c>zero-warning</c>.
 /// </content>
 internal partial class ParseContext
 {
@@ -23,11 +23,27 @@ internal partial class ParseContext
         return number;
     }
 
+    /// <summary>A number in a place where HAProxy refuses trailing characters.</summary>
+    public int StrictNumber(string text)
+    {
+        long number = Units.Atol(text, out string rest);
+        if (!string.IsNullOrWhiteSpace(rest))
+        {
+            Mistake($"'{text}' is not a whole number; expected only digits.");
+        }
+
+        return (int)Math.Clamp(number, int.MinValue, int.MaxValue);
+    }
+
     /// <summary>A size in bytes.</summary>
     public int Size(string text)
     {
         int size = (int)Math.Clamp(Units.Size(text, out string rest), int.MinValue, int.MaxValue);
-        WarnOfRest(rest, text, $"{size} bytes", "a whole number, with k, m or g at most");
+        if (!string.IsNullOrWhiteSpace(rest))
+        {
+            Mistake($"'{text}' is not a size; expected a whole number, with k, m or g at most.");
+        }
+
         return size;
     }
 

@@ -20,7 +20,6 @@ internal partial class ParseContext(Func<string, string?> environment)
     private readonly InputBudget _expanded = new("bytes from variables", 16 << 20);
 
     public List<Diagnostic> Diagnostics { get; } = [];
-    public VersionBlocks VersionBlocks { get; init; } = new([]);
     public int Alerts { get; private set; }
     public bool TooMany => Alerts > MaxFatal - 1;
     public SourcePlace Place { get; set; }
@@ -187,7 +186,7 @@ internal partial class ParseContext(Func<string, string?> environment)
         Advise($"config : parsing [{place ?? Place}] : '{what}' is ignored: {why}.");
 
     /// <summary>
-    /// Warns once, without failing <c>zero-warning</c>, because an earlier release started with such a file.
+    /// Warns once, without failing <c>zero-warning</c>, because HAProxy gives no such warning.
     /// </summary>
     public void Advise(string text)
     {
@@ -197,10 +196,7 @@ internal partial class ParseContext(Func<string, string?> environment)
         }
     }
 
-    /// <summary>
-    /// Parses something that an earlier release ignored, and that therefore must not make a start fail. Returns the
-    /// first error without reporting it, or null.
-    /// </summary>
+    /// <summary>Returns the first error of a parser without reporting it, or null.</summary>
     public string? Attempt(Action read)
     {
         int before = Diagnostics.Count;

@@ -102,6 +102,14 @@ internal static class AcceptedSettings
         {
             wrong = $"'{k}' expects a numeric value between 1 and 32767";
         }
+        else if (k == "tune.ssl.default-dh-param" && a.Length > 0 && context.Number(a) < 1024)
+        {
+            wrong = $"'{k}' expects at least 1024 bits, but got '{a}'.";
+        }
+        else if (k == "tune.idletimer" && context.Duration(a, out _) is null)
+        {
+            wrong = $"'{k}' expects a time, but got '{a}'.";
+        }
         else if (a.Length == 0)
         {
             wrong = MissingArgumentError(k);
@@ -147,6 +155,8 @@ internal static class AcceptedSettings
     public static string Value(LoadingContext context) => context.Words switch
     {
         [var k, var size] when In(Sizes, k) => $"{context.Size(size)}",
+        [var k, var size] when k.StartsWith("tune.vars.", StringComparison.Ordinal) => $"{context.Size(size)}",
+        ["tune.h2.header-table-size", var number] => $"{context.StrictNumber(number)}",
         [var k, var number] when In(Integers, k) || In(OtherIntegers, k) => $"{context.LongNumber(number)}",
         _ => string.Join(' ', context.Words.Skip(1)),
     };

@@ -308,7 +308,7 @@ internal static class BindParser
             case "severity-output" when value is "none" or "number" or "string":
                 return bind with { SeverityOutput = value };
             case "severity-output":
-                context.Ignored(option, $"expected 'none', 'number' or 'string', but got '{value}'");
+                context.Mistake($"'{option}' expects none, number or string, but got '{value}'.");
                 return bind;
             case "mode":
                 return bind with { UnixMode = Units.Octal(value)

@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Loading;
@@ -47,12 +48,7 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
                 return;
             }
 
-            int alerts = context.Alerts;
             Line(line);
-            if (context.Alerts > alerts)
-            {
-                _blocks.NoteRefusal();
-            }
         }
 
         _blocks.End();
@@ -108,7 +104,42 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
         context.Words = words;
         context.EndAtEmptyWord();
         context.OnLine?.Invoke(words, context.FilePath);
-        sections.Dispatch(words[0]);
+        Dispatch(words[0]);
+    }
+
+    private void Dispatch(string keyword)
+    {
+        int messages = context.Diagnostics.Count;
+        int alerts = context.Alerts;
+        int foreignPatterns = ByteRegex.ForeignPatterns;
+        context.ClosesProxy = false;
+        sections.Dispatch(keyword);
+        if (context.Alerts == alerts || !context.SurvivesMistakes)
+        {
+            return;
+        }
+
+        if (sections.IsInGlobal && TuningSettings.IsTuning(keyword))
+        {
+            context.Survive(messages, alerts, "the balancer starts without this setting.");
+            return;
+        }
+
+        // Any other line may be one that keeps clients out, so its proxy must not serve without it. The lines after a
+        // misspelled section header belong to a section that we do not know, so that cannot be contained.
+        bool mayBeHeader = !Keywords.Proxy.ContainsKey(keyword)
+            && Suggestions.Best(keyword, Keywords.Sections.Keys) is not null;
+        if (sections.CurrentProxy is not { } proxy || mayBeHeader)
+        {
+            return;
+        }
+
+        bool isMistake = context.ClosesProxy || ByteRegex.ForeignPatterns > foreignPatterns || _blocks.DependsOnRelease;
+        if (isMistake || proxy.Mistake is not null)
+        {
+            proxy.Mistake ??= context.Place;
+            context.Survive(messages, alerts, "each proxy that has this line rejects all its traffic.");
+        }
     }
 
     /// <summary>The part of a long line that is shown, and where <paramref name="column"/> is in it.</summary>

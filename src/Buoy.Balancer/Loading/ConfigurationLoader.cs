@@ -1,5 +1,4 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Filters.Caching;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.RuleParsers;
@@ -10,7 +9,7 @@ namespace Buoy.Balancer.Loading;
 
 /// <summary>
 /// Reads haproxy.cfg into a <see cref="BalancerConfig"/>. It never throws because of a file's content: all errors are
-/// returned as diagnostics with HAProxy's messages.
+/// returned as diagnostics.
 /// </summary>
 public sealed class ConfigurationLoader
 {
@@ -24,14 +23,15 @@ public sealed class ConfigurationLoader
     /// <summary>Whether lines are being read, so that the context has the place of an error.</summary>
     private bool _isInFile;
 
-    private ConfigurationLoader(LoadOptions options, VersionBlocks blocks)
+    private ConfigurationLoader(LoadOptions options)
     {
         _context = new LoadingContext(options.Variable)
         {
             FindUser = name => options.FindUser(ByteText.ToSystem(name)),
             FindGroup = name => options.FindGroup(ByteText.ToSystem(name)),
             Diagnosing = options.Diagnosing, CanHash = options.CanHash,
-            Export = options.Export, PeerNamed = options.LocalPeer is not null, VersionBlocks = blocks,
+            Export = options.Export, PeerNamed = options.LocalPeer is not null,
+            SurvivesMistakes = options.SurvivesMistakes && !options.RefusesDamagedPem,
             QuicProblem = options.QuicProblem, OnLine = options.OnLine, OnLuaModule = options.OnLuaModule,
         };
         _context.SetVariable("HAPROXY_BRANCH", CompatibleRelease.Branch);
@@ -49,14 +49,19 @@ public sealed class ConfigurationLoader
         InternalSamples.AddTo(_context);
     }
 
-    /// <summary>
-    /// Applies default-path, but falls back to the current directory, where earlier releases always looked.
-    /// </summary>
+    /// <summary>Applies <c>default-path</c>.</summary>
     private string LocatePatternFile(string path)
     {
         string resolved = _context.FilePath(ByteText.FromSystem(path));
         bool isOnlyInCurrentDirectory = resolved != path && File.Exists(path) && !ReferencedFiles.Exists(resolved);
-        return isOnlyInCurrentDirectory ? path : resolved;
+        if (!isOnlyInCurrentDirectory)
+        {
+            return resolved;
+        }
+
+        _context.Mistake($"the file '{path}' is in the current directory, but 'default-path' makes it the file "
+            + $"'{resolved}'. Move it there, or write its full path.");
+        return path;
     }
 
     /// <summary>
@@ -66,81 +71,18 @@ public sealed class ConfigurationLoader
     public static LoadResult Load(IReadOnlyList<string> paths, LoadOptions? options = null)
     {
         options ??= new LoadOptions();
-        var loaded = LoadForEitherVersion(paths, options);
+        var loader = new ConfigurationLoader(options);
+        var loaded = loader.LoadWithinLimits(paths, options);
+
+        // Drop the references that would keep the whole parser in memory.
+        loader._context.Patterns.Locate = static path => path;
+        InternalSamples.RemoveFrom(loader._context);
         if (options.RefusesDamagedPem)
         {
             return TlsParsers.DamagedFiles.Refuse(loaded);
         }
 
         return loaded;
-    }
-
-    private static LoadResult LoadForEitherVersion(IReadOnlyList<string> paths, LoadOptions options)
-    {
-        var blocks = new VersionBlocks([]);
-        var first = Attempt(paths, options, blocks);
-        var result = first;
-
-        // After an error, retry with as few .if blocks as possible evaluated for HAProxy 2.6: first those with a
-        // refused line, and only then all whose result depends on the version.
-        HashSet<SourcePlace> released = [];
-        while (result.Config is null)
-        {
-            int before = released.Count;
-            released.UnionWith(blocks.Refused.IsSubsetOf(released) ? blocks.Differing : blocks.Refused);
-            if (released.Count == before)
-            {
-                return first;
-            }
-
-            blocks = new(released);
-            result = Attempt(paths, options, blocks);
-        }
-
-        // A retry that saw no version-dependent block has read nothing, as happens with a pipe, so the first result
-        // stands.
-        if (released.Count == 0 || blocks.Differing.Count == 0)
-        {
-            return first;
-        }
-
-        return result with { Diagnostics = [.. SkippedBlocks(first, released), .. result.Diagnostics] };
-    }
-
-    private static IEnumerable<Diagnostic> SkippedBlocks(LoadResult refused, HashSet<SourcePlace> blocks) =>
-        refused.Diagnostics
-            .Where(static d => d.Severity == Severity.Alert && !d.Text.Contains(Summary, StringComparison.Ordinal))
-            .Select(static d => d.Text)
-            .Concat(blocks.Select(static place => $"config : parsing [{place}] : because of that, this '.if' is "
-                + "evaluated for HAProxy 2.6, as by Buoy 0.1.0. None of its lines for later versions has any effect, "
-                + "rules included. Correct or remove the refused line."))
-            .Select(static text => new Diagnostic(Severity.Warning, text) { Advisory = true });
-
-    private static LoadResult Attempt(IReadOnlyList<string> paths, LoadOptions options, VersionBlocks blocks)
-    {
-        // The next attempt must not see what "setenv" did in a failed one.
-        var undo = new Stack<(string Name, string? Value)>();
-        var loader = new ConfigurationLoader(options with { Export = Export }, blocks);
-        var context = loader._context;
-        LegacyPatterns.Warn = text => context.Advise($"config : parsing [{context.Place}] : {text}");
-        var result = loader.LoadWithinLimits(paths, options);
-        LegacyPatterns.Warn = null;
-
-        // Drop the references that would keep the whole parser in memory.
-        context.Patterns.Locate = static path => path;
-        InternalSamples.RemoveFrom(context);
-        while (result.Config is null && undo.TryPop(out var variable))
-        {
-            options.Export?.Invoke(variable.Name, variable.Value);
-        }
-
-        return result;
-
-        void Export(string name, string? value)
-        {
-            undo.Push((name, options.Variable(name)));
-            options.Export?.Invoke(name, value);
-        }
     }
 
     private LoadResult LoadWithinLimits(IReadOnlyList<string> paths, LoadOptions options)
@@ -246,6 +188,7 @@ public sealed class ConfigurationLoader
     private LoadResult Finish()
     {
         var proxies = _sections.Proxies.All;
+        _sections.Proxies.CloseMistaken();
         _sections.Rings.ForEach(r => r.End());
         _sections.LogForwards.ForEach(f => f.End());
         _sections.Programs.ForEach(p => p.End());

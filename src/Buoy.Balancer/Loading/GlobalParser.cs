@@ -85,7 +85,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
 
                 Keep();
                 break;
-            case KeywordStatus.Supported when LenientSettings.Parse(context, _global) is { } changed:
+            case KeywordStatus.Supported when TuningSettings.Parse(context, _global) is { } changed:
                 _global = changed;
                 break;
             default:
@@ -195,7 +195,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 Threads(a);
                 break;
             case "maxconn" when OneInteger(a):
-                _global = _global with { MaxConn = context.Number(a) };
+                _global = _global with { MaxConn = context.StrictNumber(a) };
                 break;
             case "ulimit-n" when OneInteger(a):
                 _global = _global with { UlimitN = context.Number(a) };

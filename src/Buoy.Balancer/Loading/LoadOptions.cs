@@ -9,7 +9,11 @@ public sealed record LoadOptions
     public static LoadOptions OfThisNode()
     {
         var unit = Linux.UnitVariables.OfBalancer();
-        return new() { Variable = name => Environment.GetEnvironmentVariable(name) ?? unit.GetValueOrDefault(name) };
+        return new()
+        {
+            Variable = name => Environment.GetEnvironmentVariable(name) ?? unit.GetValueOrDefault(name),
+            SurvivesMistakes = true,
+        };
     }
 
     /// <summary>Environment variables.</summary>
@@ -60,6 +64,12 @@ public sealed record LoadOptions
     /// Whether a damaged PEM file is an error. If not, one that the balancer can start with causes only a warning.
     /// </summary>
     public bool RefusesDamagedPem { get; init; }
+
+    /// <summary>
+    /// Whether the files are read as for a cluster's start, which survives some errors: it skips a tuning line, or
+    /// closes one proxy. <see cref="RefusesDamagedPem"/> marks a check or a reload, and overrides this.
+    /// </summary>
+    public bool SurvivesMistakes { get; init; }
 
     /// <summary><c>-dD</c>: whether diagnostic warnings are printed.</summary>
     public bool Diagnosing { get; init; }

@@ -51,6 +51,23 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
         return FilePath(text, CertificateBase);
     }
 
+    /// <summary>Returns the path of the CA or CRL file, or of the directory of such files, that a line names.</summary>
+    public string AuthorityPath(string name)
+    {
+        if (name == PemFiles.SystemAuthorities)
+        {
+            return name;
+        }
+
+        string path = FilePath(name, AuthorityBase);
+        if (PemFiles.LacksExtensions(path))
+        {
+            Mistake($"no file in the directory '{path}' ends with .pem, .crt, .cer or .crl. Rename those in use.");
+        }
+
+        return path;
+    }
+
     /// <summary>
     /// The keys that encrypt and authenticate TLS session tickets. They are created for the first bind line with TLS.
     /// </summary>

@@ -116,6 +116,11 @@ internal sealed class PeersParser(LoadingContext context, string name)
     private List<ListenerConfig> Listeners(string address, IEnumerable<string> options)
     {
         var binds = context.Lines.Bind(LineKind.PeersBind, name, address, _bindDefaults.Concat(options), Head);
+        if (binds.Count > 1)
+        {
+            context.Mistake($"a peers section listens on one address and one port, but got '{address}'.");
+        }
+
         if (binds[0] is { Interface: { } device, Namespace: null } && !UdpInterfaces.Exists(device))
         {
             // This is not an error, because HAProxy also starts with such a line.

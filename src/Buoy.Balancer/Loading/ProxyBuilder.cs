@@ -11,6 +11,9 @@ internal sealed class ProxySettings : ICheckedSection
 {
     public ProxyMode Mode { get; set; } = ProxyMode.Tcp;
     public bool Disabled { get; set; }
+
+    /// <summary>The first line of the section or of its defaults that a cluster's start has left out.</summary>
+    public SourcePlace? Mistake { get; set; }
     public TimeoutsConfig Timeouts { get; set; } = new();
     public int MaxConn { get; set; }
     public int? Backlog { get; set; }

@@ -1,5 +1,7 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.Rules.Actions;
 
 namespace Buoy.Balancer.Loading;
 
@@ -17,6 +19,40 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
     private ProxySettings _defaults = new();
 
     public List<ProxyBuilder> All { get; } = [];
+
+    /// <summary>The settings of the proxy or defaults section that was begun last.</summary>
+    public ProxySettings? Latest { get; private set; }
+
+    /// <summary>Makes each proxy that lacks one of its lines reject all traffic, before any rule of its own.</summary>
+    public void CloseMistaken()
+    {
+        foreach (var proxy in All)
+        {
+            if (proxy.Settings.Mistake is not { } place)
+            {
+                continue;
+            }
+
+            if (proxy.Udp is not null || proxy.Settings.IsForLogs)
+            {
+                // No rule runs here, so none could close the proxy.
+                context.AlertAt(place, $"{proxy.TypeName} '{proxy.Name}' cannot start without this line.");
+                continue;
+            }
+
+            var reject = new Rule(new EndAction(RuleResult.Reject), Condition: null, place);
+            var rules = proxy.Settings.Rules;
+            if (proxy.HasFrontend)
+            {
+                rules.Connection.Insert(0, reject);
+            }
+
+            rules.Content.Insert(0, reject);
+            proxy.QuicBinds.Clear();
+            context.Advise($"config : {proxy.TypeName} '{proxy.Name}' rejects all its traffic until the line at "
+                + $"{place} is corrected.");
+        }
+    }
 
     /// <summary>Begins a defaults section, and returns the parser for its lines.</summary>
     public Action Defaults(string name)
@@ -64,6 +100,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         }
 
         _defaultsUse[settings] = (context.Place, false, false);
+        Latest = settings;
 
         var parser = new ProxyParser(context, null, settings, "defaults", () => global.Logs, () => global.Description)
         {
@@ -113,7 +150,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         {
             if (kind != ProxyKind.Backend)
             {
-                context.AlertOnly("please use the 'bind' keyword for listening addresses.");
+                context.Mistake($"unexpected '{context[2]}' after the section's name; put addresses on a 'bind' line.");
             }
 
             linked = false;
@@ -141,6 +178,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         }
 
         All.Add(proxy);
+        Latest = proxy.Settings;
         _byName.Add(proxy);
         context.ProxyCount = All.Count;
         var parser = new ProxyParser(context, proxy, proxy.Settings, k, () => global.Logs,

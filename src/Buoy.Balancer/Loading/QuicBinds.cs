@@ -5,8 +5,8 @@ using Buoy.Balancer.Loading.TlsParsers;
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// <c>bind quic4@…</c> and <c>quic6@…</c>. Earlier releases started without these binds, and HTTP/3 clients fall back
-/// to TCP. So one that cannot work is skipped with a warning, unless nothing else would listen.
+/// <c>bind quic4@…</c> and <c>quic6@…</c>. HTTP/3 clients fall back to TCP, so a bind that this balancer cannot serve
+/// is skipped with a warning, unless nothing else would listen.
 /// </summary>
 internal sealed class QuicBinds(LoadingContext context)
 {
@@ -23,8 +23,8 @@ internal sealed class QuicBinds(LoadingContext context)
     public Dictionary<SourcePlace, QuicInitialRule> Rules { get; } = [];
 
     /// <summary>
-    /// Runs parsing work for the line at a place. If that line is a <c>quic-initial</c> rule, an error causes only a
-    /// warning and marks the rule as invalid.
+    /// Runs parsing work for the line at a place. If that line is a <c>quic-initial</c> rule, an error marks the
+    /// rule as invalid, which turns the QUIC binds of its frontend off.
     /// </summary>
     public void Resolve(SourcePlace place, Action work)
     {
@@ -35,7 +35,7 @@ internal sealed class QuicBinds(LoadingContext context)
         else if (context.Attempt(work) is { } problem)
         {
             rule.Action = null;
-            context.Ignored("quic-initial", problem, place);
+            context.Mistake($"invalid 'quic-initial' rule: {problem}.", place);
         }
     }
 
@@ -62,7 +62,7 @@ internal sealed class QuicBinds(LoadingContext context)
         string value = context[i + 1];
         if (context[i] == "quic-socket" && value is not ("connection" or "listener"))
         {
-            context.Ignored($"quic-socket {value}", "it expects 'connection' or 'listener'");
+            context.Mistake($"'quic-socket' expects connection or listener, but got '{value}'.");
         }
 
         return context[i] switch
@@ -83,7 +83,14 @@ internal sealed class QuicBinds(LoadingContext context)
             return quic with { Congestion = (QuicCongestion)algorithm, SendWindow = window };
         }
 
-        context.Ignored($"quic-cc-algo {text}", "it expects cubic, newreno or bbr, and a window from 10k to 4g");
+        if (parts[0] == "nocc" && context.Rules.Experimental)
+        {
+            context.Ignored($"quic-cc-algo {text}", "congestion control cannot be turned off");
+            return quic;
+        }
+
+        context.Mistake(
+            $"'quic-cc-algo' expects cubic, newreno or bbr, and perhaps a window from 10k to 4g, but got '{text}'.");
         return quic;
     }
 
@@ -111,11 +118,7 @@ internal sealed class QuicBinds(LoadingContext context)
             {
                 foreach (var (bind, problem) in proxy.QuicBinds)
                 {
-                    string? why = problem ?? Obstacle(proxy, bind) ?? context.Attempt(() => Add(proxy, bind, tls));
-                    if (why is not null)
-                    {
-                        _skipped.Add((bind, why));
-                    }
+                    AddOrSkip(proxy, bind, problem, tls);
                 }
             }
         }
@@ -134,15 +137,42 @@ internal sealed class QuicBinds(LoadingContext context)
         }
     }
 
-    private string? Obstacle(ProxyBuilder proxy, BindConfig bind) => bind switch
+    private void AddOrSkip(ProxyBuilder proxy, BindConfig bind, string? mistake, BindTlsFinisher tls)
+    {
+        mistake ??= Contradiction(proxy, bind);
+        if (mistake is null && Obstacle(proxy, bind) is { } why)
+        {
+            _skipped.Add((bind, why));
+            return;
+        }
+
+        mistake ??= context.Attempt(() => Add(proxy, bind, tls));
+        if (mistake is null)
+        {
+            return;
+        }
+
+        context.Mistake($"'bind {bind.Text}' : {mistake}.", bind.Place);
+        if (context.SurvivesMistakes)
+        {
+            _skipped.Add((bind, mistake));
+        }
+    }
+
+    private static string? Contradiction(ProxyBuilder proxy, BindConfig bind) => bind switch
     {
         { Tls: not { IsOn: true } } => "QUIC needs 'ssl' and a certificate",
         _ when proxy.Settings.Mode != ProxyMode.Http => "QUIC needs 'mode http'",
-        { Tls.Settings.Protocols: { } alpn } when !alpn.Split(',').Contains("h3") => "QUIC needs 'h3' in 'alpn'",
         { Protocol: { } protocol } => $"QUIC cannot carry 'proto {protocol}'",
         { AcceptProxy: true } or { NetScalerMagic: not null } => "QUIC has no place for a PROXY or NetScaler header",
         { Id: > 0 } when proxy.Binds.Exists(b => b.Id == bind.Id && b.Place != bind.Place) =>
             $"another bind has the id {bind.Id}",
+        _ => null,
+    };
+
+    private string? Obstacle(ProxyBuilder proxy, BindConfig bind) => bind switch
+    {
+        { Tls.Settings.Protocols: { } alpn } when !alpn.Split(',').Contains("h3") => "QUIC needs 'h3' in 'alpn'",
 
         // Without the invalid rule, the bind would serve clients that the rule is meant to keep out.
         _ when proxy.Settings.InitialRules.FirstOrDefault(static r => r.Action is null) is { } bad =>

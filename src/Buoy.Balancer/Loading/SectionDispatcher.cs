@@ -26,12 +26,19 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
     public List<ProgramParser> Programs { get; } = [];
     public List<AcmeParser> Acme { get; } = [];
 
+    public bool IsInGlobal { get; private set; }
+
+    /// <summary>The settings of the proxy or defaults section that the current line is in, or null.</summary>
+    public ProxySettings? CurrentProxy { get; private set; }
+
     /// <summary>Closes the current section, because a section cannot continue in the next file.</summary>
     public void BeginFile()
     {
         _parseLine = null;
         _refusedSection = false;
         context.Section = "";
+        IsInGlobal = false;
+        CurrentProxy = null;
     }
 
     /// <summary>Handles the current line, which begins with the keyword <paramref name="k"/>.</summary>
@@ -39,6 +46,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
     {
         if (!context.Negated && Keywords.Sections.TryGetValue(k, out var status))
         {
+            IsInGlobal = k == "global";
+            CurrentProxy = null;
             _refusedSection = status == KeywordStatus.Refused;
             if (_refusedSection)
             {
@@ -49,7 +58,11 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
 
             _parseLine = null;
             context.Section = context[1].Length > 0 && k != "global" ? context[1] : k;
+            var previous = Proxies.Latest;
+            int alerts = context.Alerts;
             Section(k);
+            bool hasBegunProxy = Proxies.Latest != previous && context.Alerts == alerts;
+            CurrentProxy = hasBegunProxy ? Proxies.Latest : null;
             return;
         }
 

@@ -321,6 +321,11 @@ internal sealed class UserListParser(LoadingContext context, string name)
                 context.WarningTight($"ignoring duplicated group '{user}' in userlist '{name}'.");
                 break;
             case "group":
+                if (context.Words.Count > 4)
+                {
+                    context.Mistake($"'group' expects one list of users, with commas, but '{context[4]}' follows it.");
+                }
+
                 if (context[2].Length > 0)
                 {
                     _memberships.AddRange(context[3].Split(',').Select(u => (u, user)));

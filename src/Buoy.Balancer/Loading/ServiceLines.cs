@@ -158,7 +158,7 @@ internal sealed class ServiceLines(LoadingContext context)
             var changed = line;
             var status = known.GetValueOrDefault(option.Split('(')[0], KeywordStatus.Refused);
             bool applies = kind.Applies(option);
-            bool isStrict = status == KeywordStatus.Refused || (applies && IsBadValueAnError(kind, option));
+            bool isStrict = status == KeywordStatus.Refused || (applies && !IsSafeToSkip(option));
             if (isStrict)
             {
                 line = parse(line, ref i);
@@ -176,33 +176,35 @@ internal sealed class ServiceLines(LoadingContext context)
                 line = changed;
             }
 
-            if (!applies && status == KeywordStatus.Supported)
+            bool isMisplaced = !applies && status == KeywordStatus.Supported;
+            if (isMisplaced && kind.Refuses)
             {
-                if (kind.Refuses)
-                {
-                    throw new ConfigurationException($"'{option}' is not supported yet for {kind.Name}");
-                }
-
-                problem = $"it does not apply to {kind.Name}";
+                throw new ConfigurationException($"'{option}' is not supported yet for {kind.Name}");
             }
 
-            if (problem is not null)
+            // The parser of a misplaced option may miss a proxy around it, so its error says nothing about the value.
+            if (isMisplaced)
             {
-                context.Ignored(option, problem);
+                context.Ignored(option, $"it does not apply to {kind.Name}");
+            }
+            else if (problem is not null)
+            {
+                context.Mistake($"{problem}.");
             }
         }
 
         return line;
     });
 
-    private bool IsBadValueAnError(LineKind kind, string option)
+    /// <summary>Whether the socket is as well protected without the option.</summary>
+    private bool IsSafeToSkip(string option)
     {
         if (LineKind.IsTls(option))
         {
-            return context.Words.Contains("ssl");
+            return !context.Words.Contains("ssl");
         }
 
-        return !kind.SkipsBadValues && option is not ("id" or "name" or "backlog");
+        return option is "id" or "name" or "backlog" or "mss" or "tcp-ut" or "shard" or "source";
     }
 
     /// <summary>

@@ -36,7 +36,7 @@ internal static class StickParser
                     length = sized ? DefaultLength : 0;
                     if (sized && context[i + 2] == "len")
                     {
-                        length = context.Number(context[i + 3]);
+                        length = context.StrictNumber(context[i + 3]);
                         keySize = length + 1;
                         if (length <= 0)
                         {

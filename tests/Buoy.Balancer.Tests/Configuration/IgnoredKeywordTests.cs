@@ -22,16 +22,8 @@ public sealed class IgnoredKeywordTests
     [InlineData("server s 127.0.0.1:1 idle-ping 5s weight 2", "idle-ping")]
     [InlineData("server s 127.0.0.1:1 strict-maxconn weight 2", "strict-maxconn")]
     [InlineData("server-template s 3 127.0.0.1:1 check-reuse-pool", "check-reuse-pool")]
-    [InlineData("global\n stats socket /run/s severity-output loud", "severity-output")]
     [InlineData("global\n close-spread-time 10s", "close-spread-time")]
-    [InlineData("global\n tune.stick-counters many", "tune.stick-counters")]
     [InlineData("global\n dns-accept-family auto", "dns-accept-family")]
-    [InlineData("global\n setcap cap_net_raw,cap_none", "setcap cap_none")]
-    [InlineData("global\n ssl-dh-param-file /nonexistent", "ssl-dh-param-file")]
-    [InlineData("global\n ssl-dh-param-file /dev/null", "ssl-dh-param-file")]
-    [InlineData("global\n tune.ssl.lifetime soon", "tune.ssl.lifetime")]
-    [InlineData("bind quic4@:443 ssl crt a.pem alpn h3 quic-cc-algo bbr quic-force-retry", "bind quic4@:443")]
-    [InlineData("frontend h3\n bind quic6@:443 ssl crt a.pem", "bind quic6@:443")]
     [InlineData("max-session-srv-conns 5", "max-session-srv-conns")]
     [InlineData("server s mptcp@127.0.0.1:1", "mptcp@")]
     [InlineData("global\n stats calculate-max-counters off", "stats calculate-max-counters")]
@@ -86,7 +78,9 @@ public sealed class IgnoredKeywordTests
     [Theory]
     [InlineData("bind quic4@:443 alpm h3", "unknown keyword 'alpm'")]
     [InlineData("bind :2 quic-force-retry", "needs a quic4@ or quic6@ address")]
-    [InlineData("disabled\nfrontend h3\n bind quic4@:443 ssl crt a.pem", "there is no 'bind' for TCP")]
+    [InlineData("global\n stats socket /run/s severity-output loud", "expects none, number or string")]
+    [InlineData("global\n ssl-dh-param-file /dev/null", "has none")]
+    [InlineData("bind quic4@:443 ssl crt a.pem", "'a.pem'")]
     [InlineData("bind quic4@:70000", "invalid port")]
     [InlineData("global\n tune.quic.nothing 1", "unknown keyword")]
     [InlineData("http-request deny if { fc_glitch gt 99 }", "unknown fetch method")]
@@ -96,10 +90,6 @@ public sealed class IgnoredKeywordTests
     [InlineData("acme a\n directory http://127.0.0.1:1\n eab-key-id /proc/version", "needs both")]
     [InlineData("acme a\n directory http://127.0.0.1:1\n eab-mac-key /proc/version", "expects a key in base64url")]
     public void Line_WithATypo_IsRefusedAsOne(string line, string said) => Assert.Contains(said, Refusal(line));
-
-    [Fact]
-    public void Bind_WithQuicAndTcpAddresses_KeepsTheTcpOne() => Assert.Equal(
-        ["127.0.0.1:1", ":2"], Load("bind quic4@:2,:2").Config!.Proxies[0].Binds.Select(static b => b.Text));
 
     [Fact]
     public void DnsAcceptFamily_ReachesEverySection() => Assert.All(

@@ -22,7 +22,7 @@ public sealed class BuiltInReplyTests
         Assert.Equal(CheckStatus.L7Ok, BuiltInReplies.Ldap(LongBind, closed: false)!.Status);
     }
 
-    /// <summary>The released text for each frame.</summary>
+    /// <summary>The text for each frame.</summary>
     [Theory]
     [InlineData("version=1.3", "unsupported version")]
     [InlineData("max-frame-size=#16380 version=1.3", "unsupported version")]

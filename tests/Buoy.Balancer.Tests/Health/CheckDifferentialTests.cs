@@ -19,7 +19,7 @@ public sealed class CheckDifferentialTests
         string Lines, string? Greeting = null, string[]? Replies = null, ScriptEnd End = ScriptEnd.Close,
         string Options = "")
     {
-        /// <summary>The same request in lines that HAProxy takes, where it refuses the released ones.</summary>
+        /// <summary>The same request in lines that HAProxy takes, where it refuses those of 2.6.</summary>
         public string? ForHaproxy { get; init; }
     }
 

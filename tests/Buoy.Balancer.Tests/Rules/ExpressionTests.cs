@@ -22,7 +22,7 @@ public sealed unsafe class ExpressionTests
     {
         var file = ExpressionFile.Open(name);
         var results = new ProcessEvaluator(NewestOriginal.Require()).Evaluate(file.Cases, file.Request);
-        if (name == "released")
+        if (name == "own")
         {
             Assert.All(file.Cases.Zip(results),
                 x => KnownDifferences.Require(x.Second, x.First.Result ?? "", x.First.Text));

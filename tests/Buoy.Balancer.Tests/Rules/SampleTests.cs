@@ -7,7 +7,7 @@ namespace Buoy.Balancer.Tests.Rules;
 /// <summary>Expressions: what they say about wrong text, and what they find in a request without any socket.</summary>
 public sealed unsafe class SampleTests
 {
-    /// <summary>The released texts.</summary>
+    /// <summary>Buoy's own texts.</summary>
     [Theory]
     [InlineData("", "missing fetch method")]
     [InlineData("foo", "unknown fetch method 'foo'")]

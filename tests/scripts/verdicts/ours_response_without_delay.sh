@@ -1,4 +1,4 @@
-# Without inspect-delay HAProxy never sees the status. What 0.3.0 refused by it stays refused.
+# Without inspect-delay HAProxy never sees the status. Buoy refuses by it all the same.
 # shellcheck shell=bash
 # shellcheck source=lib.bash
 . "$0/verdicts/lib.bash"

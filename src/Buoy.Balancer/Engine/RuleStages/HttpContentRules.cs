@@ -15,8 +15,8 @@ internal sealed class HttpContentRules(RuleList rules, bool hasDelay)
     private readonly Rule[] _early = [.. rules.TakeWhile(r => !hasDelay || !WaitsForResponse(r))];
 
     /// <summary>
-    /// The rules that run a second time, with the response visible. Up to 0.3.0 they saw the response even without a
-    /// delay, and what they refused must stay refused.
+    /// The rules that run a second time, with the response visible. Without a delay HAProxy never sees the response, so
+    /// a response that a rule is written to refuse would pass.
     /// </summary>
     private readonly RuleList _verdicts = hasDelay || !rules.Any(WaitsForResponse)
         ? RuleList.Empty

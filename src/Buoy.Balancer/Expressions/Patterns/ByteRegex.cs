@@ -6,9 +6,6 @@ namespace Buoy.Balancer.Expressions.Patterns;
 /// <summary>The position of a group in a match. <see cref="Start"/> is -1 if the group did not participate.</summary>
 internal readonly record struct ByteGroup(int Start, int Length);
 
-/// <summary>Start and end of each group of the first match, as <see cref="Pcre2Pattern.Match"/> gives them.</summary>
-internal delegate ReadOnlySpan<nint> RegexSearch(ReadOnlySpan<byte> text, int start);
-
 /// <summary>
 /// A user's regular expression over bytes (manual 7.1.4), for rules and health checks alike. The result depends only on
 /// pattern and text, never on the clock.
@@ -20,9 +17,20 @@ internal sealed class ByteRegex
     /// </summary>
     public const int MaxGroups = 10;
 
-    private readonly RegexSearch _search;
+    // PCRE2's error numbers.
+    private const int TooBigQuantifier = 105, PosixClassOutside = 112, TooLarge = 120, UnboundedLookbehind = 125,
+        ComplexLookbehind = 135, ForeignEscape = 137, DuplicateName = 143, ClassInRange = 150, LongLookbehind = 200;
 
-    private ByteRegex(RegexSearch search) => _search = search;
+    private readonly Pcre2Pattern _pattern;
+
+    private ByteRegex(Pcre2Pattern pattern) => _pattern = pattern;
+
+    /// <summary>
+    /// How many patterns this thread has refused that other regex libraries take, such as <c>[\w-.]</c>. The loader
+    /// reads it, because patterns are compiled in many places that know nothing of a configuration.
+    /// </summary>
+    [field: ThreadStatic]
+    public static int ForeignPatterns { get; private set; }
 
     /// <summary>Compiles a pattern. Returns null and PCRE2's message if it is invalid.</summary>
     /// <param name="pattern">Bytes as Latin-1 characters.</param>
@@ -38,25 +46,31 @@ internal sealed class ByteRegex
             return null;
         }
 
-        // Braces that repeat nothing, as in "^{,2}", are text for an older PCRE2, and such a file must still start.
+        // Braces that repeat nothing, as in "^{,2}", are text for HAProxy with an older PCRE2.
         byte[] normal = ByteText.Bytes(RegexQuantifiers.Normalize(pattern));
         if ((Pcre2Pattern.Compile(normal, ignoreCase, capture, out var wrong)
             ?? Pcre2Pattern.Compile(ByteText.Bytes(pattern), ignoreCase, capture, out wrong)) is { } compiled)
         {
-            return new(compiled.Match);
+            return new(compiled);
         }
 
-        if (LegacyPatterns.Compile(pattern, ignoreCase, capture, wrong) is { } search)
+        if (wrong.Code is TooBigQuantifier or PosixClassOutside or TooLarge or UnboundedLookbehind or ComplexLookbehind
+            or ForeignEscape or DuplicateName or ClassInRange or LongLookbehind)
         {
-            return new(search);
+            ForeignPatterns++;
         }
 
         error = $"regex '{pattern}' is invalid (error={wrong.Text}, erroffset={wrong.Offset})";
+        if (wrong.Code == ClassInRange)
+        {
+            error += @"; put a plain hyphen last in its brackets, as in [\w.-]";
+        }
+
         return null;
     }
 
     /// <summary>Is there a match anywhere?</summary>
-    public bool IsMatch(ReadOnlySpan<byte> text) => !_search(text, 0).IsEmpty;
+    public bool IsMatch(ReadOnlySpan<byte> text) => !_pattern.Match(text, 0).IsEmpty;
 
     /// <summary>Finds the first match at or after <paramref name="start"/>, and its groups.</summary>
     /// <param name="text">The whole text. <c>^</c> and look-behinds also see the part before the start.</param>
@@ -65,7 +79,7 @@ internal sealed class ByteRegex
     /// <returns>The number of groups filled in, or 0 if there is no match.</returns>
     public int Match(ReadOnlySpan<byte> text, int start, Span<ByteGroup> groups)
     {
-        var offsets = _search(text, start);
+        var offsets = _pattern.Match(text, start);
         int count = Math.Min(groups.Length, offsets.Length / 2);
         for (int i = 0; i < count; i++)
         {

@@ -30,10 +30,8 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
                 string pattern = ByteText.FromSystem(context.FilePath(context[1]));
                 _runtime.PrependPath(pattern, context.Words.ElementAtOrDefault(2) ?? "path");
                 return true;
-
-            // Earlier releases accepted any arguments on these lines, so bad ones only cause a warning.
             case ["lua-prepend-path", ..]:
-                context.Ignored(context.Keyword, "it expects a pattern, and then perhaps 'path' or 'cpath'");
+                context.Alert("'lua-prepend-path' expects a pattern, and then perhaps path or cpath.");
                 return true;
             case ["insecure-fork-wanted"]:
                 _mayFork = !context.Negated;
@@ -44,7 +42,7 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
             case [var keyword, ..] when keyword.StartsWith(Tuning, StringComparison.Ordinal):
                 if (_runtime.Settings.Set(keyword[Tuning.Length..], context[1]) is { } expected)
                 {
-                    context.Ignored(keyword, $"it expects {expected}, but got '{context[1]}'");
+                    context.Alert($"'{keyword}' expects {expected}, but got '{context[1]}'.");
                 }
 
                 return true;

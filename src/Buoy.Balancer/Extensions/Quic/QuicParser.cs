@@ -1,4 +1,3 @@
-using System.Globalization;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
@@ -8,8 +7,7 @@ using Buoy.Balancer.Loading.RuleParsers;
 namespace Buoy.Balancer.Extensions.Quic;
 
 /// <summary>
-/// Parses QUIC's global settings, by their names in HAProxy 3.2 and later, and <c>quic-initial</c>. Earlier releases of
-/// Buoy accepted these lines with any arguments, so a wrong argument is only a warning.
+/// Parses QUIC's global settings, by their names in HAProxy 3.2 and later, and <c>quic-initial</c>.
 /// </summary>
 internal sealed class QuicParser(LoadingContext context) : ConfigurationExtension
 {
@@ -49,7 +47,7 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
         }
         catch (ConfigurationException e)
         {
-            context.Ignored(context.Keyword, e.Message);
+            context.Alert($"'{context.Keyword}' {e.Message}.");
             return true;
         }
     }
@@ -59,7 +57,7 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
         "cluster-secret" => s with
         {
             Secret = context.Words is [_, [_, ..] secret] ? secret
-                : throw new ConfigurationException("it expects one word"),
+                : throw new ConfigurationException("expects one word"),
         },
         "harden.reject-privileged-ports.quic" => s with { RejectsPrivilegedPorts = IsOn() },
         ".disable-tx-pacing" => s with { Paces = false },
@@ -68,7 +66,7 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
         ".fe.tx.udp-gso" => s with { Segments = IsOn() },
         ".frontend.glitches-threshold" or ".fe.sec.glitches-threshold" => s with { MaxGlitches = Number(0) },
         ".frontend.max-idle-timeout" or ".fe.max-idle-timeout" => s with { IdleMs = Time() },
-        ".frontend.max-streams-bidi" or ".fe.stream.max-concurrent" => s with { Streams = Number(1, MaxStreams) },
+        ".frontend.max-streams-bidi" or ".fe.stream.max-concurrent" => s with { Streams = Streams() },
         ".fe.stream.max-total" => s with { TotalStreams = Number(0) },
         ".frontend.max-data-size" or ".fe.stream.rxbuf" => s with { ReceiveWindow = Size() },
         ".frontend.stream-data-ratio" or ".fe.stream.data-ratio" => s with { StreamPercent = Number(0, 100) },
@@ -81,7 +79,7 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
 
     private string Value => string.Join(' ', context.Words.Skip(1));
 
-    private ConfigurationException Expected(string what) => new($"it expects {what}, but got '{Value}'");
+    private ConfigurationException Expected(string what) => new($"expects {what}, but got '{Value}'");
 
     private bool IsOn()
     {
@@ -97,8 +95,7 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
 
     private int Time()
     {
-        if (Units.Time(Value, out int ms, out string rest) == Units.TimeError.None && rest.Length == 0
-            && Value.Length > 0)
+        if (Value.Length > 0 && context.Duration(Value, out _) is { } ms)
         {
             return ms;
         }
@@ -106,9 +103,22 @@ internal sealed class QuicParser(LoadingContext context) : ConfigurationExtensio
         throw Expected("a time");
     }
 
+    private int Streams()
+    {
+        int streams = Number(1);
+        if (streams <= MaxStreams)
+        {
+            return streams;
+        }
+
+        context.Ignored(context.Keyword, $"a connection has at most {MaxStreams} streams");
+        return _settings.Streams;
+    }
+
     private int Number(int min, int max = int.MaxValue)
     {
-        if (int.TryParse(Value, CultureInfo.InvariantCulture, out int number) && number >= min && number <= max)
+        int number = Value is [>= '0' and <= '9', ..] ? context.Number(Value) : -1;
+        if (number >= min && number <= max)
         {
             return number;
         }

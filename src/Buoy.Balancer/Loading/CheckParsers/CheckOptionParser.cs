@@ -163,10 +163,7 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         CheckRuleParser.SetOption(settings, request);
     }
 
-    /// <summary>
-    /// Parses the host argument as a log format; other header values are plain text. An invalid format is kept as plain
-    /// text too, because earlier releases accepted it.
-    /// </summary>
+    /// <summary>Parses the host argument as a log format. Other header values are plain text.</summary>
     private CheckText HeaderValue(string text)
     {
         try
@@ -180,7 +177,7 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         }
         catch (ConfigurationException e)
         {
-            context.Advise($"config : parsing [{context.Place}] : the host '{text}' is sent as it is: {e.Message}.");
+            context.Mistake($"'option httpchk' has the invalid host '{text}': {e.Message}. Write %% for a plain %.");
             return new CheckText(text);
         }
     }

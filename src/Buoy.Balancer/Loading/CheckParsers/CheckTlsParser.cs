@@ -180,7 +180,7 @@ internal static class CheckTlsParser
     /// <summary>Returns the path of a CA or CRL file. Throws if the file has no PEM content.</summary>
     private static string Readable(LoadingContext context, string option, string name)
     {
-        string path = name == PemFiles.SystemAuthorities ? name : context.FilePath(name, context.AuthorityBase);
+        string path = context.AuthorityPath(name);
         if (context.Certificates.Authorities(path).Count > 0)
         {
             return path;

@@ -195,7 +195,7 @@ internal static class ServerCheckParser
             }
 
             int longest = address.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32;
-            int length = parts.Length > 1 ? context.Number(parts[1]) : longest;
+            int length = parts.Length > 1 ? context.StrictNumber(parts[1]) : longest;
             if (length < 0 || length > longest)
             {
                 throw new ConfigurationException($"'resolve-net' invalid network '{text}'..");

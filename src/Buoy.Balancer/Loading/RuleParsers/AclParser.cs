@@ -5,7 +5,7 @@ using Buoy.Balancer.Expressions.Samples;
 namespace Buoy.Balancer.Loading.RuleParsers;
 
 /// <summary>
-/// Parses ACLs and conditions. Error messages have HAProxy's wording, without the file position and the full stop.
+/// Parses ACLs and conditions. Error messages have no file position and no full stop.
 /// </summary>
 internal static class AclParser
 {
@@ -22,17 +22,17 @@ internal static class AclParser
     {
         // If a blank follows the comma after a fetch, HAProxy applies the next word as a converter, and also takes it
         // as the first pattern.
-        if (index + 1 < words.Count && words[index].EndsWith(','))
+        bool hasBlankAfterComma = index + 1 < words.Count && words[index].EndsWith(',');
+        if (!hasBlankAfterComma)
         {
-            section.Context.Advise($"config : parsing [{section.Place}] : the words behind '{words[index]}' are "
-                + "read as patterns. If a converter follows, remove the blank before it.");
-            if (Line(section, words, index, words.Skip(index + 1), out error, out warning) is { } converted)
-            {
-                return converted;
-            }
+            return Line(section, words, index, [], out error, out warning);
         }
 
-        return Line(section, words, index, [], out error, out warning);
+        section.Context.Advise($"config : parsing [{section.Place}] : the words behind '{words[index]}' are "
+            + "read as patterns. If a converter follows, remove the blank before it.");
+        var line = Line(section, words, index, words.Skip(index + 1), out error, out warning);
+        section.Context.ClosesProxy |= line is null;
+        return line;
     }
 
     private static AclExpression? Line(

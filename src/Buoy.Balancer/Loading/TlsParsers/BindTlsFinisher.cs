@@ -106,7 +106,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         }
 
         ReportExpired(entries, proxy.Name, where);
-        WarnOfDefaultDh(entries, where);
+        ReportDheWithoutParameters(entries, where, bind.Place);
         int first = certificates.Count > 0 ? certificates[0].First : 1;
         var entrance = new ListenerTlsContext(context.Certificates, general, entries, first, strict,
             tls.Tickets ?? context.Tickets) { Generator = tls.MakesCertificates ? Forge(tls, where) : null };
@@ -239,23 +239,37 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             return Units.Atoi(bits);
         }
 
-        return NamesDhe(ciphers) ? DefaultDhBits : 0;
+        // This list is a mistake without parameters. A start that survives it must still complete handshakes.
+        return NamedCiphers(ciphers) is [_, ..] named && Array.TrueForAll(named, IsDhe) ? DefaultDhBits : 0;
     }
 
-    /// <summary>
-    /// Returns true if the cipher list names DHE explicitly. Buoy 0.1.0 served DHE without configured parameters, so
-    /// such a list still gets it.
-    /// </summary>
-    private static bool NamesDhe(string? ciphers) => (ciphers ?? "").Split(':', ',', ' ').Any(static cipher =>
-        cipher is not ['!' or '-' or '+', ..]
-        && cipher.Split('-', '+').Any(static part => part is "DHE" or "EDH" or "DH" or "kDHE" or "kEDH"));
+    private static string[] NamedCiphers(string? ciphers) =>
+        Array.FindAll((ciphers ?? "").Split(':', ',', ' '), static c => c is [not ('!' or '-' or '+' or '@'), ..]);
 
-    private void WarnOfDefaultDh(List<CertificateEntry> entries, string where)
+    private static bool IsDhe(string cipher) =>
+        cipher.Split('-', '+').Any(static part => part is "DHE" or "EDH" or "DH" or "kDHE" or "kEDH");
+
+    /// <summary>
+    /// As in HAProxy, DHE is not offered without parameters. A list with other ciphers too causes only a warning,
+    /// because Debian's own haproxy.cfg has such a list.
+    /// </summary>
+    private void ReportDheWithoutParameters(List<CertificateEntry> entries, string where, SourcePlace place)
     {
-        if (global.DhParameters is null && Setting(DhSize) is null && entries.Exists(e => e.Settings.DhBits > 0
-            && !e.Paths.Any(path => DhParameters.AreIn(context.Certificates.Certificates[path].Texts.Pem))))
+        if (global.DhParameters is not null || Setting(DhSize) is not null)
         {
-            context.Advise($"config : DHE ciphers have no parameters {where}, so a standard group is used. "
+            return;
+        }
+
+        var affected = entries.FindAll(e => Array.Exists(NamedCiphers(e.Settings.Ciphers), IsDhe)
+            && !e.Paths.Any(path => DhParameters.AreIn(context.Certificates.Certificates[path].Texts.Pem)));
+        if (affected.Exists(static e => e.Settings.DhBits > 0))
+        {
+            context.Mistake($"all ciphers are DHE, but there are no DH parameters. Add {DhSize} 2048 to the global "
+                + "section, or add ECDHE ciphers.", place);
+        }
+        else if (affected.Count > 0)
+        {
+            context.Advise($"config : DHE ciphers have no parameters {where}, so they are not offered. "
                 + $"Set '{DhSize} 2048', or remove these ciphers.");
         }
     }

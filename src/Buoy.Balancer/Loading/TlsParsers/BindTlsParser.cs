@@ -165,7 +165,7 @@ internal static class BindTlsParser
     private static string Readable(LoadingContext context, string option, string value)
     {
         string name = Value(option, value);
-        string path = name == PemFiles.SystemAuthorities ? name : context.FilePath(name, context.AuthorityBase);
+        string path = context.AuthorityPath(name);
         if (context.Certificates.Authorities(path).Count == 0)
         {
             _ = PemFiles.Read(path, out string problem);

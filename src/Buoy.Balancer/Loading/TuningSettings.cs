@@ -8,17 +8,19 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading;
 
-/// <summary>
-/// Global settings that an earlier release accepted with any value. Such a file must still start, so an unusable value
-/// causes a warning and leaves the default.
-/// </summary>
-internal static class LenientSettings
+/// <summary>Global settings that tune the process, and that keep no client out.</summary>
+internal static class TuningSettings
 {
     /// <summary>The capabilities that <c>setcap</c> accepts, with their numbers from capabilities(7).</summary>
     private static readonly Dictionary<string, int> Capabilities = new(StringComparer.Ordinal)
     {
         ["cap_net_bind_service"] = 10, ["cap_net_admin"] = 12, ["cap_net_raw"] = 13, ["cap_sys_admin"] = 21,
     };
+
+    /// <summary>Whether the balancer is as safe without this line of the global section as with it.</summary>
+    public static bool IsTuning(string keyword) => keyword.StartsWith("tune.", StringComparison.Ordinal)
+        || keyword is "setcap" or "ssl-dh-param-file" or "lua-prepend-path" or "dns-accept-family"
+            or "close-spread-time" or "cluster-secret";
 
     /// <summary>
     /// Returns the settings with the current line applied, or null if its keyword is not one of these.
@@ -33,11 +35,13 @@ internal static class LenientSettings
             "setcap" => SetCap(context, global),
             "ssl-dh-param-file" => DhFile(context, global),
             "close-spread-time" when a == "infinite" => global with { KeepsIdleClients = true },
+            "close-spread-time" when a.Length == 0 || context.Duration(a, out _) is null =>
+                Refuse(context, global, $"expects a time or 'infinite', but got '{a}'"),
             "close-spread-time" =>
                 Ignore(context, global, "a soft stop closes idle connections at once; only 'infinite' is supported"),
-            "tune.ssl.lifetime" => context.Duration(a, out _, unit: 1000) is { } ms
+            "tune.ssl.lifetime" => a.Length > 0 && context.Duration(a, out _, unit: 1000) is { } ms
                 ? global with { TlsSessionLifetime = ms / 1000 }
-                : Ignore(context, global, $"expected a time of up to 24 days, but got '{a}'"),
+                : Refuse(context, global, $"expects a time of up to 24 days, but got '{a}'"),
             _ => null,
         };
     }
@@ -45,10 +49,14 @@ internal static class LenientSettings
     private static GlobalConfig Family(LoadingContext context, GlobalConfig global)
     {
         string[] words = context[1].Split(',');
-        if (Array.Find(words, static w => w is not ("ipv4" or "ipv6")) is { } other)
+        if (Array.Find(words, static w => w is not ("ipv4" or "ipv6" or "auto")) is { } other)
         {
-            return Ignore(context, global,
-                $"both families are accepted; expected 'ipv4' or 'ipv6', but got '{other}'");
+            return Refuse(context, global, $"expects ipv4, ipv6 or auto, but got '{other}'");
+        }
+
+        if (words.Contains("auto"))
+        {
+            return Ignore(context, global, "auto is not supported, so both families are accepted");
         }
 
         if (words.Distinct().Count() > 1)
@@ -62,10 +70,14 @@ internal static class LenientSettings
 
     private static GlobalConfig StickCounters(LoadingContext context, GlobalConfig global)
     {
-        if (!uint.TryParse(context[1], out uint count) || count > TrackedCounters.MaxCounters)
+        if (!uint.TryParse(context[1], out uint count))
         {
-            return Ignore(
-                context, global, $"expected a number up to {TrackedCounters.MaxCounters}, but got '{context[1]}'");
+            return Refuse(context, global, $"expects a whole number, but got '{context[1]}'");
+        }
+
+        if (count > TrackedCounters.MaxCounters)
+        {
+            return Ignore(context, global, $"a stream has at most {TrackedCounters.MaxCounters} counters");
         }
 
         context.StickCounters = Math.Max((int)count, TrackedCounters.Size);
@@ -74,7 +86,7 @@ internal static class LenientSettings
 
     private static GlobalConfig SetCap(LoadingContext context, GlobalConfig global)
     {
-        foreach (string name in context[1].Split(','))
+        foreach (string name in context[1].TrimEnd(',').Split(','))
         {
             if (Capabilities.TryGetValue(name, out int number))
             {
@@ -82,7 +94,7 @@ internal static class LenientSettings
             }
             else
             {
-                context.Ignored($"setcap {name}", $"expected one of {string.Join(", ", Capabilities.Keys)}");
+                context.Alert($"'setcap' expects some of {string.Join(", ", Capabilities.Keys)}, but got '{name}'.");
             }
         }
 
@@ -96,17 +108,28 @@ internal static class LenientSettings
             string path = context.FilePath(context[1]);
             byte[] pem = ReferencedFiles.ReadAllBytes(path);
             context.Certificates.Inspect(path, path, pem);
-            if (TlsLibrary.Problem is null && DhParameters.AreIn(pem))
+            if (TlsLibrary.Problem is { } problem)
+            {
+                return Ignore(context, global, problem);
+            }
+
+            if (DhParameters.AreIn(pem))
             {
                 return global with { DhParameters = Encoding.Latin1.GetString(pem) };
             }
 
-            return Ignore(context, global, TlsLibrary.Problem ?? $"'{context[1]}' has no DH parameters in PEM");
+            return Refuse(context, global, $"expects DH parameters in PEM, but the file '{context[1]}' has none");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            return Ignore(context, global, $"cannot read '{context[1]}'");
+            return Refuse(context, global, $"expects DH parameters, but the file '{context[1]}' cannot be read");
         }
+    }
+
+    private static GlobalConfig Refuse(LoadingContext context, GlobalConfig global, string why)
+    {
+        context.Alert($"'{context.Keyword}' {why}.");
+        return global;
     }
 
     private static GlobalConfig Ignore(LoadingContext context, GlobalConfig global, string why)
