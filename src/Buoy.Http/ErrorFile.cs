@@ -9,7 +9,7 @@ public static unsafe class ErrorFile
     /// <summary>The error offset that HAProxy reports if the headers are incomplete.</summary>
     private const int Unfinished = -2;
 
-    /// <summary>Returns what is wrong with the file, in HAProxy's words, or null if it is valid.</summary>
+    /// <summary>Returns what is wrong with the file, or null if it is valid.</summary>
     public static string? Problem(byte[] content, int longest)
     {
         if (content.Length == 0)
@@ -19,7 +19,7 @@ public static unsafe class ErrorFile
 
         if (content.Length > longest)
         {
-            return "unable to add payload into the HTX message";
+            return "the body does not fit into a buffer";
         }
 
         var head = new HttpHead();
@@ -33,13 +33,13 @@ public static unsafe class ErrorFile
         if (result != ParseResult.Complete)
         {
             int at = result == ParseResult.Incomplete ? Unfinished : head.ErrorAt;
-            return Invariant($"unable to parse headers (error offset: {at})");
+            return Invariant($"the headers are not valid HTTP from byte {at} on");
         }
 
         int body = content.Length - head.Length;
         if (head.Status < 200)
         {
-            return Invariant($"invalid http status code for an error message ({head.Status})");
+            return Invariant($"an error page needs a final status, but has {head.Status}");
         }
 
         if (body > 0 && head.Status is 204 or 304)
@@ -54,7 +54,7 @@ public static unsafe class ErrorFile
 
         if (head.ContentLength >= 0 && head.ContentLength != body)
         {
-            return "payload size does not match the announced content-length "
+            return "the body's length is not that of its content-length "
                 + Invariant($"({body} != {head.ContentLength})");
         }
 

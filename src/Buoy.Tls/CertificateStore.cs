@@ -175,7 +175,7 @@ public sealed class CertificateStore
 
         if (!ReferencedFiles.Exists(path))
         {
-            problem = $"unable to stat SSL certificate from file '{path}' : No such file or directory.";
+            problem = $"the certificate file '{path}' does not exist.";
             return null;
         }
 
@@ -190,7 +190,7 @@ public sealed class CertificateStore
 
         if (pem is null)
         {
-            problem = $"unable to load certificate from file '{path}'.";
+            problem = $"the file '{path}' has no certificate that can be read.";
             return null;
         }
 
@@ -209,7 +209,7 @@ public sealed class CertificateStore
                 : Encryption(path, pem) ?? Encryption(key, texts.Key);
             if (cause is not null)
             {
-                problem = $"unable to load certificate from file '{path}': {cause}.";
+                problem = $"the file '{path}' has no certificate that can be read: {cause}.";
             }
 
             return null;
@@ -275,10 +275,10 @@ public sealed class CertificateStore
         problem = result switch
         {
             CertificateResult.Loaded => null,
-            CertificateResult.NotACertificate => $"unable to load certificate from file '{path}'.",
-            CertificateResult.BrokenChain => $"unable to load certificate chain from file '{path}'.",
+            CertificateResult.NotACertificate => $"the file '{path}' has no certificate that can be read.",
+            CertificateResult.BrokenChain => $"the file '{path}' has a damaged certificate in its chain.",
             CertificateResult.NoKey => $"No Private Key found in '{keyPath}'.",
-            _ => $"inconsistencies between private key and certificate loaded '{path}'.",
+            _ => $"the private key does not belong to the certificate in the file '{path}'.",
         };
         if (certificate is not { Chain.Count: 0 } || ChainOf(certificate) is not { } chain)
         {

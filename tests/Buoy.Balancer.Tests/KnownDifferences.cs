@@ -5,9 +5,9 @@ using Xunit.v3;
 namespace Buoy.Balancer.Tests;
 
 /// <summary>
-/// Compares a text with HAProxy's where released texts differ from it. <c>differences/CLASS.txt</c> has the lines that
-/// only HAProxy (-) or only Buoy (+) prints. Any other difference fails, and so does a recorded one that is gone.
-/// <c>BUOY_REWRITE=differences</c> records them.
+/// Compares what programs read with HAProxy's: verdicts, logs, fields and values. <see cref="Wording"/> takes the rest
+/// out first. <c>differences/CLASS.txt</c> has the lines that only HAProxy (-) or only Buoy (+) prints. Any other
+/// difference fails, and so does a recorded one that is gone. <c>BUOY_REWRITE=differences</c> records them.
 /// </summary>
 internal static class KnownDifferences
 {

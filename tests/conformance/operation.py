@@ -124,7 +124,8 @@ def settings():
             r"tune\.(?!quic|fail|bufsize|maxrew|lua.openlibs|stick|http.maxhdr)|max|hard-stop|grace|" r"close-spread", n
         )
     ]
-    texts = [f"{n} {v}" for n in names for v in ("1", "16k", "2s", "on", "off")] + [
+    # HAProxy skips the later lines of some settings once one has a size, so the sizes come last.
+    texts = [f"{n} {v}" for n in names for v in ("on", "off", "2s", "16k", "1")] + [
         "external-check preserve-env",
         "set-dumpable on",
         "set-dumpable off",

@@ -5,12 +5,12 @@ listen 8001 '  maxconn 5000\n  no strict-limits' > loose.cfg
 chmod 755 .
 as_user "$HAPROXY" -db -f strict.cfg 2>log
 echo "exit $?"
-sed -n 's|^.ALERT.*Cannot raise FD limit.*|ALERT: Cannot raise FD limit|p' log
+grep -q '^.ALERT.*\b256\b' log && echo "an alert names the limit"
 as_user "$HAPROXY" -db -f loose.cfg 2>log & p=$!
 up 8001; get 127.0.0.1:8001
-grep -o "FD limit (256) too low for maxconn=5000" log
+grep 'maxconn.5000' log | grep -qw 256 && echo "a message names the limit"
 kill $p
 #> exit 1
-#> ALERT: Cannot raise FD limit
+#> an alert names the limit
 #> hello
-#> FD limit (256) too low for maxconn=5000
+#> a message names the limit

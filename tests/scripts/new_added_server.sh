@@ -26,5 +26,5 @@ finish
 #> 9002 9002 9002
 #> New server registered.
 #> DOWN
-#> Ignoring cookie as HTTP mode is disabled.
+#words> The cookie has no effect, because the backend is not in HTTP mode.
 #> New server registered.

@@ -2,7 +2,6 @@
 # shellcheck shell=bash
 serve '  zero-warning\n  maxcomprate 100' <<'C'
 frontend f
-  bind quic4@127.0.0.1:8002
   bind 127.0.0.1:8002
   http-request return status 200 content-type text/plain string "over TCP\n"
 C
@@ -13,7 +12,6 @@ finish
 "$HAPROXY" -dt h1 -f haproxy.cfg 2>&1 | grep -o "option '.*"
 #> over TCP
 #> 'maxcomprate' is ignored: compression is not throttled.
-#> 'bind quic4@127.0.0.1:8002' is ignored: QUIC needs 'ssl' and a certificate, so clients must use TCP.
 #> option '-m' is ignored: memory is not limited; use 'maxconn' and systemd's MemoryMax=.
 #> Configuration file is valid
 #> option '-dM' is ignored

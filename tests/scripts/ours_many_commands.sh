@@ -7,7 +7,7 @@ up 8001; until_true eval 'echo @1 show version | socat -t 30 - ./master | grep -
 count() { api show map list | wc -l; }
 run() { # run SOCKET NAME <COMMANDS
   cat >commands; api clear map list
-  socat -b 8000000 -t 30 - "./$1" <commands | grep -o 'The [^:]*'; echo "$1, $2: $(count)"
+  socat -b 8000000 -t 30 - "./$1" <commands | grep -o 'The [^:]*\|^Nothing[^,]*'; echo "$1, $2: $(count)"
 }
 for socket in sock master; do
   add='add map list'; [ $socket = sock ] || add="@1 $add"
@@ -29,7 +29,7 @@ kill $p; wait $p
 #> sock, payload: 9000
 #> The payload has no end
 #> sock, cut payload: 0
-#> The command line is too big
+#> Nothing was run from here on
 #> sock, too long: 0
 #> master, prompt: 200
 #> master, lines: 200
@@ -37,5 +37,5 @@ kill $p; wait $p
 #> master, payload: 9000
 #> The payload has no end
 #> master, cut payload: 0
-#> The command line is too big
+#> Nothing was run from here on
 #> master, too long: 0

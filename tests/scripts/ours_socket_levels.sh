@@ -26,5 +26,5 @@ ask operator 'show table t' | grep -o key=k
 #> 6 user
 #> 3 admin
 #> # table: t, type: string, size:9, used:1
-#> # contents not dumped due to insufficient privileges
+#> # entries are shown from level operator on
 #> key=k

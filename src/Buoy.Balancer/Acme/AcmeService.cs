@@ -162,7 +162,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         var served = certificate.Served!;
         certificate.State = "Running";
         certificate.IsRequested = false;
-        Log(Severity.Notice, $"acme: {line.Name}: Starting update of the certificate.");
+        Log(Severity.Notice, $"acme: {line.Name}: ordering a new certificate.");
         AcmeKey account;
         string? key = null;
         try

@@ -38,30 +38,44 @@ internal static class BalancerVersion
 
     public const string Usage =
         """
-        Usage : haproxy [-f <cfgfile|cfgdir>]* [ -vdVD ] [ -n <maxconn> ] [ -N <maxpconn> ]
-                [ -p <pidfile> ] [ -m <max megs> ] [ -C <dir> ] [-- <cfgfile>*]
-                -v displays version ; -vv shows known build options.
-                -d enters debug mode ; -db only disables background mode.
-                -V enters verbose mode (disables quiet mode)
-                -D goes daemon ; -C changes to <dir> before loading files.
-                -W master-worker mode.
-                -Ws master-worker mode with systemd notify support.
-                -q quiet mode : don't display messages
-                -c check mode : only check config files and exit
-                -cc check condition : evaluate a condition and exit
-                -n sets the maximum total # of connections (uses ulimit -n)
-                -N sets the default, per-proxy maximum # of connections (0)
-                -L set local peer name (default to hostname)
-                -p writes pids of all children to this file
-                -dr ignores server address resolution failures
-                -dW fails if any warning is emitted
-                -sf/-st [pid ]* finishes/terminates old pids.
-                -x <unix_socket> get listening sockets from a unix socket
-                -S <bind>[,<bind options>...] new master CLI
-                -dV turns off the verification of servers' certificates (ssl-server-verify none)
-                -dD warns of lines that are valid but suspicious
-                -de, -dp, -dS, -dR act as noepoll, nopoll, nosplice, noreuseport
-                -dI acts as insecure-fork-wanted ; -dF and -dZ turn off splice(2)
-                -m, -dG, -dL, -dM are accepted without effect.
+        Usage : haproxy -f PATH [-f PATH ...] [OPTIONS] [-- FILE ...]
+
+        Configuration:
+          -f PATH          read this file, or the *.cfg files of this directory
+          -C DIR           work in this directory
+          -L NAME          this node's name in peers sections, instead of the host's
+          -n NUMBER        the global maxconn
+          -N NUMBER        the maxconn of frontends that have none
+
+        Questions:
+          -c               look for errors in the configuration, and start nothing
+          -cc CONDITION    exit with 0 if this condition of '.if' is true, and with 1 if not
+          -v, -vv          print the version; also the features and libraries
+
+        The process:
+          -D, -db          go into the background; stay in the foreground
+          -W               run a master that reloads on SIGUSR2
+          -Ws              likewise, and report to systemd
+          -S ADDRESS       the master's socket for commands, with bind options after commas
+          -p FILE          the pid file
+          -q               print no messages
+          -V               is accepted without effect
+
+        Replacing a running balancer:
+          -x SOCKET        take over its listeners through this stats socket
+          -sf PID ...      then let it finish its connections
+          -st PID ...      then stop it at once
+
+        Diagnosis:
+          -dD              warn of lines that are valid but suspicious
+          -dW              treat warnings as errors (zero-warning)
+          -dr              start although a server's name does not resolve
+          -dV              trust any server's certificate (ssl-server-verify none)
+          -dI              act as insecure-fork-wanted
+          -de, -dp         act as noepoll, nopoll
+          -dR              act as noreuseport
+          -dS, -dF, -dZ    do without splice(2)
+          -d               like -db
+          -m, -dG, -dL and -dM are accepted without effect.
         """;
 }

@@ -432,8 +432,7 @@ public sealed partial class ControlPlane : IDisposable
         var c = State.Counters;
         long fe = c.Sum(c.Frontend(p.Config.Index), Counter.ConnectionsTotal);
         long be = c.Sum(c.Backend(p.Config.Index), Counter.SessionsTotal);
-        string text = FormattableString.Invariant(
-            $"Proxy {p.Config.Name} stopped (cumulated conns: FE: {fe}, BE: {be}).");
+        string text = HaproxyTexts.ProxyStopped(p.Config.Name, fe, be);
         _logs.Message(p.Config.Index, Warning, text);
         if (!_stopping)
         {

@@ -601,7 +601,7 @@ public sealed partial class HealthChecker : IDisposable
             c.Asked = true;
             if (!Engine.Socks4.Write(bytes, target) || ControlSocket.Send(c.Fd, bytes) != bytes.Length)
             {
-                Act(c, c.Run!.OnProxyFailed("SOCKS4 Proxy write error during handshake"));
+                Act(c, c.Run!.OnProxyFailed(HaproxyTexts.SocksWriteError));
                 return false;
             }
 
@@ -619,7 +619,7 @@ public sealed partial class HealthChecker : IDisposable
         if (n < Engine.Socks4.ReplyLength || !Engine.Socks4.IsGranted(bytes))
         {
             Act(c, c.Run!.OnProxyFailed(n < Engine.Socks4.ReplyLength
-                ? "SOCKS4 Proxy read error during handshake" : "SOCKS4 Proxy deny the request"));
+                ? HaproxyTexts.SocksReadError : "SOCKS4 Proxy deny the request"));
             return false;
         }
 

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Health;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Control;
@@ -87,7 +88,7 @@ public sealed partial class ServerOperations
 
             int limit = s.Config.ErrorLimit ?? TrafficObserver.DefaultLimit;
             OnCheck(s, CheckStatus.Analyzed, 0,
-                FormattableString.Invariant($"Detected {limit} consecutive errors, last one was: {last}"), -1, now);
+                HaproxyTexts.ErrorLimitReached(limit, last), -1, now);
         }
 
         CheckSoon?.Invoke(s);

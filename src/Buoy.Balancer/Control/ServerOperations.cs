@@ -1,6 +1,7 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Control;
@@ -187,7 +188,7 @@ public sealed partial class ServerOperations(
         {
             string old = s.Address?.ToString() ?? "(none)";
             s.Address = address;
-            Log(s, Notice, $"{s.FullName} changed its IP from {old} to {address} by {from}.");
+            Log(s, Notice, HaproxyTexts.AddressChanged(s.FullName, old, address, from));
             Publish(s, now);
         }
 
@@ -199,7 +200,7 @@ public sealed partial class ServerOperations(
             }
 
             LeaveMaintenance(s, AdminFlags.ResolutionMaintenance, "resolves again", now);
-            Log(s, Notice, $"{Server(s)} administratively READY thanks to valid DNS answer.");
+            Log(s, Notice, HaproxyTexts.ReadyByDns(Server(s)));
             Resolved?.Invoke(s);
         }
     }
@@ -284,7 +285,7 @@ public sealed partial class ServerOperations(
         }
         else
         {
-            Log(s, Notice, $"{Server(s)} was DOWN and now enters maintenance{why}.");
+            Log(s, Notice, HaproxyTexts.DownEntersMaintenance(Server(s), why));
         }
 
         UpdateBackend(s, now);
@@ -427,7 +428,7 @@ public sealed partial class ServerOperations(
         long queue = c.Sum(c.Backend(s.Backend.Config.Index), Counter.QueueCurrent);
         return FormattableString.Invariant($" {s.Backend.Active} active and {s.Backend.Backups} backup servers left.")
             + (s.Backend.Active == 0 && s.Backend.Backups > 0 ? " Running on backup." : "")
-            + FormattableString.Invariant($" {sessions} sessions active, 0 requeued, {queue} remaining in queue.");
+            + HaproxyTexts.SessionsLeft(sessions, queue);
     }
 
     private string Online(ServerRuntime s)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Health;
 
@@ -70,7 +71,7 @@ public sealed record AgentReply
                 }
                 else
                 {
-                    warning = "Absolute weight can only be between 0 and 256 inclusive.";
+                    warning = HaproxyTexts.AgentWeightOutOfRange;
                 }
             }
             else if (w.Contains('%') && char.IsAsciiDigit(w[0]))
@@ -98,7 +99,7 @@ public sealed record AgentReply
                 }
                 else
                 {
-                    warning = "maxconn string empty or preceded by garbage";
+                    warning = HaproxyTexts.AgentMaxConnInvalid;
                 }
             }
             else if (state is not null)

@@ -98,7 +98,7 @@ internal static class BuiltInReplies
         }
 
         return new CheckReport(CheckStatus.L7Status, data[at + 2],
-            "See RFC: http://tools.ietf.org/html/rfc4511#section-4.1.9");
+            HaproxyTexts.LdapResultCodes);
     }
 
     private static int Length(ReadOnlySpan<byte> packet) => packet[0] | (packet[1] << 8) | (packet[2] << 16);

@@ -77,8 +77,8 @@ public sealed partial class CheckRun
         }
 
         string why = made is null
-            ? "Failed to parse hexastring resulting of eval of a log-format string"
-            : "log-format string evaluated to an empty string";
+            ? HaproxyTexts.FormatNotHex
+            : HaproxyTexts.FormatEmpty;
         failed = Fail(CheckStatus.L7Response, _code, WithComment(why, e));
         return null;
     }
@@ -142,7 +142,7 @@ public sealed partial class CheckRun
             }
 
             return Fail(e.ErrorStatus ?? CheckStatus.L7Response, Code(e),
-                WithComment(ExpectText(e.OnError) ?? "HTTP content check could not find a response body", e));
+                WithComment(ExpectText(e.OnError) ?? HaproxyTexts.NoResponseBody, e));
         }
 
         bool isFixedString = e.Match == CheckMatch.String && e.PatternText is null;
@@ -164,7 +164,7 @@ public sealed partial class CheckRun
             return new(CheckAction.Read);
         }
 
-        string how = e.Inverse ? "HTTP check matched unwanted content" : "HTTP content check did not match";
+        string how = e.Inverse ? "HTTP check matched unwanted content" : HaproxyTexts.ContentMismatch;
         if (match != e.Inverse)
         {
             return Pass(e);

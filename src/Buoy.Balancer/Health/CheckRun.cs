@@ -205,8 +205,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
                     if (EvaluateBytes(text, s.Hexadecimal) is not { } made)
                     {
                         return Fail(CheckStatus.L7Response, 0,
-                            FormattableString.Invariant(
-                                $"tcp-check send : failed to build log-format string at step {Number}"));
+                            HaproxyTexts.SendFormatFailed(Number));
                     }
 
                     if (made.Length > 0)
@@ -323,7 +322,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
         {
             string comment = Comment(e) is { } c ? $" comment: '{c}'" : "";
             return Fail(e.ErrorStatus ?? CheckStatus.L7Response, 0,
-                FormattableString.Invariant($"TCPCHK got an empty response at step {Number}{comment}"));
+                HaproxyTexts.EmptyResponse(Number, comment));
         }
 
         var bytes = _data.Memory.Span;
@@ -401,7 +400,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
 
         if (_at < 0)
         {
-            return " at initial connection step of tcp-check";
+            return HaproxyTexts.AtFirstConnect;
         }
 
         string what = Current switch

@@ -128,10 +128,10 @@ public sealed record CheckTls
     {
         if ((rule?.ServerName ?? (rule is null or { Default: true } ? ServerName : null)) is null)
         {
-            return "Server presented an SSL certificate different from the configured one";
+            return HaproxyTexts.UnconfiguredCertificate;
         }
 
-        return "Server presented an SSL certificate different from the expected one";
+        return HaproxyTexts.UnexpectedCertificate;
     }
 
     /// <summary>Encodes protocols in ALPN's wire format, in which each name follows its length.</summary>

@@ -1,3 +1,4 @@
+using Buoy.Balancer.Language;
 using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Health;
@@ -10,7 +11,7 @@ internal static class SpopReply
     [
         "normal", "I/O error", "a timeout occurred", "frame is too big", "invalid frame received",
         "version value not found", "max-frame-size value not found", "capabilities value not found",
-        "unsupported version", "max-frame-size too big or too small", "fragmentation not supported",
+        "unsupported version", HaproxyTexts.BadFrameSize, "fragmentation not supported",
         "invalid interlaced frames", "frame-id not found", "resource allocation error",
     ];
 

@@ -280,7 +280,7 @@ internal sealed class BalancerProcess : IDisposable
             long front = p.HasFrontend
                 ? _state.Counters.Sum(_state.Counters.Frontend(p.Index), Counter.ConnectionsTotal) : 0;
             long back = p.HasBackend ? _state.Counters.Sum(_state.Counters.Backend(p.Index), Counter.SessionsTotal) : 0;
-            _messages.Write(Severity.Warning, $"Proxy {p.Name} stopped (cumulated conns: FE: {front}, BE: {back}).");
+            _messages.Write(Severity.Warning, HaproxyTexts.ProxyStopped(p.Name, front, back));
         }
 
         if (_supervisor.IsListening && _plane.ActiveConnections > 0)
@@ -329,7 +329,7 @@ internal sealed class BalancerProcess : IDisposable
         else if (EventLoop.Now >= _hardStopAt)
         {
             _drained = true;
-            _messages.Write(Severity.Warning, "soft-stop running for too long, performing a hard-stop.");
+            _messages.Write(Severity.Warning, "'hard-stop-after' has passed, so the remaining connections are closed.");
             _loop.Stop();
         }
         else

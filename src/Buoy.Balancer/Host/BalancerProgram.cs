@@ -147,13 +147,15 @@ public static class BalancerProgram
             return Daemon.Spawn(prefix, args, messages);
         }
 
+        bool replacesWorker = role is { Former: >= 0 };
         var loaded = FileListingLoader.Run(
             line.Files,
             new LoadOptions
             {
                 LocalPeer = line.LocalPeer, Diagnosing = line.Diagnosing, GlobalLines = line.GlobalLines,
                 OnlyIpv4 = line.OnlyIpv4, RefusesDamagedPem = DamagedPemPolicy.Refuses(line, role),
-                MasterWorker = line.MasterWorker || role is not null, SurvivesMistakes = IsRunByCluster,
+                MasterWorker = line.MasterWorker || role is not null,
+                SurvivesMistakes = IsRunByCluster && !replacesWorker,
 
                 // The master does not apply setenv: all later workers would inherit its variables, even after they are
                 // removed from the configuration.
@@ -191,7 +193,8 @@ public static class BalancerProgram
 
         if ((line.WarningsFail || config.Global.Kept.ContainsKey("zero-warning")) && messages.HasWarnings)
         {
-            messages.Write(Severity.Alert, "Some warnings were found and 'zero-warning' is set. Aborting.");
+            messages.Write(Severity.Alert, "'zero-warning' makes the warnings above errors, so the balancer does not "
+                + "start.");
             return 1;
         }
 
@@ -205,7 +208,8 @@ public static class BalancerProgram
 
             if (!line.Quiet)
             {
-                output.WriteLine("Configuration file has no error but will not start (no listener) => exit(2).");
+                output.WriteLine(
+                    "The configuration is valid, but nothing in it listens, so the balancer would not start.");
             }
 
             return NotStartable;
@@ -284,7 +288,8 @@ public static class BalancerProgram
                 messages.Write(Severity.Alert, $"Binding [{bind.Place}] for {TypeName(proxy)} {proxy.Name}: {why}");
             }
 
-            messages.Write(Severity.Alert, "[haproxy.main()] Some protocols failed to start their listeners! Exiting.");
+            messages.Write(Severity.Alert, "[haproxy.main()] The balancer does not start, because it cannot listen on "
+                + "the addresses above.");
             return 1;
         }
 
@@ -302,7 +307,8 @@ public static class BalancerProgram
         catch (Exception e) when (e is IOException or SocketException or LinuxException or UnauthorizedAccessException)
         {
             messages.Write(Severity.Alert, $"Binding for frontend GLOBAL: {e.Message}");
-            messages.Write(Severity.Alert, "[haproxy.main()] Some protocols failed to start their listeners! Exiting.");
+            messages.Write(Severity.Alert, "[haproxy.main()] The balancer does not start, because it cannot listen on "
+                + "the addresses above.");
             return 1;
         }
 
@@ -491,7 +497,7 @@ public static class BalancerProgram
                 messages.Write(Severity.Warning, "Cannot set no_new_privs, so setuid programs keep their effect.");
             }
 
-            step = "Failed to set the dumpable flag, no core will be dumped.";
+            step = "The kernel refuses 'set-dumpable'.";
             if (global.Tuning.Dumpable)
             {
                 ProcessControl.SetDumpable();

@@ -127,7 +127,8 @@ public static class Limits
             long limit = ProcessControl.OpenFilesHardLimit();
             bool strict = config.Global.Kept.GetValueOrDefault(GlobalParser.StrictLimits) != "no";
             messages.Write(strict ? Severity.Alert : Severity.Warning,
-                $"[haproxy.main()] Cannot raise FD limit to {needed}, limit is {limit}.");
+                $"[haproxy.main()] The balancer needs {needed} file descriptors, but may open only {limit}. Raise "
+                + "LimitNOFILE=, or lower 'maxconn'.");
             if (strict)
             {
                 return null;
@@ -136,9 +137,8 @@ public static class Limits
             ProcessControl.SetOpenFiles(limit);
             int possible = (int)Math.Clamp((limit - own - copies - services) / 2, 1, max);
             messages.Write(
-                Severity.Alert, $"[haproxy.main()] FD limit ({limit}) too low for maxconn={max}/maxsock={needed}. "
-                + $"Please raise 'ulimit-n' to {needed} or more to avoid any trouble. "
-                + $"Only {possible} connections are accepted at the same time.");
+                Severity.Alert, $"[haproxy.main()] 'maxconn {max}' needs {needed} file descriptors, but only {limit} "
+                    + $"are allowed, so at most {possible} clients are served at once. Raise 'ulimit-n'.");
             max = possible;
         }
 

@@ -22,7 +22,8 @@ internal static class SocketTransfer
         int fd = Connect(from);
         if (fd < 0)
         {
-            messages.Write(Severity.Warning, $"Failed to connect to the old process socket '{from}'");
+            messages.Write(Severity.Warning, $"The previous process cannot be reached at '{from}', so its listeners "
+                + "are not taken over.");
         }
         else if (MasterChannel.Fetch(fd) is { } sockets)
         {
@@ -32,10 +33,11 @@ internal static class SocketTransfer
         else
         {
             ProcessControl.Close(fd);
-            messages.Write(Severity.Warning, "Failed to get the number of sockets to be transferred !");
+            messages.Write(Severity.Warning, "The previous process did not say how many listeners it has. Does its "
+                + "socket have 'expose-fd listeners'?");
         }
 
-        messages.Write(Severity.Alert, "Failed to get the sockets from the old process!");
+        messages.Write(Severity.Alert, "The previous process did not pass its listeners, so they are bound again.");
         return [];
     }
 

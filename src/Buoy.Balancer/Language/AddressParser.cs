@@ -19,7 +19,7 @@ internal sealed record ParsedAddress(string Host, IPAddress? Address, int Port, 
 }
 
 /// <summary>
-/// Parses addresses. Errors are thrown as <see cref="ConfigurationException"/>, with HAProxy's messages.
+/// Parses addresses. Errors are thrown as <see cref="ConfigurationException"/>.
 /// </summary>
 internal static partial class AddressParser
 {
@@ -42,7 +42,8 @@ internal static partial class AddressParser
         AddressFamily family = AddressFamily.Unspecified;
         if (whole.Length == 0 && text.Length > 0)
         {
-            throw new ConfigurationException($"'{text}' resolves to an empty address (environment variable missing?)");
+            throw new ConfigurationException(
+                $"the address in '{text}' is empty. If it comes from a variable, set that");
         }
 
         if (whole.StartsWith('/'))
@@ -88,22 +89,21 @@ internal static partial class AddressParser
                     };
                     break;
                 case "fd" when !descriptors:
-                    throw new ConfigurationException($"a file descriptor is not acceptable here in '{text}'");
+                    throw new ConfigurationException($"expected an address, but '{text}' is an inherited descriptor");
                 case "fd":
                     if (int.TryParse(rest, out int fd) && fd >= 0)
                     {
                         return new("", null, 0, 0, "") { Fd = OpenSocket(fd) };
                     }
 
-                    throw new ConfigurationException($"file descriptor '{rest}' is not a valid integer in '{text}'");
+                    throw new ConfigurationException(
+                        $"expected the number of a descriptor in '{text}', but got '{rest}'");
                 case "udp" or "udp4" or "udp6" or "uxdg" or "dgram+ip" or "dgram+ipv4" or "dgram+ipv6" or "dgram+unix"
                     or "dgram+abns":
                     throw new ConfigurationException($"dgram-type address not acceptable in '{text}'");
                 case "quic4" or "quic6":
-                    throw new ConfigurationException($"unsupported stream protocol for datagram family "
-                        + $"{(prefix == "quic4" ? 2 : 10)} address '{text}'; QUIC is not compiled in if this is what "
-                        + "you were "
-                        + "looking for.");
+                    throw new ConfigurationException(
+                        $"'{text}' is a QUIC address, which only the bind line of a frontend can have.");
                 case "abnsz" or "rhttp" or "backend":
                     throw new ConfigurationException($"'{prefix}@' is not supported yet");
                 case "sockpair" when int.TryParse(rest, out int pair):
@@ -114,7 +114,8 @@ internal static partial class AddressParser
 
                     throw new ConfigurationException($"'{text}' is not supported yet");
                 case "sockpair":
-                    throw new ConfigurationException($"file descriptor '{rest}' is not a valid integer in '{text}'");
+                    throw new ConfigurationException(
+                        $"expected the number of a descriptor in '{text}', but got '{rest}'");
                 default:
                     rest = whole;
                     break;
@@ -197,7 +198,7 @@ internal static partial class AddressParser
                 return (offset, offset);
             }
 
-            throw new ConfigurationException($"port offset not permitted here in '{text}'");
+            throw new ConfigurationException($"expected a fixed port, but '{text}' has one with + or -");
         }
 
         string[] ends = port.Split('-', 2);
@@ -207,7 +208,7 @@ internal static partial class AddressParser
             if (ends[i].Length == 0 || !char.IsAsciiDigit(ends[i][0]))
             {
                 string bad = ends[i].Length == 0 ? "" : ends[i][..1];
-                throw new ConfigurationException($"invalid character '{bad}' in port number '{ends[i]}' in '{text}'");
+                throw new ConfigurationException($"the port '{ends[i]}' in '{text}' does not begin with a digit");
             }
 
             numbers[i] = context.StrictNumber(ends[i]);
@@ -224,7 +225,7 @@ internal static partial class AddressParser
 
         if (!range)
         {
-            throw new ConfigurationException($"port range not permitted here in '{text}'");
+            throw new ConfigurationException($"expected one port, but '{text}' has a range");
         }
 
         if (numbers[1] < numbers[0])

@@ -46,7 +46,7 @@ public static class ByteText
     /// </summary>
     public static byte[]? Hex(string text, out string wrong)
     {
-        wrong = "an even number of hex digit is expected";
+        wrong = "each byte needs two hexadecimal digits, but one is left over";
         if (text.Length % 2 != 0)
         {
             return null;
@@ -56,7 +56,7 @@ public static class ByteText
         {
             if (!char.IsAsciiHexDigit(c))
             {
-                wrong = $"an hex digit is expected (found '{c}')";
+                wrong = $"expected only 0 to 9 and a to f, but got '{c}'";
                 return null;
             }
         }

@@ -58,7 +58,7 @@ internal sealed class ConditionEvaluator
         if (e.Skip() != text.Length)
         {
             throw new ConditionException(
-                $"unexpected character '{text[e._at]}' at the end of conditional expression '{text}'", e._at);
+                $"the condition '{text}' is complete before '{text[e._at]}'; expected &&, || or nothing", e._at);
         }
 
         return value;
@@ -219,8 +219,7 @@ internal sealed class ConditionEvaluator
         if (wanted == 2 && arguments.Count < 2)
         {
             throw new ConditionException(
-                $"missing arguments (got {Math.Max(1, arguments.Count)}/2), type 'string' expected in "
-                + $"argument 1 of predicate '{name}' used in conditional expression", start);
+                $"the predicate '{name}' needs two arguments, but has {Math.Max(1, arguments.Count)}", start);
         }
 
         string a = arguments.Count > 0 ? arguments[0] : "";
@@ -303,7 +302,7 @@ internal sealed class ConditionEvaluator
 
         string before = _at < _text.Length ? $" before '{_text[_at..]}'" : "";
         throw new ConditionException(
-            $"expected ')'{before} in argument 1 of predicate '{name}' used in conditional expression", start);
+            $"the arguments of the predicate '{name}' lack their closing parenthesis{before}", start);
     }
 
     private const string LibraryName = "OpenSSL";

@@ -145,7 +145,7 @@ internal sealed class ConditionalBlocks(ParseContext context)
         if (context.Words.Count > 2)
         {
             context.AlertTight(
-                $"Unexpected argument '{context[2]}' for '{k}'. Use quotes if the message should contain spaces.");
+                $"'{k}' expects one word, but '{context[2]}' follows it. Put a message with blanks in quotes.");
             return;
         }
 

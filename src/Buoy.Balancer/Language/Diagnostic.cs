@@ -4,7 +4,7 @@ namespace Buoy.Balancer.Language;
 public enum Severity { Diagnosis, Notice, Warning, Alert }
 
 /// <summary>
-/// One message about a configuration, its text as HAProxy writes it after <c>[ALERT]    (pid) : </c>.
+/// One message about a configuration, with the text that follows <c>[ALERT]    (pid) : </c>.
 /// </summary>
 public sealed record Diagnostic(Severity Severity, string Text)
 {

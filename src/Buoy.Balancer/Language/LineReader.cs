@@ -151,7 +151,7 @@ internal static class LineReader
         int start = at;
         if (at >= line.Length || !(char.IsAsciiLetter(line[at]) || line[at] is '_' or '.'))
         {
-            return ("forbidden first char in environment variable name", at);
+            return ("a variable's name must begin with a letter or _", at);
         }
 
         // A dot may only begin a name, as in .FILE.
@@ -165,7 +165,7 @@ internal static class LineReader
         if (value is null && line[start] == '.')
         {
             // Only the pseudo-variables .FILE, .LINE and .SECTION may begin with a dot.
-            return ("forbidden first char in environment variable name", start);
+            return ("a variable's name must begin with a letter or _", start);
         }
 
         if (brace)
@@ -188,7 +188,7 @@ internal static class LineReader
 
             if (at >= line.Length || line[at] != '}')
             {
-                return ("unmatched brace in environment variable name", open);
+                return ("the closing brace of a variable is missing", open);
             }
 
             i = at;

@@ -53,7 +53,7 @@ internal partial class ParseContext
     public void DefaultPath()
     {
         string mode = this[1];
-        const string Modes = "supported modes include 'current', 'config', 'parent', and 'origin'.";
+        const string Modes = "expected current, config, parent or origin.";
         if (mode.Length == 0)
         {
             Alert($"missing default-path mode '' for 'default-path', {Modes}");

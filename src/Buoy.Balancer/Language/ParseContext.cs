@@ -4,6 +4,7 @@ namespace Buoy.Balancer.Language;
 internal partial class ParseContext(Func<string, string?> environment)
 {
     private const int MaxFatal = 50;
+    private const string MustBeCorrected = "Correct this: a check, an apply and a reload refuse it.";
 
     /// <summary>Returns the ID of a user name, or null if it is unknown.</summary>
     public Func<string, int?> FindUser { get; init; } = Linux.ProcessAccounts.FindUser;
@@ -173,9 +174,8 @@ internal partial class ParseContext(Func<string, string?> environment)
         var error = Units.Time(text, out milliseconds, out unexpected, unit);
         if (error == Units.TimeError.None && unexpected.Length > 0)
         {
-            Add(Severity.Warning, $"config : unexpected character '{unexpected}' after the timer value '{text}', only "
-                + "(us=microseconds,ms=milliseconds,s=seconds,m=minutes,h=hours,d=days) are supported. "
-                + "This will be reported as an error in next versions.");
+            Add(Severity.Warning, $"config : '{unexpected}' after the unit of the time '{text}' is dropped. Write one "
+                + "number with one of us, ms, s, m, h and d.");
         }
 
         return error;
@@ -194,6 +194,49 @@ internal partial class ParseContext(Func<string, string?> environment)
         {
             Diagnostics.Add(new Diagnostic(Severity.Warning, text) { Advisory = true });
         }
+    }
+
+    /// <summary>
+    /// Whether a mistake is only a warning. A mistake is an error that need not take a whole site down, because there
+    /// is a way on that lets no request pass. Checks, applies and reloads refuse it like any other error. A cluster's
+    /// start has no previous process to fall back on, and may have its files from a stored revision or a backup, so it
+    /// warns and goes on.
+    /// </summary>
+    public bool SurvivesMistakes { get; init; }
+
+    /// <summary>Set by a parser whose error on this line is a mistake, if the line's proxy is then closed.</summary>
+    public bool ClosesProxy { get; set; }
+
+    /// <summary>Reports a mistake. The caller goes on with something that is safe.</summary>
+    public void Mistake(string text, SourcePlace? place = null)
+    {
+        string message = $"config : parsing [{place ?? Place}] : {text}";
+        if (SurvivesMistakes)
+        {
+            Advise($"{message} {MustBeCorrected}");
+            return;
+        }
+
+        Add(Severity.Alert, message);
+    }
+
+    /// <summary>Turns the errors since an earlier state of the messages into warnings, and reads on.</summary>
+    /// <param name="messages">The number of <see cref="Diagnostics"/> then.</param>
+    /// <param name="alerts">The number of <see cref="Alerts"/> then.</param>
+    /// <param name="consequence">A sentence that says what happens instead.</param>
+    public void Survive(int messages, int alerts, string consequence)
+    {
+        for (int i = messages; i < Diagnostics.Count; i++)
+        {
+            if (Diagnostics[i].Severity == Severity.Alert)
+            {
+                Diagnostics[i] = Diagnostics[i] with { Severity = Severity.Warning, Advisory = true };
+            }
+        }
+
+        Alerts = alerts;
+        Aborted = false;
+        Advise($"config : parsing [{Place}] : {consequence} {MustBeCorrected}");
     }
 
     /// <summary>Returns the first error of a parser without reporting it, or null.</summary>
@@ -263,7 +306,7 @@ internal partial class ParseContext(Func<string, string?> environment)
             return true;
         }
 
-        Alert($"'{name ?? Keyword}' cannot handle unexpected argument '{Words[count + 1]}'.");
+        Alert($"'{name ?? Keyword}' expects no further word, but got '{Words[count + 1]}'.");
         return false;
     }
 }

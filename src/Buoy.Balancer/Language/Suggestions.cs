@@ -9,9 +9,9 @@ internal static class Suggestions
     private const double EnoughForShort = 0.5;
     private const int Short = 3;
 
-    /// <summary>The ending of a message: <c>; did you mean 'mode' maybe ?</c>, or nothing.</summary>
+    /// <summary>The ending of a message: <c>; did you mean 'mode'?</c>, or nothing.</summary>
     public static string For(string word, IEnumerable<string> known, string lead = "; did") =>
-        Best(word, known) is { } best ? $"{lead} you mean '{best}' maybe ?" : "";
+        Best(word, known) is { } best ? $"{lead} you mean '{best}'?" : "";
 
     /// <summary>The most alike keyword, or null.</summary>
     public static string? Best(string word, IEnumerable<string> known)

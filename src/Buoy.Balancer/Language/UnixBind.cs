@@ -54,7 +54,7 @@ internal sealed record UnixBind
                     break;
                 default:
                     context.Alert(
-                        "'unix-bind' only supports the 'prefix', 'mode', 'uid', 'gid', 'user' and 'group' options.");
+                        "'unix-bind' expects the options prefix, mode, user, uid, group or gid.");
                     return;
             }
         }

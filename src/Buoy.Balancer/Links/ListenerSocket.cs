@@ -208,7 +208,7 @@ internal static unsafe class ListenerSocket
         {
             _ = close(fd);
             File.Delete(temporary);
-            error = $"cannot switch final and temporary UNIX sockets ({e.Message}) [{path}]";
+            error = $"cannot move the new Unix socket to its name ({e.Message}) [{path}]";
             return -1;
         }
 

@@ -77,7 +77,7 @@ internal static class AcceptedSettings
         {
             if (a.Length == 0)
             {
-                wrong = $"global statement '{k}' expects an option as an argument.";
+                wrong = $"'{k}' expects at least one option, such as ssl-min-ver TLSv1.2.";
             }
             else if (context.Words.Skip(1).FirstOrDefault(option => !SslOption(k, option)) is { } unknown)
             {
@@ -90,13 +90,12 @@ internal static class AcceptedSettings
                 || (k, a) is ("profiling.tasks", "auto") or ("tune.idle-pool.shared", "full");
             if (!known)
             {
-                wrong = $"'{k}' expects either 'on'{(k == "profiling.tasks" ? ", 'auto'," : "")} "
-                    + $"or 'off' but got '{a}'.";
+                wrong = $"'{k}' expects {(k == "profiling.tasks" ? "auto, " : "")}on or off, but got '{a}'.";
             }
         }
         else if (k == "ssl-server-verify" && a.Length > 0 && a is not ("none" or "required"))
         {
-            wrong = $"'{k}' expects 'none' or 'required' as argument.";
+            wrong = $"'{k}' expects none or required.";
         }
         else if (k == "tune.http.maxhdr" && a.Length > 0 && context.Number(a) is < 1 or > 32767)
         {
@@ -133,17 +132,17 @@ internal static class AcceptedSettings
 
         if (k.EndsWith("sigalgs", StringComparison.Ordinal))
         {
-            return $"global statement '{k}' expects signature algorithms as an arguments.";
+            return $"'{k}' expects a list of signature algorithms, separated by colons.";
         }
 
         if (k.EndsWith("-curves", StringComparison.Ordinal))
         {
-            return $"global statement '{k}' expects a curves suite as an arguments.";
+            return $"'{k}' expects a list of curves, separated by colons.";
         }
 
         if (k.Contains("-ciphers", StringComparison.Ordinal))
         {
-            return $"global statement '{k}' expects a cipher suite as an argument.";
+            return $"'{k}' expects a list of ciphers, separated by colons.";
         }
 
         return k == "server-state-base" ? $"'{k}' expects one argument: a directory path." : null;

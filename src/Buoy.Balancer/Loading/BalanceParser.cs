@@ -34,8 +34,8 @@ internal static class BalanceParser
         _ => false,
     };
 
-    private const string Only = "balance only supports 'roundrobin', 'static-rr', 'leastconn', 'source', 'uri', "
-        + "'url_param', 'hdr(name)' and 'rdp-cookie(name)' options.";
+    private const string Only = "'balance' expects an algorithm, such as roundrobin, leastconn, random, first, source, "
+        + "uri or hash.";
 
     public static void Parse(LoadingContext context, ProxySettings settings)
     {
@@ -115,11 +115,11 @@ internal static class BalanceParser
         };
         if (function is null)
         {
-            context.Alert("'hash-type' only supports 'sdbm', 'djb2', 'crc32', or 'wt6' hash functions.");
+            context.Alert("'hash-type' expects the function sdbm, djb2 or crc32.");
         }
         else if (context[3].Length > 0 && context[3] != "avalanche")
         {
-            context.Alert("'hash-type' only supports 'avalanche' as a modifier for hash functions.");
+            context.Alert("'hash-type' expects avalanche or nothing after its function.");
         }
         else
         {
@@ -162,7 +162,7 @@ internal static class BalanceParser
 
         if (draws < 1)
         {
-            context.Alert("balance random : number of draws must be at least 1.");
+            context.Alert("'balance random' expects one draw or more.");
             return null;
         }
 
@@ -203,13 +203,13 @@ internal static class BalanceParser
         string head = $"config : {proxy.TypeName} '{proxy.Name}' [{proxy.Place}]: ";
         if (key is null)
         {
-            context.Add(Severity.Alert, $"{head}failed to parse 'balance hash' expression '{text}' in : {error}.");
+            context.Add(Severity.Alert, $"{head}'balance hash' expects a sample expression, but '{text}' is invalid: "
+                + $"{error}.");
         }
         else if (SampleParser.CheckPlace(key, SamplePlaces.SetServer, key.Fetch.Name) is not null)
         {
             context.Add(Severity.Alert,
-                $"{head}error detected while parsing 'balance hash' expression '{text}' which requires "
-                + "information from the response, which is not available here.");
+                $"{head}'balance hash' expects a sample of the request, but '{text}' reads the response.");
         }
 
         proxy.Settings.Rules.HashKey = key;
@@ -240,8 +240,8 @@ internal static class BalanceParser
                     balance = balance with { PathOnly = true };
                     break;
                 default:
-                    context.Alert("balance uri only accepts parameters 'len', 'depth', 'path-only', and 'whole' "
-                        + $"(got '{context[i]}').");
+                    context.Alert(
+                        $"'balance uri' expects the options len, depth, path-only or whole, but got '{context[i]}'.");
                     return null;
             }
         }
@@ -259,7 +259,7 @@ internal static class BalanceParser
 
         if (context[3].Length > 0 && context[3] != "check_post")
         {
-            context.Alert($"balance url_param only accepts 'check_post' modifier (got '{context[3]}').");
+            context.Alert($"'balance url_param' expects check_post or nothing after the name, but got '{context[3]}'.");
             return null;
         }
 
@@ -270,14 +270,14 @@ internal static class BalanceParser
     {
         if (balance.Argument!.Length == 0 || !closed)
         {
-            context.Alert("balance hdr requires an http header field name.");
+            context.Alert("'balance hdr' expects the name of a header in parentheses, as in hdr(host).");
             return null;
         }
 
         if (context[2].Length > 0 && context[2] != "use_domain_only")
         {
             context.Alert(
-                $"balance hdr({balance.Argument}) only accepts 'use_domain_only' modifier (got '{context[2]}').");
+                $"'balance hdr' expects use_domain_only or nothing after the name, but got '{context[2]}'.");
             return null;
         }
 

@@ -88,8 +88,8 @@ internal static class BindParser
             if (proxy.Binds.Find(o => o.Id == b.Id) is { } other)
             {
                 context.Alert(
-                    $"'bind {text}' in section '{section}' : 'id' : custom id {b.Id} already used at {other.Place} "
-                    + $"('bind {other.Text}')");
+                    $"'bind {text}' in section '{section}' : the id {b.Id} is taken by 'bind {other.Text}' at "
+                    + $"{other.Place}.");
                 return;
             }
         }
@@ -262,7 +262,7 @@ internal static class BindParser
                 }
 
                 throw new ConfigurationException(
-                    $"{head} : 'mss' : expects an MSS with and absolute value between 1 and 65535");
+                    $"{head} : 'mss' expects a segment size from 1 to 65535");
             case "tcp-ut":
                 if (context.Time(value, out int timeoutMs, out _) != Units.TimeError.None)
                 {
@@ -313,7 +313,7 @@ internal static class BindParser
             case "mode":
                 return bind with { UnixMode = Units.Octal(value)
                     ?? throw new ConfigurationException(
-                        $"{head} : 'mode' : missing or invalid mode '{value}' (octal integer expected)") };
+                        $"{head} : 'mode' expects permissions in octal, such as 660, but got '{value}'") };
             case "user":
                 return bind with { UnixUser = context.FindUser(value) ?? NumberOf(value)
                     ?? throw new ConfigurationException($"{head} : 'user' : unknown user name '{value}'") };

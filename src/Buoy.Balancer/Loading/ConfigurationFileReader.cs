@@ -29,7 +29,7 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
 
             if (context.TooMany)
             {
-                context.AlertTight("too many fatal errors, stopping now.");
+                context.AlertTight("the rest of the file is not read, because of the many errors before it.");
                 return;
             }
 
@@ -44,7 +44,7 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
                 Line(line);
                 _blocks.End();
                 context.AlertTight(
-                    $"Missing LF on last line, file might have been truncated at position {line.Length + 1}.");
+                    $"the last line has no newline after column {line.Length}. Add one, unless the file was cut off.");
                 return;
             }
 

@@ -161,8 +161,8 @@ internal sealed class ConfigurationFinisher(
                 if (section is null)
                 {
                     context.Add(Severity.Alert,
-                        $"config : Proxy '{proxy.Name}': Can't find resolvers section '{action.Resolvers}' "
-                        + "for do-resolve action.");
+                        $"config : Proxy '{proxy.Name}': do-resolve names the resolvers section '{action.Resolvers}', "
+                        + "which does not exist.");
                     continue;
                 }
 
@@ -227,8 +227,8 @@ internal sealed class ConfigurationFinisher(
 
         if (proxy.HasFrontend && proxy.Binds.Count + proxy.QuicBinds.Count == 0 && proxy.Kind == ProxyKind.Frontend)
         {
-            context.Add(Severity.Warning, $"config : {proxy.TypeName} '{proxy.Name}' has no 'bind' directive. "
-                + "Please declare it as a backend if this was intended.");
+            context.Add(Severity.Warning, $"config : no client can reach {proxy.TypeName} '{proxy.Name}'. Give it a "
+                + "'bind' line, or make it a backend.");
         }
 
         UdpSectionParser.Finish(context, proxy);
@@ -240,8 +240,8 @@ internal sealed class ConfigurationFinisher(
         if (context.Alerts == 0 && s.LogFormat != LogFormatKind.None && s.Logs.Count == 0 && proxy.HasFrontend)
         {
             context.Add(Severity.Warning,
-                $"config : log format ignored for {proxy.TypeName} '{proxy.Name}' since it has no log "
-                + "address.");
+                $"config : {proxy.TypeName} '{proxy.Name}' has a log format, but logs nothing. Add 'log global' or "
+                + "another target.");
         }
 
         ModeMatters(proxy);
@@ -255,8 +255,8 @@ internal sealed class ConfigurationFinisher(
                 && (name != "default" || DefaultResolvers().Length == 0))
             {
                 context.Add(Severity.Alert,
-                    $"config : {proxy.TypeName} '{proxy.Name}', server '{server.Name}': unable to find "
-                    + $"required resolvers '{name}'");
+                    $"config : {proxy.TypeName} '{proxy.Name}', server '{server.Name}': the resolvers section '{name}' "
+                    + "does not exist.");
             }
         }
     }
@@ -272,20 +272,20 @@ internal sealed class ConfigurationFinisher(
         if (target is null)
         {
             context.Add(Severity.Alert,
-                $"config : Proxy '{proxy.Name}': unable to find required default_backend: '{name}'.");
+                $"config : Proxy '{proxy.Name}': default_backend names the backend '{name}', which does not exist.");
         }
         else if (target == proxy)
         {
-            context.Add(Severity.Alert, $"config : Proxy '{proxy.Name}': loop detected for default_backend: '{name}'.");
+            context.Add(Severity.Alert, $"config : Proxy '{proxy.Name}': default_backend names '{name}', which is this "
+                + "section itself.");
         }
         else if (target.Settings.Mode != proxy.Settings.Mode
             && !(proxy.Settings.Mode == ProxyMode.Tcp && target.Settings.Mode == ProxyMode.Http))
         {
             context.Add(Severity.Alert,
-                $"config : {Mode(proxy)} {proxy.TypeName} '{proxy.Name}' ({proxy.Place}) tries to use "
-                + $"incompatible {Mode(target)} {target.TypeName} '{target.Name}' ({target.Place}) as its default "
-                + "backend "
-                + "(see 'mode').");
+                $"config : {proxy.TypeName} '{proxy.Name}' ({proxy.Place}) is in mode {Mode(proxy)}, but its default "
+                + $"{target.TypeName} '{target.Name}' ({target.Place}) is in mode {Mode(target)}. Give both the same "
+                + "'mode'.");
         }
     }
 
@@ -299,10 +299,8 @@ internal sealed class ConfigurationFinisher(
             if (!seen.TryAdd(server.Name, server))
             {
                 context.Add(Severity.Alert,
-                    $"config : parsing [{server.Place}] : {proxy.TypeName} '{proxy.Name}', another "
-                    + $"server named '{server.Name}' was already defined at line {seen[server.Name].Place.Line}, "
-                    + "please use "
-                    + "distinct names.");
+                    $"config : parsing [{server.Place}] : {proxy.TypeName} '{proxy.Name}' already has a server "
+                    + $"'{server.Name}' in line {seen[server.Name].Place.Line}. Rename one of them.");
             }
         }
     }
@@ -316,8 +314,8 @@ internal sealed class ConfigurationFinisher(
         foreach (var bind in proxy.Binds.Where(b => b.Protocol is { } given && !usable.Contains(given)))
         {
             context.Add(Severity.Alert,
-                $"config : {proxy.TypeName} '{proxy.Name}' : MUX protocol '{bind.Protocol}' is not usable "
-                + $"for 'bind {bind.Text}' at [{bind.Place}].");
+                $"config : {proxy.TypeName} '{proxy.Name}' : the proto '{bind.Protocol}' of 'bind {bind.Text}' at "
+                + $"[{bind.Place}] does not fit the section's mode.");
         }
 
         foreach (var server in proxy.Servers)
@@ -325,16 +323,16 @@ internal sealed class ConfigurationFinisher(
             if (server.Protocol is { } given && !usable.Contains(given))
             {
                 context.Add(Severity.Alert,
-                    $"config : {proxy.TypeName} '{proxy.Name}' : MUX protocol '{given}' is not usable for "
-                    + $"server '{server.Name}' at [{server.Place}].");
+                    $"config : {proxy.TypeName} '{proxy.Name}' : the proto '{given}' of server '{server.Name}' at "
+                    + $"[{server.Place}] does not fit the section's mode.");
             }
 
             bool checksWithHttp = (server.HealthCheck ?? proxy.Settings).Check == CheckKind.Http;
             if (server.Check && server.CheckProtocol is { } check && checksWithHttp == (check == "none"))
             {
                 context.Add(Severity.Alert,
-                    $"config : config: proxy '{proxy.Name}': server '{server.Name}' uses an incompatible "
-                    + "MUX protocol for the selected check type");
+                    $"config : proxy '{proxy.Name}': the check-proto of server '{server.Name}' cannot carry this kind "
+                    + "of health check.");
             }
         }
     }
@@ -348,8 +346,8 @@ internal sealed class ConfigurationFinisher(
 
         foreach (var server in proxy.Servers.Where(s => s.Cookie is not null))
         {
-            context.Add(Severity.Warning, $"config : {proxy.TypeName} '{proxy.Name}' : ignoring cookie for server "
-                + $"'{server.Name}' as HTTP mode is disabled.");
+            context.Add(Severity.Warning, $"config : {proxy.TypeName} '{proxy.Name}' : the cookie of server "
+                + $"'{server.Name}' has no effect without 'mode http'.");
         }
     }
 
@@ -366,7 +364,8 @@ internal sealed class ConfigurationFinisher(
             else if (!SampleCasts.Possible(rule.Key.Type, StickTables.StickKeys.TypeOf(table.Type)))
             {
                 context.Add(Severity.Alert,
-                    $"config : Proxy '{proxy.Name}': type of fetch not usable with type of stick-table '{name}'.");
+                    $"config : Proxy '{proxy.Name}': a stick rule's sample cannot be converted to a key of the table "
+                    + $"'{name}'.");
             }
         }
     }
@@ -382,8 +381,7 @@ internal sealed class ConfigurationFinisher(
         if (s.Stats is not null)
         {
             context.Add(Severity.Warning,
-                $"config : 'stats' statement ignored for {proxy.TypeName} '{proxy.Name}' as it requires "
-                + "HTTP mode.");
+                $"config : {proxy.TypeName} '{proxy.Name}' has no statistics page without 'mode http'.");
         }
 
         if (proxy.Servers.Exists(v => (v.Source ?? s.Source)?.Header is not null))
@@ -394,7 +392,7 @@ internal sealed class ConfigurationFinisher(
         if (s.Cookie is not null && proxy.HasBackend)
         {
             context.Add(Severity.Warning,
-                $"config : cookie will be ignored for {proxy.TypeName} '{proxy.Name}' (needs 'mode http').");
+                $"config : {proxy.TypeName} '{proxy.Name}' handles no cookie without 'mode http'.");
         }
 
         foreach (string option in (string[])["prefer-last-server", "idle-close-on-response"])
@@ -402,8 +400,8 @@ internal sealed class ConfigurationFinisher(
             if (s.Switch(option) && (option[0] == 'p' ? proxy.HasBackend : proxy.HasFrontend))
             {
                 context.Add(Severity.Warning,
-                    $"config : 'option {option}' ignored for {proxy.TypeName} '{proxy.Name}' as it "
-                    + "requires HTTP mode.");
+                    $"config : 'option {option}' has no effect in {proxy.TypeName} '{proxy.Name}' without 'mode "
+                    + "http'.");
             }
         }
 
@@ -412,8 +410,8 @@ internal sealed class ConfigurationFinisher(
             if ((option == "forwardfor" ? s.ForwardFor : s.OriginalTo) is not null && !_byName.MaySeeHttp(proxy))
             {
                 context.Add(Severity.Warning,
-                    $"config : 'option {option}' ignored for {proxy.TypeName} '{proxy.Name}' as it "
-                    + "requires HTTP mode.");
+                    $"config : 'option {option}' has no effect in {proxy.TypeName} '{proxy.Name}' without 'mode "
+                    + "http'.");
             }
         }
     }
@@ -425,8 +423,8 @@ internal sealed class ConfigurationFinisher(
         if (s.Mode == ProxyMode.Tcp && s.LogFormat is LogFormatKind.Http or LogFormatKind.HttpClf
             && (proxy.HasFrontend || own))
         {
-            context.Add(Severity.Warning, $"config : parsing [{s.LogFormatPlace}] : 'option httplog' not usable with "
-                + $"{proxy.TypeName} '{proxy.Name}' (needs 'mode http'). Falling back to 'option tcplog'.");
+            context.Add(Severity.Warning, $"config : parsing [{s.LogFormatPlace}] : 'option httplog' needs 'mode "
+                + $"http', so {proxy.TypeName} '{proxy.Name}' logs as with 'option tcplog'.");
             s.LogFormat = LogFormatKind.Tcp;
         }
     }
@@ -438,10 +436,9 @@ internal sealed class ConfigurationFinisher(
         bool backendMissesOne = proxy.HasBackend && (t.Connect is null || t.Server is null) && proxy.Servers.Count > 0;
         if (frontendMissesOne || backendMissesOne)
         {
-            context.Add(Severity.Warning, $"config : missing timeouts for {proxy.TypeName} '{proxy.Name}'.\n"
-                + "   | While not properly invalid, you will certainly encounter various problems\n"
-                + "   | with such a configuration. To fix this, please ensure that all following\n"
-                + "   | timeouts are set to a non-zero value: 'client', 'connect', 'server'.");
+            context.Add(Severity.Warning, $"config : {proxy.TypeName} '{proxy.Name}' lacks a timeout, so a dead peer "
+                + "can hold a connection for ever. Set 'timeout client', 'timeout connect' and 'timeout server', best "
+                + "in a defaults section.");
         }
     }
 }

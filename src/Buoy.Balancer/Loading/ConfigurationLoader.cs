@@ -206,7 +206,8 @@ public sealed class ConfigurationLoader
         foreach (var p in proxies.Where(p => p.StickTable?.Peers is { } name && !peers.Exists(s => s.Name == name)))
         {
             _context.Add(Severity.Alert,
-                $"config : Proxy '{p.Name}': unable to find sync peers '{p.StickTable!.Peers}'.");
+                $"config : Proxy '{p.Name}': its stick table names the peers section '{p.StickTable!.Peers}', which "
+                + "does not exist.");
         }
 
         var tables = proxies.Select(static p => p.StickTable).OfType<StickTableConfig>()

@@ -6,8 +6,8 @@ namespace Buoy.Balancer.Loading;
 /// <summary><c>cookie NAME …</c> (configuration manual 4.2).</summary>
 internal static class CookieParser
 {
-    private const string Known = "'cookie' supports 'rewrite', 'insert', 'prefix', 'indirect', 'nocache', 'postonly', "
-        + "'domain', 'maxidle', 'dynamic', 'maxlife' and 'attr' options.";
+    private const string Known = "'cookie' expects the options insert, rewrite, prefix, indirect, nocache, postonly, "
+        + "preserve, httponly, secure, dynamic, domain, attr, maxidle or maxlife.";
 
     public static void Parse(LoadingContext context, ProxySettings settings)
     {
@@ -79,15 +79,15 @@ internal static class CookieParser
 
         if (modes > 1)
         {
-            context.Alert("cookie 'rewrite', 'insert' and 'prefix' modes are incompatible.");
+            context.Alert("'cookie' expects only one of insert, rewrite and prefix.");
         }
         else if (cookie is { Mode: CookieMode.Rewrite, Indirect: true })
         {
-            context.Alert("cookie 'rewrite' and 'indirect' modes are incompatible.");
+            context.Alert("'cookie' expects indirect only with insert or prefix, and not with rewrite.");
         }
         else if (cookie.Preserve && cookie.Mode != CookieMode.Insert && !cookie.Indirect)
         {
-            context.Alert("cookie 'preserve' requires at least 'insert' or 'indirect'.");
+            context.Alert("'cookie' expects preserve only together with insert or indirect.");
         }
         else
         {
@@ -111,15 +111,15 @@ internal static class CookieParser
         if (!domain[1..].Contains('.'))
         {
             context.Add(Severity.Warning,
-                $"config : parsing [{context.Place}]: domain '{domain}' contains no embedded dot, "
-                + "this configuration may not work properly (see RFC6265#5.2.3).");
+                $"config : parsing [{context.Place}]: browsers may drop a cookie for the domain '{domain}', because it "
+                + "has no dot inside.");
         }
 
         foreach (char c in domain)
         {
             if (!char.IsAsciiLetterOrDigit(c) && c is not ('-' or '.' or '_' or ':'))
             {
-                context.AlertTight($"character '{c}' is not permitted in domain name '{domain}'.");
+                context.AlertTight($"a cookie's domain cannot have '{c}', but '{domain}' does.");
                 return false;
             }
         }
@@ -159,7 +159,7 @@ internal static class CookieParser
         {
             if (char.IsControl(c) || c == ';')
             {
-                context.AlertTight($"character '%x{(int)c:X2}' is not permitted in attribute value.");
+                context.AlertTight($"a cookie's attribute cannot have the byte 0x{(int)c:X2}.");
                 return false;
             }
         }

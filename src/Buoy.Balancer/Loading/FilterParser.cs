@@ -87,7 +87,8 @@ internal static class FilterParser
     {
         if (proxy is null)
         {
-            context.Alert($"parsing [{context.Place}] : filter is not allowed in a 'default' section.");
+            context.Alert(
+                $"parsing [{context.Place}] : a filter is not inherited from defaults. Put it into each proxy.");
             return;
         }
 
@@ -101,7 +102,7 @@ internal static class FilterParser
                     $"parsing [{context.Place}] : missing argument for 'filter' in {proxy.TypeName} '{proxy.Name}'.");
                 return;
             case "compression" or "comp-req" or "comp-res" when settings.Filters.Exists(f => f.Kind == kind):
-                context.Alert($"'filter' : '{proxy.Name}: Proxy supports only one compression filter\n'");
+                context.Alert($"proxy '{proxy.Name}' already has a compression filter. Remove this one.");
                 return;
             case "compression":
                 name = "";
@@ -119,7 +120,7 @@ internal static class FilterParser
                 return;
             case "cache" when settings.Filters.Contains(new FilterLine(kind, name)):
                 context.Alert(
-                    $"'filter' : '{proxy.Name}: multiple explicit declarations of the cache filter '{name}''");
+                    $"proxy '{proxy.Name}' already has a filter for the cache '{name}'. Remove this one.");
                 return;
             case "cache":
                 rest = 3;
@@ -184,7 +185,7 @@ internal static class FilterParser
             {
                 if (!caches.Any(c => c.Config.Name == name))
                 {
-                    Alert(p, $"unable to find the cache '{name}' referenced by the filter 'cache'.");
+                    Alert(p, $"a filter names the cache section '{name}', which does not exist.");
                 }
             }
 
@@ -208,22 +209,24 @@ internal static class FilterParser
             bool isDeclared = compression >= 0 || filters.Exists(f => f.Kind == "comp-req");
             if (others && !isDeclared && p.Settings.Compression is not null)
             {
-                Alert(p, "require an explicit filter declaration to use HTTP compression");
+                Alert(p, "with other filters, the place of compression must be given. Add the line filter "
+                    + "compression.");
             }
 
             foreach (string name in used.Select(r => r.Name).Distinct())
             {
                 if (others && !filters.Contains(new FilterLine("cache", name)))
                 {
-                    Alert(p, $"require an explicit filter declaration to use the cache '{name}'.");
+                    Alert(p, $"with other filters, the place of the cache '{name}' must be given. Add a line filter "
+                        + "cache for it.");
                 }
             }
 
             int cache = filters.FindLastIndex(f => f.Kind == "cache");
             if (compression >= 0 && cache > compression)
             {
-                Alert(p, "unable to enable the compression filter before any cache filter.");
-                Alert(p, $"unable to enable the compression filter before the cache '{filters[cache].Name}'.");
+                Alert(p, "compression must come after the cache. Move its filter line down.");
+                Alert(p, $"compression must come after the cache '{filters[cache].Name}'. Move its filter line down.");
             }
         }
     }

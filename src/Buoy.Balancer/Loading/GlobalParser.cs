@@ -45,8 +45,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             if (k is not ("busy-polling" or "set-dumpable" or "strict-limits" or "insecure-fork-wanted"
                 or "numa-cpu-mapping"))
             {
-                context.AlertTight("negation/default currently supported only for options, log, busy-polling, "
-                    + "set-dumpable, strict-limits, insecure-fork-wanted and numa-cpu-mapping.");
+                context.AlertTight("this keyword cannot be turned off with no or default. Remove the line instead.");
                 if (Keywords.Global.ContainsKey(k))
                 {
                     return;
@@ -63,8 +62,8 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         switch (status)
         {
             case KeywordStatus.Refused when k == "nbproc":
-                context.Alert("nbproc is not supported any more since HAProxy 2.5. Threads will automatically be used "
-                    + "on multi-processor machines if available.");
+                context.Alert("HAProxy 2.5 has removed nbproc. Remove the line: one process uses all cores, or as many "
+                    + "as nbthread says.");
                 break;
             case KeywordStatus.Refused:
                 context.NotSupported(k);
@@ -136,7 +135,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             case "log-tag" or "ca-base" or "crt-base" or "node" when !context.AtMost(1):
                 break;
             case "log-tag" when a.Length == 0:
-                context.Alert("'log-tag' expects a tag for use in syslog.");
+                context.Alert("'log-tag' expects the name under which syslog lists the lines.");
                 break;
             case "log-tag":
                 _global = _global with { LogTag = a };
@@ -182,7 +181,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                     () => _global with { Chroot = ByteText.ToSystem(a) });
                 break;
             case "pidfile" when context.AtMost(1):
-                Once(_global.PidFile, "expects a file name as an argument.",
+                Once(_global.PidFile, "expects the path of a file.",
                     () => _global with { PidFile = ByteText.ToSystem(a) });
                 break;
             case "user" or "uid" or "group" or "gid" when context.AtMost(1):
@@ -204,7 +203,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 BufferSize(a);
                 break;
             case "key-base" when a.Length == 0:
-                context.Alert("'key-base' expects a directory path as an argument.");
+                context.Alert("'key-base' expects the directory of the keys.");
                 break;
             case "key-base" when context.AtMost(1):
                 context.KeyBase = a;
@@ -264,6 +263,11 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 Stats(a);
                 break;
             case "setenv" or "presetenv":
+                if (context.Words.Count > 3)
+                {
+                    context.Mistake($"'{k}' expects one value, but '{context[3]}' follows it. Put it in quotes.");
+                }
+
                 if (context.Words.Count < 3)
                 {
                     context.AlertTight($"'{k}' expects a name and a value.");
@@ -275,7 +279,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
 
                 break;
             case "unsetenv" when a.Length == 0:
-                context.AlertTight("'unsetenv' expects at least one variable name.");
+                context.AlertTight("'unsetenv' expects the names of the variables to remove.");
                 break;
             case "unsetenv":
                 foreach (string name in context.Words.Skip(1))
@@ -347,8 +351,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             if (rest.Length > 0)
             {
                 string byName = user ? "user" : "group";
-                context.Warning($" {k}: string '{name}' is not a number.\n   | You might want to use the '"
-                    + $"{byName}' parameter to use a system {byName} name.");
+                context.Warning($" '{k}' expects a number, but got '{name}'. For a name, write {byName} instead.");
                 return;
             }
 
@@ -375,11 +378,11 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         long n = Units.Atol(a, out string rest);
         if (a.Length == 0 || rest.Length > 0)
         {
-            context.Alert($"'nbthread' passed a missing or unparsable integer value in '{a}'");
+            context.Alert($"'nbthread' expects a whole number, but got '{a}'");
         }
         else if (n is < 1 or > MaxThreads)
         {
-            context.Alert($"'nbthread' value must be between 1 and {MaxThreads} (was {n})");
+            context.Alert($"'nbthread' expects 1 to {MaxThreads} threads, but got {n}");
         }
         else
         {
@@ -416,7 +419,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         }
         else if (a.Length == 0)
         {
-            context.Alert($"global statement '{k}' expects a directory path as an argument.");
+            context.Alert($"'{k}' expects a directory.");
         }
         else
         {
@@ -431,8 +434,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         if (a.Length == 0 || a.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '-' or '_')))
         {
             context.AlertTight(
-                "'node' requires valid node name - non-empty string with digits(0-9), letters(A-Z, a-z), "
-                + "dot(.), hyphen(-) or underscode(_).");
+                "'node' expects a name of letters, digits, dots, hyphens and underscores.");
             return;
         }
 
@@ -505,7 +507,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         _spreadSeen = n != 0;
         if (n is < 0 or > 50)
         {
-            context.AlertTight("'spread-checks' needs a positive value in range 0..50.");
+            context.AlertTight("'spread-checks' expects a percentage from 0 to 50.");
             return;
         }
 
@@ -530,7 +532,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         switch (a)
         {
             case "socket" when context[2].Length == 0:
-                context.Alert("'stats socket' in global section expects an address or a path to a UNIX socket");
+                context.Alert("'stats socket' expects the path of a Unix socket, or an address with a port");
                 break;
             case "socket":
                 StatsSocket();
@@ -570,7 +572,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 _global = _global with { StatsMaxConn = context.Number(context[2]) };
                 break;
             default:
-                context.Alert($"'stats' only supports 'socket', 'maxconn', 'bind-process' and 'timeout' (got '{a}')");
+                context.Alert($"'stats' expects socket, timeout or maxconn in the global section, but got '{a}'");
                 break;
         }
     }

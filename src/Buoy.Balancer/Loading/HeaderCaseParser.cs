@@ -13,7 +13,7 @@ internal sealed class HeaderCaseParser(LoadingContext context)
     {
         if (from.Length == 0 || to.Length == 0)
         {
-            context.Alert("'h1-case-adjust' expects <from> and <to> as argument.");
+            context.Alert("'h1-case-adjust' expects a header's name, and then the spelling to send.");
         }
         else if (context.AtMost(2) && Problem(from, to) is { } problem)
         {
@@ -41,7 +41,7 @@ internal sealed class HeaderCaseParser(LoadingContext context)
     {
         if (!string.Equals(from, to, StringComparison.OrdinalIgnoreCase))
         {
-            return "<from> and <to> must not differ execpt the case";
+            return "both names must have the same letters, in upper or lower case";
         }
 
         return _names.TryAdd(from, to) ? null : $"duplicate entry '{from}'";

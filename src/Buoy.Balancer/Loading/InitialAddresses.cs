@@ -85,7 +85,7 @@ public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IRead
                     if (asked)
                     {
                         diagnostics.Add(new Diagnostic(Severity.Warning,
-                            $"{head}could not resolve address '{server.Host}', disabling server."));
+                            $"{head}could not resolve address '{server.Host}', so the server begins in maintenance."));
                     }
 
                     return null;
@@ -104,7 +104,7 @@ public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IRead
                     if (asked)
                     {
                         diagnostics.Add(new Diagnostic(Severity.Warning,
-                            $"{head}could not resolve address '{server.Host}', falling back to configured address."));
+                            $"{head}could not resolve address '{server.Host}', so the one in init-addr is used."));
                     }
 
                     return fixedAddress;

@@ -37,8 +37,7 @@ internal static class KeepAliveParser
             {
                 string message = error == Units.TimeError.Unexpected
                     ? $"unexpected character '{bad}' in argument to <{keyword}>.\n"
-                    : $"timer overflow in argument '{text}' to '{keyword}' (maximum value is 2147483647 ms or ~24.8 "
-                        + "days)";
+                    : $"'{keyword}' expects a time of at most 24 days, but got '{text}'";
                 context.Alert(message);
                 return;
             }

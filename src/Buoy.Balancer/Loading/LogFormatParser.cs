@@ -22,7 +22,7 @@ internal static class LogFormatParser
         {
             if (a.Length == 0)
             {
-                context.Alert("'log-tag' expects a tag for use in syslog.");
+                context.Alert("'log-tag' expects the name under which syslog lists the lines.");
                 return;
             }
 
@@ -38,7 +38,7 @@ internal static class LogFormatParser
 
         if (context[2].Length > 0 && k != "unique-id-header")
         {
-            context.Alert($"{k} expects only one argument, don't forget to escape spaces!");
+            context.Alert($"'{k}' expects one word. Put a format with blanks in quotes.");
             return;
         }
 
@@ -70,7 +70,7 @@ internal static class LogFormatParser
                 if (proxy is null && settings.ErrorFormat is not null)
                 {
                     context.WarningTight(
-                        "'error-log-format' overrides previous 'error-log-format' in 'defaults' section.");
+                        "this error-log-format replaces an earlier one of the same defaults section.");
                 }
 
                 Ignored(context, proxy, k);
@@ -136,11 +136,11 @@ internal static class LogFormatParser
 
         return new ProxyFormats(
             One(s.Format, "log-format"),
-            One(s.StructuredFormat, "log-format-sd", s.Format),
+            One(s.StructuredFormat, "log-format-sd"),
             One(s.UniqueIdFormat, "unique-id"),
             One(s.ErrorFormat, "error-log-format"));
 
-        LogFormat? One(FormatText? text, string what, FormatText? shown = null)
+        LogFormat? One(FormatText? text, string what)
         {
             if (text is null)
             {
@@ -172,8 +172,7 @@ internal static class LogFormatParser
             var format = LogFormat.Parse(text.Text, sampleContext, out string error);
             if (format is null)
             {
-                context.Add(
-                    Severity.Alert, $"config : Parsing [{(shown ?? text).Place}]: failed to parse {what} : {error}.");
+                context.AlertAt(text.Place, $"invalid {what}: {error}.");
             }
 
             s.IsFollowed |= format is { NeedsStream: true };

@@ -25,8 +25,8 @@ internal sealed class LogForwardParser(
         if (_datagrams.Count + _streams.Count == 0)
         {
             context.Add(Severity.Warning,
-                $"config : frontend '{name}' has no 'bind' directive. Please declare it as a backend if "
-                + "this was intended.");
+                $"config : no sender can reach the log-forward section '{name}'. Give it a 'bind' or 'dgram-bind' "
+                + "line.");
         }
     }
 

@@ -19,11 +19,8 @@ internal static class MailersFinisher
             if (!alert.Complete)
             {
                 context.Add(Severity.Warning,
-                    $"config : 'email-alert' will be ignored for {p.TypeName} '{p.Name}' (the presence any of "
-                    + "'email-alert from', 'email-alert level' 'email-alert mailers', 'email-alert myhostname', or "
-                    + "'email-alert to' "
-                    + "requires each of 'email-alert from', 'email-alert mailers' and 'email-alert to' to be "
-                    + "present).");
+                    $"config : {p.TypeName} '{p.Name}' sends no mail, because its 'email-alert' lines must give all of "
+                    + "mailers, from and to.");
                 p.Settings.EmailAlert = null;
             }
             else if (!mailers.Any(m => m.Name == alert.Mailers))

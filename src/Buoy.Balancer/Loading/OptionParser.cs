@@ -32,7 +32,8 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
         {
             if (context.Negated)
             {
-                context.AlertTight($"negation/default is not supported for option '{o}'.");
+                context.AlertTight(
+                    $"'option {o}' cannot be turned off with no or default. Remove it from the defaults instead.");
             }
             else
             {
@@ -51,7 +52,8 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
             && (o is "httplog" or "httpslog" or "tcplog" or "tcpka" or "forwardfor" or "originalto"
                 || o == "http-restrict-req-hdr-names" || CheckOptionParser.Knows(o)))
         {
-            context.AlertTight($"negation/default is not supported for option '{o}'.");
+            context.AlertTight(
+                $"'option {o}' cannot be turned off with no or default. Remove it from the defaults instead.");
         }
         else
         {
@@ -138,7 +140,7 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
 
     private void HeaderNames(string o, string policy)
     {
-        const string Usage = "option 'http-restrict-req-hdr-names' expects 'preserve', 'reject' or 'delete' option.";
+        const string Usage = "'option http-restrict-req-hdr-names' expects preserve, delete or reject.";
         if (policy is not ("preserve" or "reject" or "delete"))
         {
             context.Alert(
@@ -202,8 +204,8 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
                     break;
                 default:
                     context.Alert(option == "forwardfor"
-                        ? "'option forwardfor' only supports optional values: 'except', 'header' and 'if-none'."
-                        : "'option originalto' only supports optional values: 'except' and 'header'.");
+                        ? "'option forwardfor' expects except NETWORK, header NAME, if-none or nothing."
+                        : "'option originalto' expects except NETWORK, header NAME or nothing.");
                     return null;
             }
         }

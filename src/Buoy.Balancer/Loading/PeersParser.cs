@@ -105,7 +105,7 @@ internal sealed class PeersParser(LoadingContext context, string name)
     {
         if (_hasPeer)
         {
-            context.Alert("mixing \"peer\" and \"bind\" line is forbidden");
+            context.Alert("a peers section has either peer lines, or a bind line with server lines");
             return;
         }
 
@@ -135,7 +135,7 @@ internal sealed class PeersParser(LoadingContext context, string name)
     {
         if (keyword == "peer" && _hasBind)
         {
-            context.Alert("mixing \"peer\" and \"bind\" line is forbidden");
+            context.Alert("a peers section has either peer lines, or a bind line with server lines");
             return;
         }
 
@@ -147,8 +147,8 @@ internal sealed class PeersParser(LoadingContext context, string name)
             if (context[2].Length > 0 && !Keywords.Server.ContainsKey(context[2]))
             {
                 context.Add(Severity.Alert,
-                    $"config : [{context.Place}] : 'server {peer}/{peer}' : unknown keyword '{context[2]}'. "
-                    + "Hint: no address was expected for this server.");
+                    $"config : [{context.Place}] : 'server {peer}/{peer}' : the local peer has its address on the bind "
+                    + $"line, so remove '{context[2]}'.");
                 return;
             }
 
@@ -194,7 +194,8 @@ internal sealed class PeersParser(LoadingContext context, string name)
         if (!complete && !_disabled)
         {
             context.Add(Severity.Warning,
-                $"config : Removing incomplete section 'peers {name}' (no peer named '{Local}').");
+                $"config : the peers section '{name}' is off, because none of its peers has this node's name "
+                + $"'{Local}'.");
         }
 
         for (int i = 0; i < _peers.Count; i++)

@@ -58,7 +58,7 @@ internal static class ProcessSettings
                 return global;
             case Units.TimeError.Overflow:
                 context.Alert(
-                    $"timer overflow in argument '{a}' to 'grace' (maximum value is 2147483647 ms or ~24.8 days)");
+                    $"'grace' expects a time of at most 24 days, but got '{a}'");
                 return global;
             default:
                 return global with { Grace = ms };

@@ -17,7 +17,8 @@ internal sealed class ProgramParser(LoadingContext context, string name)
     {
         if (_program.Command.Count == 0)
         {
-            context.Add(Severity.Alert, $"config : The program section '{name}' lacks a command to launch.");
+            context.Add(Severity.Alert, $"config : the program section '{name}' has nothing to run. Add a 'command' "
+                + "line.");
         }
     }
 
@@ -28,15 +29,14 @@ internal sealed class ProgramParser(LoadingContext context, string name)
         if (context.Negated && k != "option")
         {
             context.AlertTight(
-                "negation/default currently supported only for options, log, busy-polling, set-dumpable, "
-                + "strict-limits, insecure-fork-wanted and numa-cpu-mapping.");
+                "this keyword cannot be turned off with no or default. Remove the line instead.");
             return;
         }
 
         switch (k)
         {
             case "command" when a.Length == 0:
-                context.AlertTight("'command' expects a command with optional arguments separated in words.");
+                context.AlertTight("'command' expects a program, and then its arguments.");
                 break;
             case "command":
                 _program = _program with { Command = [.. context.Words.Skip(1).Select(ByteText.ToSystem)] };

@@ -28,8 +28,7 @@ internal sealed class ProxyParser(
         if (context.Negated && k is not ("option" or "log"))
         {
             context.AlertTight(
-                "negation/default currently supported only for options, log, busy-polling, set-dumpable, "
-                + "strict-limits, insecure-fork-wanted and numa-cpu-mapping.");
+                "this keyword cannot be turned off with no or default. Remove the line instead.");
             if (Keywords.Proxy.ContainsKey(k))
             {
                 return;
@@ -39,7 +38,7 @@ internal sealed class ProxyParser(
         if (k == "redispatch")
         {
             context.Alert(
-                "keyword 'redispatch' directive is not supported anymore since HAProxy 2.1. Use 'option redispatch'.");
+                "HAProxy 2.1 has removed this keyword. Write 'option redispatch'.");
             return;
         }
 
@@ -89,20 +88,20 @@ internal sealed class ProxyParser(
         };
         if (replacement is not null)
         {
-            context.Alert($"the '{k}' directive is not supported anymore since HAProxy 2.1. Use '{replacement}'.");
+            context.Alert($"HAProxy 2.1 has removed '{k}'. Write {replacement} instead.");
         }
         else if (k == "monitor-net")
         {
-            context.Alert("'monitor-net' doesn't exist anymore. Please use 'http-request return status 200 if { src "
-                + $"{(context[1].Length > 0 ? context[1] : "<net>")} }}' instead.");
+            context.Alert(
+                "HAProxy has removed monitor-net. Write a rule http-request return with a condition on src instead.");
         }
         else if (k == "grace")
         {
-            context.AlertTight("the 'grace' keyword is not supported any more since HAProxy version 2.5.");
+            context.AlertTight("HAProxy 2.5 has removed grace from proxies. Put it into the global section.");
         }
         else if (k == "appsession")
         {
-            context.Alert("'appsession' is not supported anymore since HAProxy 1.6.");
+            context.Alert("HAProxy 1.6 has removed appsession. Use a stick table with the cookie as its key.");
         }
         else
         {
@@ -215,7 +214,7 @@ internal sealed class ProxyParser(
             case "retries" when context.AtMost(1) && !Misplaced(k, frontend: false):
                 if (a.Length == 0)
                 {
-                    context.Alert("'retries' expects an integer argument (dispatch counts for one).");
+                    context.Alert("'retries' expects the number of further attempts.");
                 }
                 else
                 {
@@ -323,7 +322,7 @@ internal sealed class ProxyParser(
     {
         if (text.Length == 0)
         {
-            context.Alert("'dispatch' : '' resolves to an empty address (environment variable missing?)");
+            context.Alert("'dispatch' expects an address with a port. If it comes from a variable, set that");
             return;
         }
 
@@ -333,7 +332,7 @@ internal sealed class ProxyParser(
                 context, text, range: false, names: false, portNeeded: true, descriptors: false, offsets: true);
             if (a.PortText is ['+' or '-', ..])
             {
-                throw new ConfigurationException($"port offset not permitted here in '{text}'");
+                throw new ConfigurationException($"expected a fixed port, but '{text}' has one with + or -");
             }
 
             settings.Dispatch = new ServerConfig
@@ -352,13 +351,13 @@ internal sealed class ProxyParser(
     {
         if (what != "sessions")
         {
-            context.Alert($"'rate-limit' only supports 'sessions' (got '{what}')");
+            context.Alert($"'rate-limit' expects sessions, but got '{what}'.");
             return;
         }
 
         if (value.Length == 0)
         {
-            context.Alert("'rate-limit sessions' expects expects an integer value (in sessions/second)");
+            context.Alert("'rate-limit sessions' expects a number of sessions in a second");
             return;
         }
 
@@ -371,8 +370,8 @@ internal sealed class ProxyParser(
 
         if (proxy is { HasFrontend: false })
         {
-            context.Warning($"rate-limit sessions will be ignored because {proxy.TypeName} '{proxy.Name}' has no "
-                + "frontend capability");
+            context.Warning($"'rate-limit sessions' is ignored in {proxy.TypeName} '{proxy.Name}', because it applies "
+                + "only to frontends");
         }
 
         settings.SessionRate = (int)Math.Clamp(rate, 0, int.MaxValue);
@@ -443,7 +442,7 @@ internal sealed class ProxyParser(
     {
         if (a is not ("global" or "local" or "none"))
         {
-            context.Alert($"'load-server-state-from-file' expects 'global', 'local' or 'none'. Got '{a}'");
+            context.Alert($"'load-server-state-from-file' expects global, local or none, but got '{a}'");
             return;
         }
 
@@ -473,7 +472,7 @@ internal sealed class ProxyParser(
                 break;
             case "health":
                 context.Alert(
-                    "'mode health' doesn't exist anymore. Please use 'http-request return status 200' instead.");
+                    "HAProxy has removed 'mode health'. Use 'mode http' with the rule http-request return status 200.");
                 break;
             default:
                 context.Alert($"unknown proxy mode '{a}'.");
@@ -501,8 +500,8 @@ internal sealed class ProxyParser(
             if (Others.FirstOrDefault(p => p != proxy && p.Id == id) is { } other)
             {
                 context.AlertTight(
-                    $"{proxy.TypeName} {proxy.Name} reuses same custom id as {other.TypeName} {other.Name} "
-                    + $"(declared at {other.Place}).");
+                    $"the id of {proxy.TypeName} '{proxy.Name}' is taken by {other.TypeName} '{other.Name}' at "
+                    + $"{other.Place}.");
             }
 
             proxy.Id = id;
@@ -536,7 +535,7 @@ internal sealed class ProxyParser(
         {
             if (a.Length > 0)
             {
-                context.Alert("log : 'no log' does not expect arguments");
+                context.Alert("'no log' expects nothing after it");
                 return;
             }
 
@@ -550,13 +549,13 @@ internal sealed class ProxyParser(
 
     private void Timeout(string a)
     {
-        const string Names = "'client', 'server', 'connect', 'check', 'queue', 'http-keep-alive', 'http-request', "
-            + "'tunnel', 'tarpit', 'client-fin' and 'server-fin'";
+        const string Names = "client, client-fin, client-hs, connect, queue, server, server-fin, tunnel, http-request, "
+            + "http-keep-alive, check and tarpit";
         if (a is not ("client" or "server" or "connect" or "check" or "queue" or "http-keep-alive"
             or "http-request" or "tunnel"
             or "tarpit" or "client-hs" or "client-fin" or "server-fin"))
         {
-            context.Alert($"'timeout' supports {Names} (got '{a}')");
+            context.Alert($"'timeout' expects one of {Names}, but got '{a}'.");
             return;
         }
 
@@ -567,11 +566,11 @@ internal sealed class ProxyParser(
         {
             context.Alert(error switch
             {
-                _ when value.Length == 0 => $"'{name}' expects an integer value (in milliseconds)",
+                _ when value.Length == 0 => $"'{name}' expects a time, such as 500ms or 30s",
                 Units.TimeError.Unexpected => $"unexpected character '{bad}' in '{name}'",
                 Units.TimeError.Overflow =>
-                    $"timer overflow in argument '{value}' to '{name}' (maximum value is 2147483647 ms or ~24.8 days)",
-                _ => $"timer underflow in argument '{value}' to '{name}' (minimum value is 1 ms)",
+                    $"'{name}' expects a time of at most 24 days, but got '{value}'",
+                _ => $"'{name}' expects 0 or at least 1 ms, but got '{value}'",
             });
             return;
         }
@@ -586,12 +585,12 @@ internal sealed class ProxyParser(
         if (proxy is { HasFrontend: false } && (a is "client" or "client-hs" or "client-fin"))
         {
             context.Warning(
-                $"'{name}' will be ignored because {proxy.TypeName} '{proxy.Name}' has no frontend capability");
+                $"'{name}' is ignored in {proxy.TypeName} '{proxy.Name}', because it applies only to frontends");
         }
         else if (proxy is { HasBackend: false } && server)
         {
             context.Warning(
-                $"'{name}' will be ignored because {proxy.TypeName} '{proxy.Name}' has no backend capability");
+                $"'{name}' is ignored in {proxy.TypeName} '{proxy.Name}', because it applies only to backends");
         }
 
         int? set = ms == 0 ? null : ms;
@@ -612,7 +611,7 @@ internal sealed class ProxyParser(
     {
         if (path.Length == 0)
         {
-            context.Alert("errorfile : expects <status_code> and <file> as arguments.");
+            context.Alert("'errorfile' expects a status code, and then the path of a file.");
             return;
         }
 
@@ -656,7 +655,7 @@ internal sealed class ProxyParser(
         };
         if (reuse is null)
         {
-            context.Alert("'http-reuse' only supports 'never', 'safe', 'aggressive', 'always'.");
+            context.Alert("'http-reuse' expects never, safe, aggressive or always.");
         }
         else if (context.AtMostAfter(1, $"http-reuse {a}"))
         {
@@ -668,14 +667,14 @@ internal sealed class ProxyParser(
     {
         if (proxy is null)
         {
-            context.Alert("'stick-table' is not supported in 'defaults' section.");
+            context.Alert("a stick table is not inherited from defaults. Put it into a proxy or a peers section.");
             return;
         }
 
         if (proxy.StickTable is not null)
         {
-            context.Alert($"stick-table name '{proxy.Name}' conflicts with table declared in {proxy.TypeName} "
-                + $"'{proxy.Name}' at {proxy.StickPlace}.");
+            context.Alert($"{proxy.TypeName} '{proxy.Name}' already has a stick table at {proxy.StickPlace}, and can "
+                + "have only one.");
             return;
         }
 

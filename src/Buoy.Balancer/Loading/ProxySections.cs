@@ -90,8 +90,8 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         bool named = name.Length > 0 && name != "from";
         if (from.Length > 0 && settings.Rules.HasRules)
         {
-            context.AlertTight("a defaults section cannot inherit from a defaults section defining TCP/HTTP rules "
-                + $"(defaults section at {_defaultsPlaces.GetValueOrDefault(from)}).");
+            context.AlertTight($"the defaults section at {_defaultsPlaces.GetValueOrDefault(from)} has rules, so only "
+                + "proxies can inherit from it, and no other defaults.");
         }
 
         if (named)
@@ -123,7 +123,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
 
         if (Units.BadNameCharacter(name) is { } bad)
         {
-            context.Alert($"character '{bad}' is not permitted in '{k}' name '{name}'.");
+            context.Alert($"the name of a {k} cannot have '{bad}', but '{name}' does.");
         }
 
         // A udp-lb section inherits nothing, because the settings of a defaults section are for TCP and HTTP.
@@ -173,8 +173,8 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         if (same is not null)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: {proxy.TypeName} '{name}' has the same name as "
-                + $"{same.TypeName} '{same.Name}' declared at {same.Place}.");
+                $"config : parsing [{context.Place}] : the name of {proxy.TypeName} '{name}' is taken by "
+                + $"{same.TypeName} '{same.Name}' at {same.Place}.");
         }
 
         All.Add(proxy);
@@ -204,25 +204,26 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         context.Rules.DefaultsUsers[defaults] = kind;
         if (kind == ProxyKind.Listen)
         {
-            context.AlertTight("a listen section cannot inherit from a defaults section defining TCP/HTTP rules.");
+            context.AlertTight("these defaults have rules, so only frontends or only backends can inherit them, and no "
+                + "listen section.");
         }
         else if (kind == ProxyKind.Frontend ? use.Backend : use.Frontend)
         {
             context.AbortTight(
-                "frontends and backends cannot inherit from the same defaults section if it defines TCP/HTTP "
-                + $"rules (defaults section at {use.Place}).");
+                $"the defaults section at {use.Place} has rules, so it serves either frontends or backends. Make one "
+                + "for each.");
         }
         else if (kind == ProxyKind.Frontend && rules.ResponseContent.Count > 0)
         {
             context.AlertTight(
-                "a frontend section cannot inherit from a defaults section defining 'tcp-response content' rules "
-                + $"(defaults section at {use.Place}).");
+                $"the defaults section at {use.Place} has rules for a server's response, which a frontend cannot "
+                + "inherit.");
         }
         else if (kind == ProxyKind.Backend && rules.Connection.Count + rules.Session.Count > 0)
         {
             context.AlertTight(
-                "a backend section cannot inherit from a defaults section defining 'tcp-request connection' or "
-                + $"'tcp-request session' rules (defaults section at {use.Place}).");
+                $"the defaults section at {use.Place} has rules for a new connection or session, which a backend "
+                + "cannot inherit.");
         }
 
         _defaultsUse[defaults] =

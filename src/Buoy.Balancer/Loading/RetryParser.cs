@@ -11,13 +11,13 @@ internal static class RetryParser
     {
         if (proxy is { HasBackend: false })
         {
-            context.Alert("'retry-on' only available in backend or listen section");
+            context.Alert("'retry-on' applies only to backends");
             return;
         }
 
         if (context[1].Length == 0)
         {
-            context.Alert("'retry-on' needs at least one keyword to specify when to retry");
+            context.Alert("'retry-on' expects the failures to retry, such as conn-failure or 503");
             return;
         }
 
@@ -51,8 +51,8 @@ internal static class RetryParser
     {
         if (proxy is { HasBackend: false })
         {
-            context.Warning($"'fullconn' ignored because {proxy.TypeName} '{proxy.Name}' has no backend capability. "
-                + "Maybe you want 'maxconn' instead ?");
+            context.Warning($"'fullconn' is ignored in {proxy.TypeName} '{proxy.Name}', because it applies only to "
+                + "backends. A frontend's limit is maxconn.");
         }
         else if (context[1].Length == 0)
         {

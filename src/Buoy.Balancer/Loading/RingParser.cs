@@ -32,11 +32,11 @@ internal sealed class RingParser(LoadingContext context, string name)
                 _ring = _ring with { Format = a };
                 break;
             case "size" or "maxlen" when Units.Atoi(a) <= 0:
-                context.Alert($"invalid size '{a}' for new sink buffer.");
+                context.Alert($"'size' expects a number of bytes above 0, but got '{a}'.");
                 break;
             case "size" when context.Size(a) < _ring.Size:
-                context.Warning($"ignoring new size '{context.Size(a)}' that is smaller than current size "
-                    + $"'{_ring.Size}' for ring '{name}'.");
+                context.Warning(
+                    $"the ring '{name}' keeps its {_ring.Size} bytes, because it cannot shrink to {context.Size(a)}.");
                 break;
             case "size":
                 _ring = _ring with { Size = context.Size(a) };
@@ -68,17 +68,15 @@ internal sealed class RingParser(LoadingContext context, string name)
         if (_ring.MaxLength > _ring.Size)
         {
             context.Add(Severity.Warning,
-                $"config : ring '{name}' event max length '{_ring.MaxLength}' exceeds size, forced to "
-                + $"size '{_ring.Size}'.");
+                $"config : the maxlen {_ring.MaxLength} of the ring '{name}' is lowered to its size, which is "
+                + $"{_ring.Size} bytes.");
             _ring = _ring with { MaxLength = _ring.Size };
         }
 
         if (_servers.Count > 0 && (_ring.ConnectTimeout is null || _ring.ServerTimeout is null))
         {
-            context.Add(Severity.Warning, $"config : missing timeouts for backend '{name}'.\n"
-                + "   | While not properly invalid, you will certainly encounter various problems\n"
-                + "   | with such a configuration. To fix this, please ensure that all following\n"
-                + "   | timeouts are set to a non-zero value: 'client', 'connect', 'server'.");
+            context.Add(Severity.Warning, $"config : the ring '{name}' lacks a timeout, so a dead server can hold its "
+                + "connection for ever. Set 'timeout connect' and 'timeout server'.");
         }
     }
 
@@ -100,8 +98,7 @@ internal sealed class RingParser(LoadingContext context, string name)
         {
             context.AlertTight(error == Units.TimeError.Unexpected
                 ? $"unexpected character '{bad}' in argument to <timeout {which}>."
-                : $"timer overflow in argument <{context[2]}> to <timeout {which}>, maximum value is 2147483647 ms "
-                    + "(~24.8 days).");
+                : $"'timeout {which}' expects a time of at most 24 days, but got '{context[2]}'.");
             return;
         }
 
@@ -113,7 +110,7 @@ internal sealed class RingParser(LoadingContext context, string name)
         string place = $"config : [{context.Place}] : ";
         if (server.Length == 0 || text.Length == 0)
         {
-            context.Add(Severity.Alert, $"{place}'server' expects <name> and <addr>[:<port>] as arguments.");
+            context.Add(Severity.Alert, $"{place}'server' expects a name, and then an address with a port.");
             return;
         }
 

@@ -155,8 +155,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         if (Resolvers.Find(r => r.Name == name) is { } same)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: resolvers '{name}' has same name as another "
-                + $"resolvers (declared at {same.Place}).");
+                $"config : parsing [{context.Place}] : the name of the resolvers section '{name}' is taken by the one "
+                + $"at {same.Place}.");
         }
 
         var parser = new ResolversParser(context, name, context.Place);
@@ -175,14 +175,14 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
 
         if (Units.BadNameCharacter(name) is { } bad)
         {
-            context.Alert($"invalid ring name '{name}' (character '{bad}' is not permitted).");
+            context.Alert($"the name of a ring cannot have '{bad}', but '{name}' does.");
             return;
         }
 
         if (Rings.Exists(r => r.Name == name))
         {
             context.Alert($"sink named '{name}' already exists.");
-            _parseLine = () => context.Alert($"'{context.Keyword}' directive not usable with this type of sink.");
+            _parseLine = () => context.Alert($"'{context.Keyword}' belongs to a ring whose name is taken.");
             return;
         }
 
@@ -208,8 +208,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         if (LogForwards.Find(f => f.Name == name) is { } same)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: log-forward section '{name}' has the same name as "
-                + $"another log-forward section declared at {same.Place}.");
+                $"config : parsing [{context.Place}] : the name of the log-forward section '{name}' is taken by the "
+                + $"one at {same.Place}.");
         }
 
         var forward = new LogForwardParser(context, name, () => global.Logs);
@@ -240,8 +240,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         if (Peers.Find(p => p.Name == name) is { } same)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: peers section '{name}' has the same name as another "
-                + $"peers section declared at {same.Place}.");
+                $"config : parsing [{context.Place}] : the name of the peers section '{name}' is taken by the one at "
+                + $"{same.Place}.");
             return;
         }
 
@@ -259,7 +259,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         }
         else if (Programs.Exists(p => p.Name == name))
         {
-            context.AlertTight($"'{name}' program section already exists in the configuration.");
+            context.AlertTight($"the name of the program section '{name}' is taken by an earlier one.");
         }
         else if (context.AtMost(1))
         {
@@ -278,7 +278,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         }
         else if (Acme.Exists(a => a.Name == name))
         {
-            context.AlertTight($"'{name}' acme section already exists in the configuration.");
+            context.AlertTight($"the name of the acme section '{name}' is taken by an earlier one.");
         }
         else if (context.AtMost(1))
         {
@@ -306,8 +306,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         if (Mailers.Find(m => m.Name == name) is { } same)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: mailers section '{name}' has the same name as another "
-                + $"mailers section declared at {same.Place}.");
+                $"config : parsing [{context.Place}] : the name of the mailers section '{name}' is taken by the one at "
+                + $"{same.Place}.");
             return;
         }
 

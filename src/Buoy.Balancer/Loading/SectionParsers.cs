@@ -61,7 +61,7 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
                 int size = context.Number(a);
                 if (size is < 12 or > 65535)
                 {
-                    context.Alert($"'accepted_payload_size' must be between 12 and 65535 inclusive (was {a}).");
+                    context.Alert($"'accepted_payload_size' expects 12 to 65535 bytes, but got '{a}'.");
                     break;
                 }
 
@@ -77,7 +77,7 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
     {
         if (address.Length == 0)
         {
-            context.Alert("'nameserver' expects <name> and <addr>[:<port>] as arguments.");
+            context.Alert("'nameserver' expects a name, and then an address with a port.");
             return;
         }
 
@@ -85,8 +85,8 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
         if (known >= 0)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: nameserver '{id}' has same name as another "
-                + $"nameserver (declared at {_servers[known].Place}).");
+                $"config : parsing [{context.Place}] : the name of the nameserver '{id}' is taken by the one at "
+                + $"{_servers[known].Place}.");
             return;
         }
 
@@ -127,7 +127,8 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
 
         if (parsed.UnixPath is not null)
         {
-            context.Add(Severity.Alert, $"config : resolvers '{name}': can't create socket for nameserver '{id}'.");
+            context.Add(Severity.Alert, $"config : resolvers '{name}': no socket can be opened to the nameserver "
+                + $"'{id}'.");
             return;
         }
 
@@ -195,8 +196,8 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
     {
         if (which is not ("retry" or "resolve"))
         {
-            context.Alert("'timeout' expects 'retry' or 'resolve' and <time> as arguments"
-                + $"{(which.Length > 0 ? $" got '{which}'" : "")}.");
+            context.Alert("'timeout' expects retry or resolve, and then a "
+                + $"time{(which.Length > 0 ? $", but got '{which}'" : "")}.");
         }
         else if (value.Length == 0)
         {
@@ -213,9 +214,9 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
     {
         if (value.Length == 0)
         {
-            context.Alert("'hold' expects an <event> and a <time> as arguments.");
+            context.Alert("'hold' expects the kind of a response, and then a time.");
             context.Add(Severity.Alert,
-                "config : <event> can be either 'valid', 'nx', 'refused', 'timeout', or 'other'");
+                "config : the kinds are valid, nx, refused, timeout, obsolete and other.");
             return;
         }
 
@@ -245,8 +246,7 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
                 _resolvers = _resolvers with { HoldTimeout = ms };
                 break;
             default:
-                context.Alert($"'hold' unknown <event>: '{which}', expects either 'nx', 'timeout', 'valid', 'obsolete' "
-                    + "or 'other'.");
+                context.Alert($"'hold' expects valid, nx, refused, timeout, obsolete or other, but got '{which}'.");
                 break;
         }
     }
@@ -261,7 +261,7 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
 
         context.AlertTight(error == Units.TimeError.Unexpected
             ? $"unexpected character '{bad}' in argument to <{name}>."
-            : $"timer overflow in argument <{value}> to <{name}>, maximum value is 2147483647 ms (~24.8 days).");
+            : $"'{name}' expects a time of at most 24 days, but got '{value}'.");
         return null;
     }
 }
@@ -282,12 +282,14 @@ internal sealed class UserListParser(LoadingContext context, string name)
         if (_memberships.Find(m => !_groups.Contains(m.Group)) is { Group: not null } lost)
         {
             context.Add(Severity.Alert,
-                $"config : userlist '{name}': no such group '{lost.Group}' specified in user '{lost.User}'");
+                $"config : userlist '{name}': the user '{lost.User}' is in the group '{lost.Group}', which does not "
+                + "exist.");
         }
         else if (_memberships.Find(m => !_users.ContainsKey(m.User)) is { User: not null } unknown)
         {
             context.Add(Severity.Alert,
-                $"config : userlist '{name}': no such user '{unknown.User}' specified in group '{unknown.Group}'");
+                $"config : userlist '{name}': the group '{unknown.Group}' lists the user '{unknown.User}', who does "
+                + "not exist.");
         }
     }
 
@@ -360,7 +362,8 @@ internal sealed class UserListParser(LoadingContext context, string name)
                     _memberships.AddRange(context[i + 1].Split(',').Select(g => (user, g)));
                     break;
                 default:
-                    context.AlertTight("'user' only supports 'password', 'insecure-password' and 'groups' options.");
+                    context.AlertTight(
+                        "'user' expects the options password, insecure-password or groups, each with its value.");
                     return;
             }
         }

@@ -24,13 +24,13 @@ internal static class ServerParser
         string place = $"config : [{context.Place}] : ";
         if (!isDefault && (context[1].Length == 0 || context[2].Length == 0))
         {
-            context.Add(Severity.Alert, $"{place}'server' expects <name> and <addr>[:<port>] as arguments.");
+            context.Add(Severity.Alert, $"{place}'server' expects a name, and then an address.");
             return;
         }
 
         if (!isDefault && Units.BadNameCharacter(context[1]) is { } bad)
         {
-            context.Add(Severity.Alert, $"{place}character '{bad}' is not permitted in server name '{context[1]}'.");
+            context.Add(Severity.Alert, $"{place}the name of a server cannot have '{bad}', but '{context[1]}' does.");
             return;
         }
 
@@ -66,12 +66,12 @@ internal static class ServerParser
     {
         if (context[1].Length == 0 || context[2].Length == 0)
         {
-            throw new ConfigurationException("'server' expects <name> and <addr>[:<port>] as arguments.");
+            throw new ConfigurationException("'server' expects a name, and then an address.");
         }
 
         if (Units.BadNameCharacter(context[1]) is { } bad)
         {
-            throw new ConfigurationException($"character '{bad}' is not permitted in server name '{context[1]}'.");
+            throw new ConfigurationException($"the name of a server cannot have '{bad}', but '{context[1]}' does.");
         }
 
         return Line(context, proxy, proxy.Settings.DefaultServer with { Dynamic = true });
@@ -127,7 +127,7 @@ internal static class ServerParser
 
         if (a.IsName && a.Host.Split('.').Any(label => label.Length is 0 or > 63))
         {
-            throw new ConfigurationException($"Can't create DNS resolution for server '{context[1]}'");
+            throw new ConfigurationException($"the address of server '{context[1]}' is no valid name for DNS");
         }
 
         return defaults with
@@ -147,7 +147,7 @@ internal static class ServerParser
         if (!Keywords.Server.TryGetValue(isTlv ? o[..o.IndexOf('(')] : o, out var status))
         {
             string hint = Suggestions.For(o, Names);
-            string end = isDefault ? " Hint: no address was expected for this server." : "";
+            string end = isDefault ? " This server takes no address." : "";
             throw new ConfigurationException($"unknown keyword '{o}'{(hint.Length > 0 ? hint : ".")}{end}");
         }
 
@@ -158,7 +158,7 @@ internal static class ServerParser
 
         if (server.Dynamic && !Keywords.DynamicServer.Contains(o))
         {
-            throw new ConfigurationException($"'{o}' option is not accepted for dynamic server");
+            throw new ConfigurationException($"a server that is added at run time cannot have '{o}'");
         }
 
         if (status == KeywordStatus.Refused)
@@ -168,7 +168,7 @@ internal static class ServerParser
 
         if (isDefault && o == "id")
         {
-            throw new ConfigurationException("'id' option is not accepted in default-server sections");
+            throw new ConfigurationException("an id belongs to one server, so default-server cannot have it");
         }
 
         if (ServerCheckParser.Option(context, server, o, a => Delay(context, server, o, a),
@@ -195,7 +195,7 @@ internal static class ServerParser
             case "source":
                 return server with { Source = SourceParser.OfServer(context, ref i) };
             case "usesrc":
-                throw new ConfigurationException("'usesrc' only allowed after a 'source' statement..");
+                throw new ConfigurationException("'usesrc' only allowed after a 'source' statement.");
             case "stick" or "non-stick":
                 return server with { NonStick = o == "non-stick" };
             case "backup" or "no-backup":
@@ -239,8 +239,7 @@ internal static class ServerParser
                     return server with { Weight = (int)weight };
                 }
 
-                throw new ConfigurationException($"weight of server {server.Name} is not within 0 and 256"
-                    + $" ({weight})..");
+                throw new ConfigurationException($"'weight' expects 0 to 256, but got {weight}.");
             case "shard" when proxy is { Index: < 0 }:
                 if (int.TryParse(a, out int shard) && shard >= 0)
                 {
@@ -285,13 +284,13 @@ internal static class ServerParser
             case "rise" or "fall":
                 if (a.Length == 0)
                 {
-                    throw new ConfigurationException($"'{o}' expects an integer argument..");
+                    throw new ConfigurationException($"'{o}' expects an integer argument.");
                 }
 
                 int count = context.Number(a);
                 if (count <= 0)
                 {
-                    throw new ConfigurationException($"'{o}' has to be > 0..");
+                    throw new ConfigurationException($"'{o}' has to be > 0.");
                 }
 
                 if (o == "rise")
@@ -320,7 +319,7 @@ internal static class ServerParser
             case "pool-max-conn" or "max-reuse":
                 if (a.Length == 0)
                 {
-                    throw new ConfigurationException($"'{o}' expects <value> as argument..");
+                    throw new ConfigurationException($"'{o}' expects <value> as argument.");
                 }
 
                 int pool = context.Number(a);
@@ -338,14 +337,14 @@ internal static class ServerParser
             case "pool-low-conn":
                 if (a.Length <= 0)
                 {
-                    throw new ConfigurationException("'pool-low-conn' expects <value> as argument..");
+                    throw new ConfigurationException("'pool-low-conn' expects <value> as argument.");
                 }
 
                 return server with { PoolLowConn = context.Number(a) };
             case "pool-purge-delay":
                 if (a.Length == 0)
                 {
-                    throw new ConfigurationException("'pool-purge-delay' expects <value> as argument..");
+                    throw new ConfigurationException("'pool-purge-delay' expects <value> as argument.");
                 }
 
                 if (context.Time(a, out int purge, out string wrong) == Units.TimeError.None)
@@ -353,11 +352,11 @@ internal static class ServerParser
                     return server with { PoolPurgeDelay = purge };
                 }
 
-                throw new ConfigurationException($"unexpected character '{wrong}' in argument to <pool-purge-delay>..");
+                throw new ConfigurationException($"unexpected character '{wrong}' in argument to <pool-purge-delay>.");
             case "port":
                 if (a.Length == 0)
                 {
-                    throw new ConfigurationException("'port' expects a port number as argument..");
+                    throw new ConfigurationException("'port' expects a port number as argument.");
                 }
 
                 int port = context.Number(a);
@@ -373,20 +372,20 @@ internal static class ServerParser
                     return server with { ResolvePrefer = a };
                 }
 
-                throw new ConfigurationException("'resolve-prefer' expects either ipv4 or ipv6 as argument..");
+                throw new ConfigurationException("'resolve-prefer' expects ipv4 or ipv6.");
             case "init-addr":
                 return server with { InitAddr = InitAddr(a) };
             case "cookie":
                 if (a.Length <= 0)
                 {
-                    throw new ConfigurationException("'cookie' expects <value> as argument..");
+                    throw new ConfigurationException("'cookie' expects <value> as argument.");
                 }
 
                 return server with { Cookie = context.HeaderText(a) };
             case "redir":
                 if (a.Length <= 0)
                 {
-                    throw new ConfigurationException("'redir' expects <prefix> as argument..");
+                    throw new ConfigurationException("'redir' expects <prefix> as argument.");
                 }
 
                 return server with { Redirect = context.HeaderText(a) };
@@ -438,7 +437,7 @@ internal static class ServerParser
                 }
 
                 throw new ConfigurationException(
-                    $"'log-proto' expects one of 'legacy' or 'octet-count' but got '{a}'.");
+                    $"'log-proto' expects legacy or octet-count, but got '{a}'.");
             case "on-marked-down":
                 if (a != "shutdown-sessions")
                 {
@@ -485,8 +484,8 @@ internal static class ServerParser
         "fully-up" => InitialState.FullyUp,
         "down" => InitialState.Down,
         "fully-down" => InitialState.FullyDown,
-        _ => throw new ConfigurationException("'init-state' expects one of 'none', 'fully-up', 'up', 'down', or "
-            + $"'fully-down' but got '{a}'."),
+        _ => throw new ConfigurationException(
+            $"'init-state' expects fully-up, up, down, fully-down or none, but got '{a}'."),
     };
 
     private static Engine.ProxyHeaderOptions ProxyOptions(string list, Engine.ProxyHeaderOptions options)
@@ -526,7 +525,7 @@ internal static class ServerParser
         if (proxy.Servers.Find(s => s.Id == id) is { } other)
         {
             throw new ConfigurationException(
-                $"'id' : custom id {id} already used at {other.Place} ('server {other.Name}').");
+                $"the id {id} is taken by 'server {other.Name}' at {other.Place}.");
         }
 
         return id;
@@ -536,13 +535,13 @@ internal static class ServerParser
     {
         if (a.Length == 0)
         {
-            throw new ConfigurationException($"'{o}' expects a delay as argument..");
+            throw new ConfigurationException($"'{o}' expects a delay as argument.");
         }
 
         int ms = Time(context, server, o, "agent-inter", a, "timer overflow");
         if (ms <= 0)
         {
-            throw new ConfigurationException($"invalid value 0 for argument '{o}' of server {server.Name}..");
+            throw new ConfigurationException($"'{o}' expects a time above 0.");
         }
 
         return ms;
@@ -553,12 +552,11 @@ internal static class ServerParser
         context.Time(a, out int ms, out string bad) switch
         {
             Units.TimeError.Unexpected => throw new ConfigurationException(
-                $"unexpected character '{bad}' in '{blamed}' argument of server {server.Name}.."),
+                $"'{blamed}' expects a time such as 2s, but it has '{bad}'."),
             Units.TimeError.Overflow => throw new ConfigurationException(
-                $"{overflow} in argument <{a}> to <{o}> of server {server.Name}, maximum value is 2147483647 ms (~24.8 "
-                    + "days).."),
+                $"'{o}' expects a time of at most 24 days, but got '{a}'."),
             Units.TimeError.Underflow => throw new ConfigurationException(
-                $"timer underflow in argument <{a}> to <{o}> of server {server.Name}, minimum value is 1 ms.."),
+                $"'{o}' expects at least 1 ms, but got '{a}'."),
             _ => ms,
         };
 
@@ -566,7 +564,7 @@ internal static class ServerParser
     {
         if (a.Length == 0)
         {
-            throw new ConfigurationException("'socks4' expects <addr>:<port> as argument..");
+            throw new ConfigurationException("'socks4' expects <addr>:<port> as argument.");
         }
 
         try
@@ -591,8 +589,8 @@ internal static class ServerParser
         {
             if (m is not ("last" or "libc" or "none") && !IPAddress.TryParse(m, out _))
             {
-                throw new ConfigurationException($"'init-addr' : unknown init-addr method '{m}', supported methods are "
-                    + "'libc', 'last', 'none'..");
+                throw new ConfigurationException(
+                    $"'init-addr' expects last, libc, none or an IP address, but got '{m}'.");
             }
         }
 

@@ -43,7 +43,8 @@ internal static class ServerStateFile
             string? problem = Read(path, common);
             if (problem is not null)
             {
-                Warn(context, problem, $"config : config: Can't open global server state file '{path}': {problem}");
+                Warn(context, problem, $"config : no server gets its state back, because the file '{path}' cannot be "
+                    + $"read: {problem}");
             }
         }
 
@@ -53,9 +54,8 @@ internal static class ServerStateFile
             {
                 case StateSource.Global when global.ServerStateFile is null:
                     context.Add(Severity.Warning,
-                        $"config : backend '{proxy.Name}' configured to load server state file from "
-                        + "global section 'server-state-file' directive. Unfortunately, 'server-state-file' is "
-                        + "not set!");
+                        $"config : backend '{proxy.Name}' is to load the state of its servers, but the global section "
+                        + "names no 'server-state-file'.");
                     break;
                 case StateSource.Global:
                     Take(common!, proxy.Name, saved);
@@ -66,7 +66,8 @@ internal static class ServerStateFile
                     if (Read(path, own) is { } problem && proxy.Servers.Count > 0)
                     {
                         Warn(context, problem,
-                            $"config : Proxy '{proxy.Name}': Can't open server state file '{path}': {problem}.");
+                            $"config : Proxy '{proxy.Name}': its servers do not get their state back, because the file "
+                            + $"'{path}' cannot be read: {problem}.");
                     }
 
                     Take(own, proxy.Name, saved);

@@ -18,7 +18,7 @@ internal static class ServerTemplateParser
         if (prefix.Length == 0 || context[2].Length == 0 || context[3].Length == 0)
         {
             context.Add(Severity.Alert,
-                $"{place}'server-template' expects <prefix> <nb | range> <addr>[:<port>] as arguments.");
+                $"{place}'server-template' expects a prefix, a number or a range of servers, and then an address.");
             return;
         }
 

@@ -75,7 +75,7 @@ internal sealed class ServiceLines(LoadingContext context)
         }
 
         throw new ConfigurationException(
-            $"{head} : 'level' only supports 'user', 'operator', and 'admin' (got '{line.Level}')");
+            $"{head} : 'level' expects user, operator or admin, but got '{line.Level}'");
     }
 
     public ServerConfig ServerOptions(LineKind kind, string section, string name, IEnumerable<string> options)

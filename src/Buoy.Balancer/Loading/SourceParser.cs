@@ -23,8 +23,7 @@ internal static class SourceParser
         if (text.Length == 0)
         {
             throw new ConfigurationException(
-                "'source' expects <addr>[:<port>[-<port>]], and optionally 'usesrc' <addr>, and "
-                + "'interface' <name> as argument..");
+                "'source' expects an address, and then perhaps usesrc ADDRESS and interface NAME.");
         }
 
         SourceConfig source;

@@ -7,8 +7,8 @@ namespace Buoy.Balancer.Loading;
 /// <summary>Parses the <c>stats …</c> lines of a proxy. Any such line enables the statistics page.</summary>
 internal static class StatsParser
 {
-    private const string Expects = "expects 'admin', 'uri', 'realm', 'auth', 'scope', 'enable', 'hide-version', "
-        + "'show-node', 'show-desc' or 'show-legends'.";
+    private const string Expects = "expects enable, uri, auth, realm, admin, scope, refresh, hide-version, show-node, "
+        + "show-desc or show-legends.";
 
     /// <param name="admin">Parses a condition of <c>stats admin</c> that depends on the request.</param>
     public static void Parse(
@@ -64,7 +64,7 @@ internal static class StatsParser
             case "refresh":
                 if (context.Time(a, out int ms, out string bad, unit: 1000) != Units.TimeError.None)
                 {
-                    context.AlertTight($"unexpected character '{bad}' in argument to stats refresh interval.");
+                    context.AlertTight($"'stats refresh' expects a time such as 10s, but it has '{bad}'.");
                     return;
                 }
 
@@ -76,7 +76,7 @@ internal static class StatsParser
             case "admin":
                 if (a is not ("if" or "unless"))
                 {
-                    context.Alert("'stats admin' requires either 'if' or 'unless' followed by a condition.");
+                    context.Alert("'stats admin' expects a condition that begins with if or unless.");
                     return;
                 }
 
@@ -96,8 +96,8 @@ internal static class StatsParser
             case "show-node":
                 if (a.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('-' or '_' or '.')))
                 {
-                    context.AlertTight("'stats show-node' invalid node name - should be a string"
-                        + "with digits(0-9), letters(A-Z, a-z), hyphen(-) or underscode(_).");
+                    context.AlertTight(
+                        "'stats show-node' expects a name of letters, digits, dots, hyphens and underscores.");
                     return;
                 }
 
@@ -110,7 +110,8 @@ internal static class StatsParser
                 string text = a.Length > 0 ? string.Join(' ', context.Words.Skip(2)) : description ?? "";
                 if (text.Length == 0)
                 {
-                    context.WarningTight("'show-desc' requires a parameter or 'desc' to be set in the global section.");
+                    context.WarningTight(
+                        "'stats show-desc' expects a text, since the global section has no description.");
                     return;
                 }
 

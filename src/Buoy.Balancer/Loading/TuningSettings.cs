@@ -118,6 +118,12 @@ internal static class TuningSettings
                 return global with { DhParameters = Encoding.Latin1.GetString(pem) };
             }
 
+            // A damaged file has its own message, and its own rule for when it is an error.
+            if (context.Certificates.Damage.ContainsKey(path))
+            {
+                return global;
+            }
+
             return Refuse(context, global, $"expects DH parameters in PEM, but the file '{context[1]}' has none");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)

@@ -63,8 +63,8 @@ internal sealed unsafe partial class LogFormat : IFormatString
 
             if (context.Places != SamplePlaces.None && (parsed.Places & context.Places) == 0)
             {
-                wrong = $"sample fetch <{rest}> may not be reliably used here because it needs "
-                    + $"'{parsed.Fetch.Source.Text()}' which is not available here";
+                wrong = $"the fetch '{parsed.Fetch.Name}' may be empty in this place, because it reads "
+                    + $"{parsed.Fetch.Source.Text()}";
                 return -1;
             }
 

@@ -95,7 +95,7 @@ internal sealed unsafe partial class LogFormat
     public LogFormat Then(LogVariable variable, string text) =>
         new([.. _parts, new Part(null, variable, LogFlags.None, -1), .. BuiltIn(text)._parts]);
 
-    /// <summary>Parses a format. If it is invalid, returns null and an error message in HAProxy's wording.</summary>
+    /// <summary>Parses a format. If it is invalid, returns null and an error message.</summary>
     /// <param name="text">The format, as Latin-1 text.</param>
     /// <param name="sample">
     /// Parses each sample expression of the format. If null, sample expressions are an error.
@@ -233,7 +233,7 @@ internal sealed unsafe partial class LogFormat
                 _at = close + 1;
                 if (_at == text.Length || !(char.IsAsciiLetter(text[_at]) || text[_at] == '['))
                 {
-                    return $"parse argument modifier without variable name near '{text[start.._at]}'";
+                    return $"the flags in '{text[start.._at]}' are not followed by a field";
                 }
 
                 c = text[_at];
@@ -255,9 +255,8 @@ internal sealed unsafe partial class LogFormat
                 return Variable(flags);
             }
 
-            return $"unexpected variable name near '{c}' at position {_at - start + start} line : '{text}'. Maybe you "
-                + "want to write "
-                + "a single '%', use the syntax '%%'";
+            return $"'{c}' at position {_at - start + start} of the format '{text}' begins no field. Write %% for a "
+                + "plain %";
         }
 
         private string? Variable(LogFlags flags)
@@ -278,8 +277,7 @@ internal sealed unsafe partial class LogFormat
             var variable = LogVariables.Find(name);
             if (variable == LogVariable.None)
             {
-                return $"no such format variable '{name}'. If you wanted to emit the '%' character verbatim, you need "
-                    + "to use '%%'";
+                return $"the format has the unknown field '{name}'. Write %% for a plain %";
             }
 
             Flush();

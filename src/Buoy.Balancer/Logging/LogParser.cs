@@ -25,7 +25,8 @@ internal static class LogParser
             if (context[1] == "global" && context.Words.Count == 2)
             {
                 return globalTargets?.Invoke().Except(before).ToList()
-                    ?? throw new ConfigurationException("'global' is not supported for a global syslog server");
+                    ?? throw new ConfigurationException(
+                        "the global section cannot refer to its own log targets; expected an address");
             }
 
             return new List<LogTargetConfig> { Target(context, globalTargets is null) };
@@ -42,7 +43,7 @@ internal static class LogParser
         if (context[1].Length == 0 || context[2].Length == 0)
         {
             throw new ConfigurationException(global
-                ? "expects <address> and <facility>  as arguments"
+                ? "expects a target, and then a facility such as local0"
                 : "expects <address> and <facility> or global as arguments");
         }
 
@@ -59,7 +60,7 @@ internal static class LogParser
                 length = context.Number(value);
                 if (length is < 80 or > 65535)
                 {
-                    throw new ConfigurationException($"invalid log length '{value}', must be between 80 and 65535");
+                    throw new ConfigurationException($"'len' expects 80 to 65535 bytes, but got '{value}'");
                 }
             }
             else if (context[i] == "format")
@@ -90,7 +91,7 @@ internal static class LogParser
         int min = Level(context[i + 2], "optional minimum log level", 0);
         if (context.Words.Count > i + 3)
         {
-            throw new ConfigurationException($"cannot handle unexpected argument '{context[i + 3]}'");
+            throw new ConfigurationException($"expects nothing after its levels, but got '{context[i + 3]}'");
         }
 
         string address = Address(context, context[1]);

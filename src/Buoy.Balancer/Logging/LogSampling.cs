@@ -22,7 +22,8 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
         long size = Units.Atol(sizeText, out string rest);
         if (size is <= 0 or > int.MaxValue || rest.Length > 0)
         {
-            throw new ConfigurationException($"wrong sample size '{sizeText}' for sample range '{ranges}'");
+            throw new ConfigurationException(
+                $"the sample '{ranges}' needs a whole number after its colon, but has '{sizeText}'");
         }
 
         var list = new List<(int Low, int High)>();
@@ -56,8 +57,7 @@ public sealed record LogSampling(IReadOnlyList<(int Low, int High)> Ranges, int 
         if (size < list[^1].High)
         {
             throw new ConfigurationException(
-                $"sample size {size} should be greater or equal to {list[^1].High} the maximum of the high ranges "
-                + "limits");
+                $"the ranges go up to {list[^1].High}, which is beyond the sample's size {size}");
         }
 
         return new LogSampling(list, (int)size);

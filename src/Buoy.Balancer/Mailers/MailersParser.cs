@@ -36,7 +36,7 @@ internal sealed class MailersParser(ParseContext context, string name)
     {
         if (text.Length == 0)
         {
-            context.Alert("'mailer' expects <name> and <addr>[:<port>] as arguments.");
+            context.Alert("'mailer' expects a name, and then an address with a port.");
             return;
         }
 
@@ -58,7 +58,7 @@ internal sealed class MailersParser(ParseContext context, string name)
         if (what != "mail")
         {
             context.Alert(
-                $"'timeout' expects 'mail' and <time> as arguments{(what.Length > 0 ? $" got '{what}'" : "")}.");
+                $"'timeout' expects mail, and then a time{(what.Length > 0 ? $", but got '{what}'" : "")}.");
         }
         else if (value.Length == 0)
         {

@@ -40,7 +40,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
     private static readonly (Metric Metric, Func<StickTable, int> Value)[] Tables =
     [
         (new("haproxy_sticktable_size", MetricKind.Gauge, "Stick table size.", "name", "type"), t => t.Config.Size),
-        (new("haproxy_sticktable_used", MetricKind.Gauge, "Number of entries used in this stick table.",
+        (new("haproxy_sticktable_used", MetricKind.Gauge, "Entries that the stick table holds now.",
             "name", "type"),
             t => t.Used),
     ];
@@ -181,7 +181,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
     {
         if (ScrapeQuery.Parse(request.Target) is not { } query)
         {
-            return [PageReply.Error(request, "400 Bad request", "Your browser sent an invalid request.")];
+            return [PageReply.Error(request, "400 Bad request", HaproxyTexts.PageText(400))];
         }
 
         long now = EventLoop.Now;

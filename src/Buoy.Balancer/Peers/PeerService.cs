@@ -120,7 +120,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     /// <summary>The number of peers with a completed handshake.</summary>
     public int Connected => _sections.Sum(s => s.Peers.Count(p => p.Link?.Session is not null));
 
-    /// <summary>Binds the listeners. Yields an error message in HAProxy's wording for each that fails.</summary>
+    /// <summary>Binds the listeners. Yields an error message for each that fails.</summary>
     public IEnumerable<string> Open()
     {
         foreach (var config in sections.Where(p => !p.Disabled))

@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Rules;
 
@@ -30,34 +31,7 @@ internal static class StatusTexts
         [520] = "Web server is returning an unknown error",
     };
 
-    /// <summary>Status, reason and text of the built-in pages.</summary>
-    private static readonly (int Status, string Reason, string Text)[] Texts =
-    [
-        (200, "OK", "Service ready."),
-        (400, "Bad request", "Your browser sent an invalid request."),
-        (401, "Unauthorized", "You need a valid user and password to access this content."),
-        (403, "Forbidden", "Request forbidden by administrative rules."),
-        (404, "Not Found", "The resource could not be found."),
-        (405, "Method Not Allowed",
-            "A request was made of a resource using a request method not supported by that resource"),
-        (407, "Unauthorized", "You need a valid user and password to access this content."),
-        (408, "Request Time-out", "Your browser didn't send a complete request in time."),
-        (410, "Gone", "The resource is no longer available and will not be available again."),
-        (413, "Payload Too Large", "The request entity exceeds the maximum allowed."),
-        (414, "URI Too Long", "The URI provided was too long for the server to process."),
-        (421, "Misdirected Request", "Request sent to a non-authoritative server."),
-        (422, "Unprocessable Content", "The server cannot process the contained instructions."),
-        (425, "Too Early", "Your browser sent early data."),
-        (429, "Too Many Requests", "You have sent too many requests in a given amount of time."),
-        (431, "Request Header Fields Too Large", "Request Header Fields Too Large."),
-        (500, "Internal Server Error", "An internal server error occurred."),
-        (501, "Not Implemented", ".The server does not support the functionality required to fulfill the request."),
-        (502, "Bad Gateway", "The server returned an invalid or incomplete response."),
-        (503, "Service Unavailable", "No server is available to handle this request."),
-        (504, "Gateway Time-out", "The server didn't respond in time."),
-    ];
-
-    private static readonly Dictionary<int, Reply> BuiltIn = Texts.ToDictionary(t => t.Status, Page);
+    private static readonly Dictionary<int, Reply> BuiltIn = HaproxyTexts.Pages.ToDictionary(t => t.Status, Page);
 
     /// <summary>
     /// Returns true if the status has a built-in page, which errorfile and similar keywords can replace.

@@ -129,7 +129,7 @@ public readonly record struct ListeningSocket(int Fd, string Interface);
 public interface IDataPlane : IDisposable
 {
     /// <summary>
-    /// Opens and binds all listeners. Returns one message per failure in HAProxy's wording ("cannot bind socket
+    /// Opens and binds all listeners. Returns one message per failure ("cannot bind socket
     /// (Address already in use) for [0.0.0.0:6443]"). The list is empty if all are bound.
     /// </summary>
     IReadOnlyList<(ProxyConfig Proxy, BindConfig Bind, string Error)> Bind();

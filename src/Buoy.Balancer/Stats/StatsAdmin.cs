@@ -28,18 +28,13 @@ internal static class StatsAdmin
         null => null,
         "DONE" => ("up", "Action processed successfully."),
         "NONE" => ("half", "Nothing has changed."),
-        "PART" => ("half", "Action partially processed.<br>Some server names are probably unknown or ambiguous "
-            + "(duplicated names in the backend)."),
+        "PART" => ("half", "Only some servers were changed.<br>The others were not found. Reload the page, and try "
+            + "again."),
         "ERRP" =>
-            ("down", "Action not processed because of invalid parameters.<ul><li>The action is maybe unknown.</li>"
-            + "<li>Invalid key parameter (empty or too long).</li><li>The backend name is probably unknown or "
-            + "ambiguous "
-            + "(duplicated names).</li><li>Some server names are probably unknown or ambiguous (duplicated names in "
-            + "the "
-            + "backend).</li></ul>"),
+            ("down", "Nothing was changed, because the form names no known action, backend or server.<br>Reload the "
+                + "page, and try again."),
         "EXCD" =>
-            ("down", "<b>Action not processed : the buffer couldn't store all the data.<br>You should retry with less "
-            + "servers at a time.</b>"),
+            ("down", "<b>Nothing was changed, because the form is too large.<br>Select fewer servers.</b>"),
         "DENY" => ("down", "<b>Action denied.</b>"),
         _ => ("off", "Unexpected result."),
     };

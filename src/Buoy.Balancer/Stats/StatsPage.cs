@@ -224,8 +224,7 @@ internal static class StatsPage
         s.Append("</table></div>\n");
         if (form)
         {
-            s.Append("Choose the action to perform on the checked servers : <select name=action><option "
-                + "value=\"\"></option>");
+            s.Append("With the selected servers: <select name=action><option value=\"\"></option>");
             foreach (var (action, title) in StatsAdmin.Actions)
             {
                 s.Append($"<option value=\"{action}\">{title}</option>");

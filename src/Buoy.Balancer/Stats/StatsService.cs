@@ -99,7 +99,7 @@ public sealed class StatsService : ILocalService
         {
             string realm = stats.Realm.Replace("\"", "\\\"", StringComparison.Ordinal);
             return (PageReply.Error(
-                request, "401 Unauthorized", "You need a valid user and password to access this content.",
+                request, "401 Unauthorized", HaproxyTexts.PageText(401),
                 $"www-authenticate: Basic realm=\"{realm}\"\r\n"), true);
         }
 

@@ -10,11 +10,11 @@ internal static class StickStoreParser
     private static readonly (StickData Array, StickData[] Single, string Text)[] Exclusive =
     [
         (StickData.Gpc, [StickData.Gpc0, StickData.Gpc1],
-            "'gpc' and 'gpc[0/1]' in a same table is not permitted as 'gpc' overrides 'gpc[0/1]'"),
+            "the array gpc already has gpc0 and gpc1. Store either the array or those"),
         (StickData.GpcRate, [StickData.Gpc0Rate, StickData.Gpc1Rate],
-            "'gpc_rate' and 'gpc[0/1]_rate' in a same table is not permitted as 'gpc_rate' overrides 'gpc[0/1]_rate'"),
+            "the array gpc_rate already has gpc0_rate and gpc1_rate. Store either the array or those"),
         (StickData.Gpt, [StickData.Gpt0],
-            "'gpt' and 'gpt0' in a same table is not permitted as 'gpt' overrides 'gpt0'"),
+            "the array gpt already has gpt0. Store only one of them"),
     ];
 
     /// <summary>
@@ -38,7 +38,7 @@ internal static class StickStoreParser
                 int close = list.IndexOf(')', end);
                 if (close < 0)
                 {
-                    return $"missing closing parenthesis after store option '{name}'.";
+                    return $"the argument of '{name}' has no ) at its end.";
                 }
 
                 arguments = list[(end + 1)..close];
@@ -98,7 +98,7 @@ internal static class StickStoreParser
         int count = type.IsArray() ? context.Number(given[0]) : 1;
         if (count is < 1 or > StickDataTypes.MaxArray)
         {
-            return $"array size is out of allowed range (1-{StickDataTypes.MaxArray}) for store option '{name}'.";
+            return $"the array '{name}' must have 1 to {StickDataTypes.MaxArray} elements.";
         }
 
         int period = 0;

@@ -59,7 +59,7 @@ public sealed class CaseTests
             string path = Path.Combine(folder, "haproxy.cfg");
             File.WriteAllText(path, string.Join('\n', lines));
             string said = ConfigurationCase.Ours(path);
-            Assert.Contains("Falling back to 'option tcplog'", said);
+            Assert.Contains("logs as with 'option tcplog'", said);
             ConfigurationCase.Compare(ConfigurationCase.Original(path), said, "the example");
         }
         finally

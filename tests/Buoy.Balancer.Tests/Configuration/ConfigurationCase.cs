@@ -32,9 +32,9 @@ internal static partial class ConfigurationCase
         return Plain(error, path) + $"exit {process.ExitCode}\n";
     }
 
-    /// <summary>HAProxy has the prefix "config" only in some phases of its start, so that is not compared.</summary>
+    /// <summary>Compares the exit status and the lines that have a message, but not the words.</summary>
     public static void Compare(string haproxy, string buoy, string name) => KnownDifferences.Require(
-        haproxy.Replace("] : config : ", "] : "), buoy.Replace("] : config : ", "] : "), name);
+        Wording.Verdict(haproxy.TrimEnd().Split('\n')), Wording.Verdict(buoy.TrimEnd().Split('\n')), name);
 
     /// <summary>Path of a file of the cases.</summary>
     public static string Folder { get; } =

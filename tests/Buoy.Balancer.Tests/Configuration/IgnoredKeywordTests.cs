@@ -84,7 +84,7 @@ public sealed class IgnoredKeywordTests
     [InlineData("bind quic4@:70000", "invalid port")]
     [InlineData("global\n tune.quic.nothing 1", "unknown keyword")]
     [InlineData("http-request deny if { fc_glitch gt 99 }", "unknown fetch method")]
-    [InlineData("option httpchk a b c d e", "unexpected argument 'e'")]
+    [InlineData("option httpchk a b c d e", "no further word, but got 'e'")]
     [InlineData("acme a\n directory http://127.0.0.1:1\n eab-mac-alg HS1", "expects HS256")]
     [InlineData("acme a\n directory http://127.0.0.1:1\n eab-key-id /nonexistent", "cannot read the file")]
     [InlineData("acme a\n directory http://127.0.0.1:1\n eab-key-id /proc/version", "needs both")]

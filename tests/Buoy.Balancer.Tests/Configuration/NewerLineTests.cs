@@ -24,7 +24,7 @@ public sealed class NewerLineTests
     [InlineData("http-request set-var(txn.a) src,when(late)", "expects error, forwarded")]
     [InlineData("http-request set-var(txn.a) fc_pp_tlv(256)", "from 0 to 255")]
     [InlineData("http-request set-var(txn.a) path,bytes", "expects an offset")]
-    [InlineData("http-request set-var(txn.a) path,bytes(x)", "expects an integer or a variable")]
+    [InlineData("http-request set-var(txn.a) path,bytes(x)", "neither a whole number nor a variable")]
     [InlineData("backend b\n http-request set-timeout client 10", "no frontend capability")]
     [InlineData("compression direction up", "'request', 'response' or 'both'")]
     [InlineData("filter bwlim-in a limit 1k", "'limit' and 'key'")]

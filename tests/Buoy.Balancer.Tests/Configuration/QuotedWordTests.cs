@@ -62,7 +62,7 @@ public sealed class QuotedWordTests
     [InlineData("bind :2 ssl crt missing.pem", "'missing.pem'")]
     [InlineData("timeot client 1s", "did you mean 'timeout'")]
     [InlineData("use_backend missing", "'missing'")]
-    [InlineData("mode tcp\n  option httplog", "'option httplog' not usable with proxy 'l' (needs 'mode http')")]
+    [InlineData("mode tcp\n  option httplog", "'option httplog' needs 'mode http', so proxy 'l' logs")]
     public void PlaceReasonAndFile_Stay(string line, string expected) =>
         Assert.Contains(expected, BalancerMessages.WithoutQuotedWords(Messages($"{Proxy}\n  {line}\n")));
 

@@ -44,17 +44,26 @@ public sealed partial class TlsLineTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void Ours_SaysOfEachLine_WhatIsWritten() => Assert.Equal(File.ReadLines(Lines), Said(static path =>
+    public void Ours_SaysOfEachLine_WhatIsWritten()
     {
-        var error = new StringWriter();
-        int code = Buoy.Balancer.Host.BalancerProgram.Run(
-            ["-c", "-f", path], new Host.FakeParts(), [], new StringWriter(), error);
-        return (error.ToString(), code);
-    }));
+        var said = Said(static path =>
+        {
+            var error = new StringWriter();
+            int code = Buoy.Balancer.Host.BalancerProgram.Run(
+                ["-c", "-f", path], new Host.FakeParts(), [], new StringWriter(), error);
+            return (error.ToString(), code);
+        });
+        if (Environment.GetEnvironmentVariable("BUOY_REWRITE") == "1")
+        {
+            File.WriteAllLines(Lines, said);
+        }
+
+        Assert.Equal(File.ReadLines(Lines), said);
+    }
 
     [Fact]
     [Long(Tier.Reference)]
-    public void Original_SaysOfEachLine_WhatIsWritten()
+    public void Original_GivesEachLine_TheSameVerdict()
     {
         string program = NewestOriginal.Require();
         var said = Said(path =>
@@ -68,7 +77,21 @@ public sealed partial class TlsLineTests : IDisposable
             process.WaitForExit();
             return (error, process.ExitCode);
         });
-        KnownDifferences.Require(said, File.ReadLines(Lines));
+        KnownDifferences.Require(Verdicts(said), Verdicts(File.ReadLines(Lines)));
+    }
+
+    private static IEnumerable<string> Verdicts(IEnumerable<string> lines)
+    {
+        List<string> ofOneLine = [];
+        foreach (string line in lines)
+        {
+            ofOneLine.Add(line);
+            if (line.StartsWith("  = ", StringComparison.Ordinal))
+            {
+                yield return $"{ofOneLine[0]}: {Wording.Verdict(ofOneLine).Replace('\n', ',')}";
+                ofOneLine.Clear();
+            }
+        }
     }
 
     private List<string> Said(Func<string, (string Error, int Code)> check)

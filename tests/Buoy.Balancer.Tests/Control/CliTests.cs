@@ -104,7 +104,7 @@ public sealed class CliTests
         using var rig = new ControlRig(Config(d)).Start();
         using var s = Connect(d["s"]);
         s.Send(new byte[(4 << 20) + 1]);
-        Assert.StartsWith("The command line is too big", CliClient.ReadAll(s));
+        Assert.StartsWith("Nothing was run from here on", CliClient.ReadAll(s));
         Assert.Contains("admin", CliClient.Ask(d["s"], "show cli level"));
     }
 
@@ -114,12 +114,12 @@ public sealed class CliTests
         using var d = new Scratch();
         using var rig = new ControlRig(Config(d)).Start();
         string near = CliClient.Ask(d["s"], "sho stat");
-        Assert.StartsWith("Unknown command, but maybe one of the following ones is a better match:\n", near);
+        Assert.StartsWith("Unknown command. These commands are similar:\n", near);
         Assert.Contains("\n  show stat [desc|json|no-maint|typed|up]*: print the statistics, by default as CSV\n",
             near);
         Assert.EndsWith("  quit                                    : end this session\n\n", near);
         string all = CliClient.Ask(d["s"], "zzzzzzzzz");
-        Assert.StartsWith("Unknown command. Please enter one of the following commands only:\n", all);
+        Assert.StartsWith("Unknown command. These are the commands at this level:\n", all);
         Assert.Equal(all.Split('\n')[1..], CliClient.Ask(d["s"], "help").Split('\n')[1..]);
         Assert.Equal(1 + 4 + 2, CliClient.Ask(d["s"], "help set server").Split('\n').Length);
     }

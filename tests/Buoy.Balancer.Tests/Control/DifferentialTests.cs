@@ -258,7 +258,8 @@ public sealed class DifferentialTests
     public void Command_OnBoth_AnswersTheSame(string command)
     {
         var pair = Shared.Value;
-        KnownDifferences.Require(State(Resting(pair.Haproxy, command)), State(Resting(pair.Ours, command)));
+        KnownDifferences.Require(
+            Wording.Reply(State(Resting(pair.Haproxy, command))), Wording.Reply(State(Resting(pair.Ours, command))));
     }
 
     private static readonly Lazy<Pair> Shared = new(() =>
@@ -395,7 +396,8 @@ public sealed class DifferentialTests
         using var pair = new Pair();
         void Both(string command, string? log)
         {
-            KnownDifferences.Require(Ask(pair.Haproxy, command), Ask(pair.Ours, command));
+            KnownDifferences.Require(
+                Wording.Reply(Ask(pair.Haproxy, command)), Wording.Reply(Ask(pair.Ours, command)));
             if (log is not null)
             {
                 int seenH = pair.HaproxyLog.Lines.Count, seenO = pair.OurLog.Lines.Count;

@@ -124,8 +124,8 @@ public sealed class DynamicServerTests
         pair.WaitForBoth("Health check for server a/trk succeeded");
         Assert.All(Adding.Concat(Changing), (command, i) =>
         {
-            string[] said = [.. pair.Ask(command).Select(Plain).Select(CliClient.WithoutHelpTexts)];
-            KnownDifferences.Require(said[0], said[1], $"{i:D3} {command}");
+            string[] said = [.. pair.Ask(command).Select(Plain).Select(Wording.Reply)];
+            KnownDifferences.Require(said[0].TrimEnd(), said[1].TrimEnd(), $"{i:D3} {command}");
         });
     }
 

@@ -179,10 +179,6 @@ internal sealed class TestServer : IDisposable
 /// <summary>The runtime API's client.</summary>
 internal static class CliClient
 {
-    /// <summary>The commands of a response to "help". What is said of each is Buoy's own.</summary>
-    public static string WithoutHelpTexts(string response) =>
-        System.Text.RegularExpressions.Regex.Replace(response, @"(?m)^(  .{40}: ).+$", "$1");
-
     public static string Ask(string path, string command)
     {
         using var s =

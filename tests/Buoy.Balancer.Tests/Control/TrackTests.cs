@@ -41,7 +41,7 @@ public sealed class TrackTests
         {
             int[] seen = [.. pair.Log.Select(l => l.Lines.Length)];
             string[] answers = pair.Ask(command);
-            KnownDifferences.Require(answers[0], answers[1]);
+            KnownDifferences.Require(Wording.Reply(answers[0]), Wording.Reply(answers[1]));
             if (line.Length > 0)
             {
                 pair.Log[0].WaitFor(line, seen[0]);

@@ -25,22 +25,31 @@ public sealed class QuicBindTests : IQuicObserver, IDisposable
     [InlineData("bind quic4@:2", "needs 'ssl'")]
     [InlineData("bind quic4@:2 ssl", "no SSL certificate")]
     [InlineData("bind quic4@:2 ssl crt /nonexistent", "/nonexistent")]
-    [InlineData(Good + " alpn h2", "'h3' in 'alpn'")]
     [InlineData(Good + " accept-proxy", "PROXY")]
-    [InlineData(Good + " verify required", "no CA file")]
+    [InlineData(Good + " verify required", "without a CA")]
     [InlineData(Good + " ciphersuites TLS_AES_128_CCM_SHA256", "AES-GCM or ChaCha20")]
     [InlineData(Good + "\nmode tcp", "'mode http'")]
     [InlineData(Good + "\nquic-initial deny", "'quic-initial' rule at")]
     [InlineData(Good + "\nquic-initial reject if unknown", "'quic-initial' rule at")]
     [InlineData(Good + "\nquic-initial reject if { src_conn_cnt(none) gt 1 }", "'quic-initial' rule at")]
     [InlineData("defaults d\nmode http\nquic-initial deny\nfrontend g from d\n" + Good, "'quic-initial' rule at")]
-    public void Bind_ThatCannotWork_IsSkippedAndTheFileStarts(string lines, string why)
+    public void Bind_ThatIsWrong_IsRefusedAndSkippedAtAClustersStart(string lines, string why)
     {
-        var result = Load(lines);
+        Assert.Null(Load(lines).Config);
+
+        var result = Load(lines, survives: true);
         Assert.All(result.Diagnostics, static d => Assert.True(d.Advisory && d.Text.Contains("a.cfg:"), d.Text));
         Assert.Contains(why, Assert.Single(result.Config!.SkippedQuic));
         Assert.Null(Assert.Single(result.Config.Binds).Quic);
     }
+
+    [Fact]
+    public void Bind_ThatOffersNoHttp3_IsSkipped() =>
+        Assert.Contains("'h3' in 'alpn'", Assert.Single(Load(Good + " alpn h2").Config!.SkippedQuic));
+
+    [Fact]
+    public void EarlyData_IsAWarning() =>
+        Assert.Contains("after the handshake", Assert.Single(Load(Good + " allow-0rtt").Diagnostics).Text);
 
     [Fact]
     public void Bind_WithoutTheLibrary_IsSkipped() =>
@@ -57,15 +66,16 @@ public sealed class QuicBindTests : IQuicObserver, IDisposable
     }
 
     [Theory]
-    [InlineData(" allow-0rtt", "after the handshake")]
     [InlineData(" quic-cc-algo nocc", "cubic, newreno or bbr")]
     [InlineData(" quic-cc-algo bbr(1k)", "from 10k to 4g")]
-    [InlineData("\nglobal\ntune.quic.frontend.max-streams-bidi 0", "from 1 to 10000, but got '0'")]
+    [InlineData("\nglobal\ntune.quic.frontend.max-streams-bidi 0", "from 1 to 2147483647, but got '0'")]
     [InlineData("\nglobal\ntune.quic.frontend.max-idle-timeout soon", "a time, but got 'soon'")]
-    public void Setting_ThatIsWrong_IsAWarning(string rest, string said)
+    public void Setting_ThatIsWrong_IsRefusedAndSkippedAtAClustersStart(string rest, string said)
     {
-        var result = Load(Good + rest);
-        Assert.Contains(said, Assert.Single(result.Diagnostics, static d => d.Advisory).Text);
+        Assert.Null(Load(Good + rest).Config);
+
+        var result = Load(Good + rest, survives: true);
+        Assert.Contains(result.Diagnostics, d => d.Advisory && d.Text.Contains(said));
         Assert.NotNull(result.Config!.Binds[1].Quic);
     }
 
@@ -135,7 +145,7 @@ public sealed class QuicBindTests : IQuicObserver, IDisposable
 
     void IQuicObserver.OnClosed(long connection) => _seen.Add((connection, null, null, ""));
 
-    private LoadResult Load(string lines, string? library = null)
+    private LoadResult Load(string lines, string? library = null, bool survives = false)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var certificate = new CertificateRequest("CN=a", key, HashAlgorithmName.SHA256)
@@ -144,6 +154,7 @@ public sealed class QuicBindTests : IQuicObserver, IDisposable
         File.WriteAllLines(pem, [certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem()]);
         File.WriteAllText(
             file, $"defaults\nmode http\ntimeout client 90s\nfrontend f\nbind :1\n{lines.Replace("PEM", pem)}\n");
-        return ConfigurationLoader.Load([file], new LoadOptions { QuicProblem = () => library });
+        var options = new LoadOptions { QuicProblem = () => library, SurvivesMistakes = survives };
+        return ConfigurationLoader.Load([file], options);
     }
 }

@@ -68,7 +68,7 @@ public sealed class AgentDifferentialTests
             "set server b/n agent-send x"])
         {
             string[] answers = pair.Ask(command);
-            KnownDifferences.Require(answers[0], answers[1]);
+            KnownDifferences.Require(Wording.Reply(answers[0]).TrimEnd(), Wording.Reply(answers[1]).TrimEnd());
         }
 
         static string State(string text) => Regex.Replace(

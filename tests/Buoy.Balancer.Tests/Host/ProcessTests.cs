@@ -99,7 +99,7 @@ public sealed class ProcessTests : IDisposable
         Assert.Contains($"Binding [{config}:6] for frontend fa: cannot bind socket (Address already in use) for "
             + $"[127.0.0.1:{_port}]",
             end.Error);
-        Assert.Contains("[haproxy.main()] Some protocols failed to start their listeners! Exiting.", end.Error);
+        Assert.Contains("because it cannot listen on the addresses above", end.Error);
     }
 
     [Fact]
@@ -144,7 +144,7 @@ public sealed class ProcessTests : IDisposable
     }
 
     [Theory]
-    [InlineData("-c -f /dev/null", 2, "will not start (no listener)")]
+    [InlineData("-c -f /dev/null", 2, "nothing in it listens")]
     [InlineData("-c -f /nosuch", BadConfiguration,
         "Cannot open configuration file/directory /nosuch : No such file or directory")]
     [InlineData("-v", 0, "HAProxy version 3.2.26-compatible")]

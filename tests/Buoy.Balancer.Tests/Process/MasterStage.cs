@@ -48,7 +48,7 @@ internal sealed partial class MasterStage : IDisposable
     {
         using var original = Original();
         using var ours = Ours();
-        KnownDifferences.Require(scene(original), scene(ours));
+        KnownDifferences.Require(Wording.OfProcess(scene(original)), Wording.OfProcess(scene(ours)));
     }
 
     public void WriteConfig(string global = "", string backend = "") => File.WriteAllText(Config, $"""

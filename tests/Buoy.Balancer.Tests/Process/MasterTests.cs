@@ -74,7 +74,7 @@ public sealed class MasterTests
         string told = string.Concat(commands.Select(c => $"== {c}\n{stage.Master(c)}"));
         stage.Signal(p.Id, ProcessControl.SigTerm);
         stage.End(p);
-        return Control.CliClient.WithoutHelpTexts(told).Replace(worker.ToString(CultureInfo.InvariantCulture), "W");
+        return Wording.Reply(told).Replace(worker.ToString(CultureInfo.InvariantCulture), "W");
     });
 
     [Fact]
@@ -309,7 +309,7 @@ public sealed class MasterTests
             Assert.Equal("echo:x", MasterStage.Talk(late));
         }
 
-        Assert.Contains("performing a hard-stop", stage.End(p));
+        Assert.Contains("the remaining connections are closed", stage.End(p));
     }
 
     private static bool Holds(int pid, string inode)

@@ -6,8 +6,9 @@ namespace Buoy.Balancer.Tests.RealProcess;
 
 /// <summary>
 /// The scripts of tests/scripts: what an operator types, with ours and with the original. Each prints what its lines
-/// that begin with <c>#></c> say. <c>#buoy></c> and <c>#haproxy></c> are lines of one program only, and
-/// scripts named <c>ours_*</c> run only with Buoy. Those in <c>3.4</c> have that HAProxy as their original. By hand:
+/// that begin with <c>#></c> say. <c>#buoy></c> and <c>#haproxy></c> are lines of one program only.
+/// <c>#words></c> is a line of Buoy's, in whose place HAProxy prints one in its own words.
+/// Scripts named <c>ours_*</c> run only with Buoy. Those in <c>3.4</c> have that HAProxy as their original. By hand:
 /// <c>HAPROXY=… tests/scripts/run.sh NAME</c>.
 /// </summary>
 public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
@@ -145,9 +146,13 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         var errors = p.StandardError.ReadToEndAsync();
         string said = p.StandardOutput.ReadToEnd();
         p.WaitForExit();
-        string own = Path.GetExtension(haproxy) == ".sh" ? "#haproxy>" : "#buoy>";
-        string expected = string.Concat(File.ReadLines(Files[script]).Select(static l => l.Split(' ', 2))
-            .Where(l => l.Length == 2 && (l[0] == "#>" || l[0] == own)).Select(static l => l[1] + "\n"));
+        bool isHaproxy = Path.GetExtension(haproxy) == ".sh";
+        string[] marks = ["#>", "#words>", isHaproxy ? "#haproxy>" : "#buoy>"];
+        List<string[]> lines = [.. File.ReadLines(Files[script]).Select(static l => l.Split(' ', 2))
+            .Where(l => l.Length == 2 && marks.Contains(l[0]))];
+        string[] printed = said.Split('\n');
+        string expected = string.Concat(lines.Select((line, i) =>
+            (isHaproxy && line[0] == "#words>" ? printed.ElementAtOrDefault(i) : line[1]) + "\n"));
         return said == expected ? "" : $"expected:\n{expected}\nsaid:\n{said}\n{errors.Result}";
     }
 }

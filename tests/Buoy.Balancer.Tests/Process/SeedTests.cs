@@ -226,7 +226,7 @@ public sealed partial class SeedTests
         var said = new StringBuilder();
         foreach (string command in commands.Split('|'))
         {
-            string answer = s.Plain(s.Ask(command));
+            string answer = Wording.Reply(s.Plain(s.Ask(command)));
             // The time since the last change is the 10th column; the columns of the check are still moving.
             said.Append(string.Join(
                 '\n', answer.Split('\n').Select(l => l.Split(' ') is { Length: > 20 } c && l[0] != '#'

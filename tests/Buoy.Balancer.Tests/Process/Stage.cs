@@ -121,7 +121,7 @@ internal sealed partial class Stage : IDisposable
             Task.WaitAny(theirs);
         }
 
-        KnownDifferences.Require(theirs.GetAwaiter().GetResult(), said);
+        KnownDifferences.Require(Wording.OfProcess(theirs.GetAwaiter().GetResult()), Wording.OfProcess(said));
     }
 
     /// <summary>Runs to the end: exit code, output and messages, made comparable.</summary>

@@ -22,21 +22,27 @@ public sealed unsafe class ExpressionTests
     {
         var file = ExpressionFile.Open(name);
         var results = new ProcessEvaluator(NewestOriginal.Require()).Evaluate(file.Cases, file.Request);
+        List<ExpressionCase> cases = [.. file.Cases.Select(static c => c with { Result = WithoutWording(c.Result) })];
         if (name == "own")
         {
-            Assert.All(file.Cases.Zip(results),
-                x => KnownDifferences.Require(x.Second, x.First.Result ?? "", x.First.Text));
+            Assert.All(cases.Zip(results),
+                x => KnownDifferences.Require(WithoutWording(x.Second), x.First.Result, x.First.Text));
             return;
         }
 
         if (Environment.GetEnvironmentVariable("BUOY_REWRITE") == "1")
         {
-            file.Rewrite(results);
+            // The values are HAProxy's, and the words of an error are Buoy's.
+            using var ours = new OwnEvaluator(file.Request);
+            file.Rewrite([.. file.Cases.Zip(results, (c, result) =>
+                result.StartsWith('!') ? AsOlderPcre2(ours.Evaluate(c)) : result)]);
             return;
         }
 
-        Compare(file.Cases, results);
+        Compare(cases, [.. results.Select(WithoutWording)]);
     }
+
+    private static string WithoutWording(string result) => result.StartsWith('!') ? "!" : result;
 
     [Theory]
     [MemberData(nameof(Files))]

@@ -5,7 +5,7 @@ namespace Buoy.Balancer.Tests.Rules;
 
 /// <summary>
 /// Lines of rules, right and wrong (lines.txt, <c>\n</c> between two lines of one case), each in a frontend or, behind
-/// <c>backend:</c>, in a backend: verdict and messages are the original's. Lines behind <c>ours:</c> say what we
+/// <c>backend:</c>, in a backend: the verdict is HAProxy's. Lines behind <c>ours:</c> say what we
 /// refuse.
 /// </summary>
 public sealed class RuleLineTests

@@ -16,19 +16,19 @@ public sealed unsafe class SampleTests
     [InlineData("path,lower(a)", "invalid arg 1 in converter 'lower' : expected ')' before 'a)'")]
     [InlineData("path,lower()b", "missing comma after converter 'lower'")]
     [InlineData("hdr(a)b", "missing comma after fetch keyword 'hdr'")]
-    [InlineData("hdr(a,b)", "fetch method 'hdr' : failed to parse 'b' as type 'integer' at position 2")]
+    [InlineData("hdr(a,b)", "fetch method 'hdr' : argument 2 must be of type integer, but is 'b'")]
     [InlineData("hdr(a,1,2)", "fetch method 'hdr' : expected ')' before ',2)'")]
-    [InlineData("int(x)", "fetch method 'int' : failed to parse 'x' as type 'integer' at position 1")]
+    [InlineData("int(x)", "fetch method 'int' : argument 1 must be of type integer, but is 'x'")]
     [InlineData("path(1)", "fetch method 'path' : expected ')' before '1)'")]
     [InlineData("path(", "fetch method 'path' : expected ')'")]
-    [InlineData("ipv4(1.2.3)", "fetch method 'ipv4' : failed to parse '1.2.3' as type 'IPv4 address' at position 1")]
-    [InlineData("ipv4", "fetch method 'ipv4' : expected type 'IPv4 address' at position 1, but got nothing")]
-    [InlineData("ipv4()", "fetch method 'ipv4' : expected type 'IPv4 address' at position 1, but got nothing")]
+    [InlineData("ipv4(1.2.3)", "fetch method 'ipv4' : argument 1 must be of type IPv4 address, but is '1.2.3'")]
+    [InlineData("ipv4", "fetch method 'ipv4' : argument 1 is missing; expected a value of type IPv4 address")]
+    [InlineData("ipv4()", "fetch method 'ipv4' : argument 1 is missing; expected a value of type IPv4 address")]
     [InlineData("bool(maybe)", "invalid args in fetch method 'bool' : Expects 'true', 'false', '0' or '1'")]
     [InlineData("method,not", "converter 'not' cannot be applied")]
     [InlineData("ipv6(::1),not", "converter 'not' cannot be applied")]
     [InlineData("var(txn.x-y)", "invalid args in fetch method 'var' : invalid syntax at char '-y'")]
-    public void Parse_OfWrongText_SaysWhatTheOriginalSays(string text, string error)
+    public void Parse_OfWrongText_SaysWhatIsWrong(string text, string error)
     {
         Assert.Null(SampleParser.Parse(text, new SampleContext(), out string said));
         Assert.Equal(error, said);

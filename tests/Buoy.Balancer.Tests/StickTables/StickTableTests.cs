@@ -253,7 +253,7 @@ public sealed class StickTableTests
             "set table v6 key 1.2.3.4", "show table v6", "clear table b", "show table",
             ])
         {
-            twin.Same(s => command + "\n" + Twin.Table(s.Cli(command)));
+            twin.Same(s => command + "\n" + Wording.Reply(Twin.Table(s.Cli(command))));
         }
     }
 }

@@ -132,7 +132,7 @@ def timeout_connect():
     )
     held.close()
     put("n.cfg", ONE)
-    say("warning", "missing timeouts" in sh(" ".join(PROGRAM) + " -c -f n.cfg"))
+    say("warning", "WARNING" in sh(" ".join(PROGRAM) + " -c -f n.cfg"))
 
 
 @probe("timeout tunnel")

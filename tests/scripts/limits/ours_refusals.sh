@@ -56,7 +56,7 @@ chain() { seq "$1" | awk '{ print "  server s" $1 " 127.0.0.1:1 track s" $1 - 1 
 { echo 'backend b'; chain 20000 | tac; echo '  server s0 127.0.0.1:1 check'; } | check down
 #> [down:4] : 'server b/s20000' : its tracking chain is too long, expected at most 100 servers.
 { printf 'backend b\n  server s0 127.0.0.1:1 track s1\n'; chain 2; } | check loop
-#> [loop:5] : 'server b/s1' : unable to track b/s0 as it belongs to a tracking chain looping back to b/s1.
+#> [loop:5] : 'server b/s1' : tracking b/s0 leads in a circle back to b/s1. One server of the chain needs its own check.
 
 # These pass.
 { listen 8001; printf '  acl a path -f /dev/null\n  server-template t 2147483646-2147483647 127.0.0.1:1\n'

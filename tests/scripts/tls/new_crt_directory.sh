@@ -29,7 +29,7 @@ finish
 #> Success!
 #> Inserting certificate 'certs/b.pem' in crt-list 'certs'.
 #> Success!
-#> Can't edit the crt-list: file already exists in this directory!
+#words> Can't edit the crt-list: that certificate already exists in the directory.
 #> # certs
 #> certs/a.pem:0
 #> certs/b.pem:1

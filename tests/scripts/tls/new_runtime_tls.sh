@@ -53,8 +53,8 @@ finish
 #> TLS TLS TLS
 #> server ssl setting updated.
 #> plain plain plain
-#> 'set server <srv> ssl' cannot be set.  default-server should define ssl settings
-#> MUX protocol is not usable for server.
+#words> This server has no TLS settings to switch on. Put 'ssl' on its 'default-server' line
+#words> This 'proto' does not fit the backend's mode.
 #> Status: Used
 #> Chain Filename: chains/ca.crt
 #> Server deleted.

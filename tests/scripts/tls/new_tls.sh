@@ -51,7 +51,7 @@ api show ssl sni | cut -f1-5 | grep -E '^#|good' | uniq
 printf 'GET / HTTP/1.0\r\n\r\n' | openssl s_client -quiet -connect 127.0.0.1:8444 -cert good.pem -tls1_3 -groups P-256:X25519 -sigalgs ECDSA+SHA256 2>/dev/null | grep said
 get -k --http2 --curves X25519 https://127.0.0.1:8443/{1,2} | awk '{ print $2, $(NF-2), $(NF-1), $NF }'
 finish; grep '^<OCSP.*good' lines; grep ^said lines | cut -d' ' -f1-5
-#> Unknown certificate! 'update ssl ocsp-response' expects an already known certificate file name.
+#words> No such certificate is loaded. 'show ssl cert' lists the names.
 #> Can't send ocsp request for none.pem!
 #> 'update ssl ocsp-response' expects a filename
 #>  Path | Successes | Failures | Last Update Status | Last Update Status

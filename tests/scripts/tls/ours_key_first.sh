@@ -16,7 +16,7 @@ put site.pem.key new.key; api 'show ssl cert *site.pem'; put site.pem new.crt; c
 put site.pem last.pem; commit
 put site.pem renewed.crt; commit
 finish
-#> Can't display the certificate: inconsistencies between private key and certificate loaded 'site.pem'.
+#> Can't display the certificate: the private key does not belong to the certificate in the file 'site.pem'.
 #> Success!
 #> CN=new ECDSA
 #> Success!

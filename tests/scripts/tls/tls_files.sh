@@ -90,8 +90,8 @@ kill $p; wait $p
 #> Can't remove the CRL file: CRL file 'crl.pem' in use, can't be deleted!
 #> # id (file)
 #> 0 (keys)
-#> 'show tls-keys' unable to locate referenced filename
-#> 'set ssl tls-key' received invalid base64 encoded TLS key.
+#words> No 'tls-ticket-keys' file has this name or number
+#words> The key is not valid base64.
 #> TLS ticket key updated!
 #> 1
 #> # Certificate IDs
@@ -116,8 +116,7 @@ kill $p; wait $p
 #> OCSP Response Data:
 #>     OCSP Response Status: successful (0x0)
 #> OCSP Response Key: KEY
-#haproxy> Certificate ID or path does not match any certificate.
-#buoy> Certificate ID does not match any certificate.
+#words> No loaded certificate has this ID.
 #> OCSP Response updated!
 #> 'set ssl ocsp-response' received invalid base64 encoded response.
 #> 'set ssl ocsp-response' expects response in base64 encoding.

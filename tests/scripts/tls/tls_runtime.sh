@@ -46,7 +46,7 @@ kill $p; wait $p
 #> Subject: /CN=one.test
 #> Issuer: /CN=one.test
 #> OCSP Response Key: 
-#> Can't display the certificate: Not found or the certificate is a bundle!
+#words> No single certificate has this name. 'show ssl cert' lists the names.
 #> Transaction created for certificate one.pem!
 #> # transaction
 #> *one.pem
@@ -59,18 +59,17 @@ kill $p; wait $p
 #> No ongoing transaction! !
 #> Can't commit one.pem!
 #> Transaction created for certificate one.pem!
-#> The ongoing transaction is about 'one.pem' but you are trying to set 'two.pem'
+#words> A change of 'one.pem' is staged, but none of 'two.pem'
 #> Can't commit two.pem!
 #> Committing one.pem..
 #> Success!
 #> CN=three.test RSA-PSS
 #> CN=three.test RSA-PSS
 #> CN=two.test ECDSA
-#haproxy> unable to load certificate from file 'one.pem': no start line.
-#buoy> unable to load certificate from file 'one.pem'.
+#words> the file 'one.pem' has no certificate that can be read.
 #> Can't load the payload
 #> Can't update one.pem!
-#> Can't replace a certificate which is not referenced by the configuration!
+#words> No such certificate is loaded. Make it with 'new ssl cert' first.
 #> Can't update nosuch.pem!
 #> New empty certificate store 'new.pem'!
 #> Certificate 'new.pem' already exists!
@@ -96,7 +95,7 @@ kill $p; wait $p
 #> Can't edit the crt-list: certificate 'nosuch.pem' does not exist!
 #> Can't remove the certificate: certificate 'new.pem' in use, can't be deleted!
 #> Entry 'new.pem' deleted in crtlist 'list'!
-#> Can't delete the entry: certificate 'new.pem' can't be found in crt-list 'list'!
+#words> Can't delete the entry: the crt-list 'list' has no certificate 'new.pem'.
 #> CN=three.test RSA-PSS
 #> Certificate 'new.pem' deleted!
 #> Can't remove the certificate: certificate 'new.pem' doesn't exist!

@@ -10,4 +10,4 @@ api nonsense | sed -n 1p
 #> Configuration file is valid
 #> key=/a use=0 exp=0 shard=0 gpc0=1
 #> key=/b use=0 exp=0 shard=0 gpc0=2
-#> Unknown command, but maybe one of the following ones is a better match:
+#> Unknown command. These commands are similar:

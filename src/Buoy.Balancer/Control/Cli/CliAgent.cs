@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Control.Cli;
 /// </summary>
 internal static class CliAgent
 {
-    private const string NotEnabled = "agent checks are not enabled on this server";
+    private const string NotEnabled = HaproxyTexts.NoAgentCheck;
 
     /// <summary>set server B/S agent | agent-addr | agent-port | agent-send.</summary>
     public static CliReply Set(CliContext c, ServerRuntime s, string[] words)
@@ -26,12 +26,12 @@ internal static class CliAgent
                 c.Plane.Operations.ForceAgent(s, value == "up", EventLoop.Now);
                 return CliReply.Done;
             case "agent":
-                return CliReply.Error("'set server <srv> agent' expects 'up' or 'down'.");
+                return CliReply.Error(HaproxyTexts.AgentStateExpected);
             case "agent-send":
                 agent!.Send = ByteText.Bytes(value);
                 return CliReply.Done;
             case "agent-addr" when value.Length == 0:
-                return CliReply.Error("set server <b>/<s> agent-addr requires an address and optionally a port.");
+                return CliReply.Error("'agent-addr' expects an IP address, and then perhaps a port.");
             case "agent-port" when value.Length == 0:
                 return CliReply.Error("set server <b>/<s> agent-port requires a port.");
             case var _ when agent is null:
@@ -55,7 +55,7 @@ internal static class CliAgent
         {
             if (enabled)
             {
-                return CliReply.Error("Agent was not configured on this server, cannot enable.");
+                return CliReply.Error(HaproxyTexts.CannotEnableAgent);
             }
 
             return CliReply.Done;
@@ -70,7 +70,7 @@ internal static class CliAgent
     {
         if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int port))
         {
-            return new CliReply("provided port is not an integer", 3);
+            return new CliReply("the port must be a whole number", 3);
         }
 
         if (port > 65535)

@@ -66,21 +66,21 @@ internal sealed record CliCaFiles(string Word, string Kind)
     {
         if (w.Length < 4 || c.Session.Payload is not { } payload)
         {
-            return CliReply.Error($"'set ssl {Word} expects a filename and CAs as a payload");
+            return CliReply.Error($"'set ssl {Word}' expects the name of a file, and its new content as a payload");
         }
 
         var store = CliCertificates.Store(c);
         if (!Paths(c).Contains(w[3]))
         {
-            return CliReply.Error($"Can't replace a {Kind} file which is not referenced by the configuration!\n"
-                + $"Can't update {w[3]}!");
+            return CliReply.Error(
+                $"The configuration uses no such {Kind} file, so it cannot be replaced.\nCan't update {w[3]}!");
         }
 
         if (Pending(store) is { } other && other.Path != w[3])
         {
             return CliReply.Error(
-                $"The ongoing transaction is about '{other.Path}' but you are trying to set '{w[3]}'\n"
-                + $"Can't update {w[3]}!");
+                $"A change of '{other.Path}' is still staged. Commit or abort it before you set '{w[3]}'.\nCan't "
+                + $"update {w[3]}!");
         }
 
         if (!TrustStore.IsWhole(ByteText.Bytes(payload)))

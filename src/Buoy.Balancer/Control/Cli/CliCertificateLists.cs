@@ -57,7 +57,7 @@ internal static class CliCertificateLists
         string? line = c.Session.Payload?.Trim() ?? w.ElementAtOrDefault(4);
         if (w.Length < 4 || line is not { Length: > 0 })
         {
-            return CliReply.Error("'add ssl crtlist' expects a filename and a certificate name");
+            return CliReply.Error("'add ssl crt-list' expects the name of a list, and then a certificate");
         }
 
         const string Head = "Can't edit the crt-list: ";
@@ -86,7 +86,7 @@ internal static class CliCertificateLists
         if (binds[0].Tls!.Certificates.Any(n => n.IsDirectory && n.Place?.File == list)
             && present.Exists(e => e.Paths.Contains(path)))
         {
-            return CliReply.Error($"{Head}file already exists in this directory!");
+            return CliReply.Error($"{Head}that certificate already exists in the directory.");
         }
 
         var context = new LoadingContext(Environment.GetEnvironmentVariable, config.Certificates)
@@ -127,7 +127,7 @@ internal static class CliCertificateLists
     {
         if (w.Length < 5)
         {
-            return CliReply.Error("'del ssl crtlist' expects a filename and a certificate name");
+            return CliReply.Error("'del ssl crt-list' expects the name of a list, and then a certificate");
         }
 
         const string Head = "Can't delete the entry: ";
@@ -150,7 +150,7 @@ internal static class CliCertificateLists
         int found = binds[0].Tls!.Entrance!.Entries.Count(Meant);
         if (found == 0)
         {
-            return CliReply.Error($"{Head}certificate '{parts[0]}' can't be found in crt-list '{list}'!");
+            return CliReply.Error($"{Head}the crt-list '{list}' has no certificate '{parts[0]}'.");
         }
 
         if (found > 1)

@@ -66,14 +66,14 @@ internal static class CliCertificates
             return new CliReply(Details(name, known, store.UsersOf(name) > 0));
         }
 
-        return CliReply.Error("Can't display the certificate: Not found or the certificate is a bundle!");
+        return CliReply.Error("No single certificate has this name. 'show ssl cert' lists the names.");
     }
 
     public static CliReply Set(CliContext c, string[] w)
     {
         if (w.Length < 4 || c.Session.Payload is not { } payload)
         {
-            return CliReply.Error("'set ssl cert expects a filename and a certificate as a payload");
+            return CliReply.Error("'set ssl cert' expects the name of a file, and its new content as a payload");
         }
 
         var store = Store(c);
@@ -91,14 +91,14 @@ internal static class CliCertificates
         if (store.Changes.Pending is { } other && other.Path != path)
         {
             return CliReply.Error(
-                $"The ongoing transaction is about '{other.Path}' but you are trying to set '{path}'\n"
-                + $"Can't update {path}!");
+                $"A change of '{other.Path}' is still staged. Commit or abort it before you set '{path}'.\nCan't "
+                + $"update {path}!");
         }
 
         if (!IsKnown(store, path))
         {
-            return CliReply.Error("Can't replace a certificate which is not referenced by the configuration!\n"
-                + $"Can't update {w[3]}!");
+            return CliReply.Error(
+                $"No such certificate is loaded. Make it with 'new ssl cert' first.\nCan't update {w[3]}!");
         }
 
         byte[] content;
@@ -177,7 +177,7 @@ internal static class CliCertificates
     {
         if (w.Length < 4)
         {
-            return CliReply.Error("'del ssl cert' expects a certificate name");
+            return CliReply.Error("Name the certificate that 'del ssl cert' is to forget");
         }
 
         string head = $"Can't remove the certificate: certificate '{w[3]}'";
@@ -213,7 +213,7 @@ internal static class CliCertificates
             return null;
         }
 
-        return $"The ongoing transaction is about '{pending.Path}' but you are trying to set '{path}'";
+        return $"A change of '{pending.Path}' is staged, but none of '{path}'";
     }
 
     private static bool IsKnown(CertificateStore store, string path) =>

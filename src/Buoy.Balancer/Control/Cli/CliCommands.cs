@@ -393,7 +393,7 @@ public static class CliCommands
     private static CliReply Help(string[] words)
     {
         var wanted = words.Length > 1 ? Matching(words[1..]) : Shown;
-        return new CliReply(List("The following commands are valid at this level:", wanted));
+        return new CliReply(List("Commands at this level:", wanted));
     }
 
     private static string Unknown(string[] words)
@@ -414,10 +414,10 @@ public static class CliCommands
         var near = All.Any(c => c.Words.AsSpan().IndexOfAny(text) >= 0) ? Matching(words) : [];
         if (near.Count == 0)
         {
-            return List("Unknown command. Please enter one of the following commands only:", Shown);
+            return List("Unknown command. These are the commands at this level:", Shown);
         }
 
-        return List("Unknown command, but maybe one of the following ones is a better match:", near);
+        return List("Unknown command. These commands are similar:", near);
     }
 
     private static string List(string title, IReadOnlyList<Command> commands)

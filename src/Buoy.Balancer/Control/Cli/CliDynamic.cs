@@ -36,7 +36,8 @@ internal static class CliDynamic
 
         if (backend.Config.Disabled || !backend.Config.Balance.IsDynamic(backend.Config.HashType))
         {
-            return new CliReply("Backend must use a dynamic load balancing to support dynamic servers.", Error);
+            return new CliReply("The backend's algorithm is static, so it takes no new servers. Use roundrobin, "
+                + "leastconn or random.", Error);
         }
 
         try
@@ -44,7 +45,7 @@ internal static class CliDynamic
             var server = Read(c.Plane.State, backend.Config, name, words);
             if (backend.Servers.Exists(s => s.Config.Name == name))
             {
-                return CliReply.Error("Already exists a server with the same name in backend.");
+                return CliReply.Error(HaproxyTexts.ServerExists);
             }
 
             // The id from another node may be in use here. A substitute id is then taken from a high range, so that it
@@ -76,7 +77,8 @@ internal static class CliDynamic
             c.Plane.State.Console?.Invoke(Severity.Notice, $"CLI : 'server {full}' : New server registered.");
             bool ignoresCookie = server.Cookie is not null && backend.Config.Mode != ProxyMode.Http;
             return CliReply.Note(
-                (ignoresCookie ? "Ignoring cookie as HTTP mode is disabled.\n" : "") + "New server registered.");
+                (ignoresCookie ? "The cookie has no effect, because the backend is not in HTTP "
+                    + "mode.\n" : "") + "New server registered.");
         }
         catch (Exception e) when (e is ConfigurationException or LimitException)
         {
@@ -102,7 +104,7 @@ internal static class CliDynamic
 
         if (c.Plane.Attached(s.Config.Index) > 0)
         {
-            return new CliReply("Server still has connections attached to it, cannot remove it.", Error);
+            return new CliReply(HaproxyTexts.ServerInUse, Error);
         }
 
         c.Plane.DeleteServer(s);
@@ -115,7 +117,7 @@ internal static class CliDynamic
     {
         if (s.Config.Pinned)
         {
-            return "This server cannot be removed at runtime due to other configuration elements pointing to it.";
+            return "A rule or another server refers to this server, so only a reload can remove it.";
         }
 
         if (s.Health.InMaintenance)
@@ -123,7 +125,7 @@ internal static class CliDynamic
             return null;
         }
 
-        return "Only servers in maintenance mode can be deleted.";
+        return HaproxyTexts.ServerNotInMaintenance;
     }
 
     /// <summary>Parses the arguments as a server line of that backend.</summary>
@@ -143,7 +145,7 @@ internal static class CliDynamic
         var server = HealthCheckParser.WithSection(ServerParser.Dynamic(context, proxy), config.HealthChecks);
         if (server.Protocol == "h2" && backend.Mode != ProxyMode.Http)
         {
-            throw new ConfigurationException("MUX protocol is not usable for server.");
+            throw new ConfigurationException("This 'proto' does not fit the backend's mode.");
         }
 
         if (server.Protocol == "fcgi" || server.CheckProtocol == "fcgi")
@@ -176,23 +178,23 @@ internal static class CliDynamic
             ? own : c.Plane.FindProxy(ProxySide.Backend, track[..slash]);
         if (backend is null)
         {
-            return $"unable to find required proxy '{track[..slash]}' for tracking.";
+            return $"'track' names the backend '{track[..slash]}', which does not exist.";
         }
 
         string wanted = track[(slash + 1)..];
         if (backend.Servers.Find(s => s.Config.Name == wanted) is not { } s)
         {
-            return $"unable to find required server '{wanted}' for tracking.";
+            return $"'track' names the server '{wanted}', which does not exist.";
         }
 
         if (s.Config.Dynamic)
         {
-            return $"unable to use {s.FullName} for tracking as it is a dynamic server.";
+            return $"{s.FullName} was added at run time and may be deleted, so it cannot be tracked.";
         }
 
         if (!s.Config.Check && s.Config.Agent is null && s.Config.Track is null)
         {
-            return $"unable to use {s.FullName} for tracking as it does not have any check nor agent enabled.";
+            return $"{s.FullName} has neither 'check' nor 'agent-check', so there is nothing to track.";
         }
 
         return null;

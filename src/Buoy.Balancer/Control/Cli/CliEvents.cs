@@ -14,7 +14,8 @@ internal static class CliEvents
         if (name.Length == 0)
         {
             var text = new StringBuilder(
-                "Supported events sinks are listed below. Add -w(wait), -n(new). Any key to stop\n");
+                "These rings can be shown. With -w the command waits for events until you send a key, and -n skips old "
+                + "ones.\n");
             text.Append("    stdout     : type=fd, 0 dropped, standard output (fd#1)\n");
             text.Append("    stderr     : type=fd, 0 dropped, standard output (fd#2)\n");
             foreach (var ring in rings.Values)
@@ -33,7 +34,7 @@ internal static class CliEvents
 
         if (name is "stdout" or "stderr")
         {
-            return new CliReply("Nothing to report for this sink", Error);
+            return new CliReply("This ring keeps no events", Error);
         }
 
         if (!rings.TryGetValue(name, out var found))

@@ -103,11 +103,10 @@ internal static class CliMaps
             if (map)
             {
                 return CliReply.Error(
-                    "'add map' expects three parameters (map identifier, key and value) or one parameter (map "
-                    + "identifier) and a payload");
+                    "'add map' expects a map, and then a key with its value or a payload of such lines");
             }
 
-            return CliReply.Error("'add acl' expects two parameters: ACL identifier and pattern.");
+            return CliReply.Error(HaproxyTexts.AddAclUsage);
         }
 
         if (wrong || Store(context).Find(words[at]) is not { } reference)
@@ -117,8 +116,7 @@ internal static class CliMaps
 
         if (!map && reference.HasValues)
         {
-            return CliReply.Error("This ACL is shared with a map containing samples. "
-                + "You must use the command 'add map' to add values.");
+            return CliReply.Error("This list is also a map, so each entry needs a value. Use 'add map'.");
         }
 
         if (payload is null)
@@ -170,7 +168,7 @@ internal static class CliMaps
     {
         if (words.Length < 5)
         {
-            return CliReply.Error("'set map' expects three parameters: map identifier, key and value.");
+            return CliReply.Error(HaproxyTexts.SetMapUsage);
         }
 
         if (Store(context).Find(words[2]) is not { } reference)
@@ -254,7 +252,7 @@ internal static class CliMaps
     private static string Kind(bool map) => map ? "map" : "ACL";
 
     private static CliReply Unknown(bool map) =>
-        CliReply.Error($"Unknown {Kind(map)} identifier. Please use #<id> or <file>.");
+        CliReply.Error(HaproxyTexts.UnknownList(Kind(map)));
 
     /// <summary>Reads an optional <c>@VERSION</c> argument. Returns null if there is none.</summary>
     private static uint? Version(string[] words, ref int at, out bool wrong)

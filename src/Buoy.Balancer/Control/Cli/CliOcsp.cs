@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Balancer.Language;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Control.Cli;
@@ -17,7 +18,7 @@ internal static class CliOcsp
                 ?? all.Find(s => Convert.ToHexStringLower(s.Certificate) == w[^1]);
             if (one is null)
             {
-                return CliReply.Error("Certificate ID does not match any certificate.");
+                return CliReply.Error("No loaded certificate has this ID.");
             }
 
             return new CliReply(w[3] == "base64" ? Convert.ToBase64String(one.Der) + "\n" : Text(one));
@@ -46,13 +47,13 @@ internal static class CliOcsp
         string? text = c.Session.Payload ?? w.ElementAtOrDefault(3);
         if (text is not { Length: > 0 })
         {
-            return CliReply.Error("'set ssl ocsp-response' expects response in base64 encoding.");
+            return CliReply.Error(HaproxyTexts.OcspResponseExpected);
         }
 
         byte[] reply = new byte[text.Length];
         if (!Convert.TryFromBase64String(text, reply, out int length))
         {
-            return CliReply.Error("'set ssl ocsp-response' received invalid base64 encoded response.");
+            return CliReply.Error(HaproxyTexts.OcspResponseNotBase64);
         }
 
         if (OcspResponse.Read(reply[..length]) is { } status
@@ -67,7 +68,7 @@ internal static class CliOcsp
             return CliReply.Note("OCSP Response updated!");
         }
 
-        return CliReply.Error("OCSP single response: Certificate ID does not match any certificate or issuer.");
+        return CliReply.Error("The OCSP response is for a certificate that is not loaded, or from another issuer.");
     }
 
     /// <summary>Lists the state of each <c>ocsp-update</c>, ordered by the time of the next update.</summary>
@@ -97,7 +98,7 @@ internal static class CliOcsp
 
         string? problem = CliCertificates.Store(c).Certificates.ContainsKey(w[3])
             ? c.Plane.Statuses.Update(w[3])
-            : "Unknown certificate! 'update ssl ocsp-response' expects an already known certificate file name";
+            : "No such certificate is loaded. 'show ssl cert' lists the names";
         if (problem is null)
         {
             return CliReply.Done;

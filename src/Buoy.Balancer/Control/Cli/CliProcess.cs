@@ -10,11 +10,9 @@ namespace Buoy.Balancer.Control.Cli;
 internal static class CliProcess
 {
     private const string RateUsage =
-        "'set rate-limit' only supports :\n"
-        + "   - 'connections global' to set the per-process maximum connection rate\n"
-        + "   - 'sessions global' to set the per-process maximum session rate\n"
-        + "   - 'ssl-sessions global' to set the per-process maximum SSL session rate\n"
-        + "   - 'http-compression global' to set the per-process maximum compression speed in kB/s";
+        "'set rate-limit' expects one of these, and then the limit for this process:\n   - 'connections global': new "
+        + "connections in a second\n   - 'sessions global': new sessions in a second\n   - 'ssl-sessions global': new "
+        + "TLS sessions in a second\n   - 'http-compression global': only 0, since compression is not throttled";
 
     /// <summary><c>show fd [NUMBER]</c> lists each open descriptor with its target in <c>/proc/self/fd</c>.</summary>
     public static CliReply Descriptors(CliContext c, string[] words)

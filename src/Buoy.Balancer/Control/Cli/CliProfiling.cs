@@ -58,8 +58,8 @@ internal static class CliProfiling
                     if (!char.IsAsciiDigit(word[0]))
                     {
                         return CliReply.Error(
-                            "Expects either 'all', 'status', 'tasks', 'memory', 'byaddr' or a max number of output "
-                                + "lines.");
+                            "'show profiling' expects a number of lines, or one of all, status, tasks, memory and "
+                            + "byaddr.");
                     }
 
                     break;

@@ -27,7 +27,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     internal const int MaxCommand = 4 << 20;
 
     internal const string TooBig =
-        "The command line is too big: a line or a payload may have 4 MiB. It was not run, nor was what follows.\n";
+        "Nothing was run from here on, because a line or a payload is longer than 4 MiB.\n";
 
     /// <summary>
     /// Bytes read in one event loop iteration. The rest waits in the socket, so health checks run in between.

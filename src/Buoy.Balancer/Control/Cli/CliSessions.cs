@@ -92,7 +92,7 @@ internal static class CliSessions
                     filters.Add(x => x.Age >= ms);
                     break;
                 case "older":
-                    return "Expects a minimum age (in seconds by default).";
+                    return "Give the age from which sessions are shown, such as 30 or 5m.";
                 case "frontend" when config.FindProxy(ProxySide.Frontend, value) is { } frontend:
                     filters.Add(x => x.Frontend == frontend.Index);
                     break;
@@ -118,7 +118,7 @@ internal static class CliSessions
     {
         if (words.Length < 3)
         {
-            return CliReply.Error("Session pointer expected (use 'show sess').");
+            return CliReply.Error(HaproxyTexts.SessionExpected);
         }
 
         using var answered = new ManualResetEventSlim();
@@ -133,7 +133,7 @@ internal static class CliSessions
             return CliReply.Done;
         }
 
-        return CliReply.Error("No such session (use 'show sess').");
+        return CliReply.Error(HaproxyTexts.NoSuchSession);
     }
 
     private static IReadOnlyList<SessionInfo> Ask(CliContext c)

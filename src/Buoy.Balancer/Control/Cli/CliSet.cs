@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.Resolvers;
 using Buoy.Balancer.State;
 using Buoy.Linux;
@@ -46,7 +47,7 @@ internal static class CliSet
             case "agent" or "agent-addr" or "agent-port" or "agent-send":
                 return CliAgent.Set(c, s, words);
             case "ssl" when s.Config.Dynamic:
-                return CliReply.Error("'set server <srv> ssl' not supported on dynamic servers");
+                return CliReply.Error("TLS cannot be switched on a server that was added at run time");
             case "ssl" when s.Config.Tls.Exit is not null && value is "on" or "off":
                 // Health checks are not affected, because they have their own TLS settings.
                 var line = c.Plane.State.Config.Servers[s.Config.Index];
@@ -59,7 +60,7 @@ internal static class CliSet
                 return CliReply.Note("server ssl setting updated.");
             case "ssl":
                 return CliReply.Error(
-                    "'set server <srv> ssl' cannot be set.  default-server should define ssl settings");
+                    "This server has no TLS settings to switch on. Put 'ssl' on its 'default-server' line");
             default:
                 return CliReply.Error(Usage);
         }
@@ -86,7 +87,7 @@ internal static class CliSet
 
         if (enabled && !s.Config.Check)
         {
-            return CliReply.Error("Health check was not configured on this server, cannot enable.");
+            return CliReply.Error("This server has no 'check', so there is no health check to enable.");
         }
 
         s.CheckEnabled = enabled && s.Config.Check;
@@ -118,7 +119,7 @@ internal static class CliSet
 
         if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int n))
         {
-            return new CliReply("maxconn string empty or preceded by garbage", 3);
+            return new CliReply("maxconn must begin with a digit", 3);
         }
 
         s.MaxConn = n;
@@ -192,7 +193,7 @@ internal static class CliSet
     {
         if (At(words, 2) is not ("none" or "number" or "string"))
         {
-            return CliReply.Error("one of 'none', 'number', 'string' is a required argument");
+            return CliReply.Error("'set severity-output' expects none, number or string");
         }
 
         c.Session.SeverityOutput = words[2];
@@ -302,7 +303,7 @@ internal static class CliSet
 
         if (p.Stopped)
         {
-            return CliReply.Error($"Frontend was previously shut down, cannot {(pause ? "disable" : "enable")}.");
+            return CliReply.Error(HaproxyTexts.FrontendShutDown(pause ? "disable" : "enable"));
         }
 
         if (p.Paused == pause)
@@ -330,7 +331,7 @@ internal static class CliSet
                 c.Plane.Operations.Maintain(s, now);
                 return CliReply.Done;
             default:
-                return CliReply.Error("'set server <srv> state' expects 'ready', 'drain' and 'maint'.");
+                return CliReply.Error(HaproxyTexts.AdminStateExpected);
         }
     }
 
@@ -338,7 +339,7 @@ internal static class CliSet
     {
         if (s.Tracked is not null)
         {
-            return CliReply.Error("cannot change health on a tracking server.");
+            return CliReply.Error(HaproxyTexts.HealthIsTracked);
         }
 
         OperationalState? wanted = value switch
@@ -350,7 +351,7 @@ internal static class CliSet
         };
         if (wanted is not { } w)
         {
-            return CliReply.Error("'set server <srv> health' expects 'up', 'stopping', or 'down'.");
+            return CliReply.Error(HaproxyTexts.HealthExpected);
         }
 
         c.Plane.Operations.Force(s, w, now);
@@ -372,7 +373,7 @@ internal static class CliSet
         if (rest.Length > 0 && !relative)
         {
             // These are HAProxy's exact messages, which have no trailing newline.
-            return new CliReply(rest == value ? "Empty weight string empty or preceded by garbage"
+            return new CliReply(rest == value ? "The weight must begin with a digit"
                 : "Trailing garbage in weight string", 3);
         }
 
@@ -380,14 +381,14 @@ internal static class CliSet
         {
             return CliReply.Error(
                 relative ? "Relative weight must be positive."
-                    : "Absolute weight can only be between 0 and 256 inclusive.");
+                    : "A weight without % must be from 0 to 256.");
         }
 
         int weight = (int)Math.Min(256, relative ? s.Config.Weight * n / 100 : n);
         var proxy = s.Backend.Config;
         if (!proxy.Balance.IsDynamic(proxy.HashType) && weight != 0 && weight != s.Config.Weight)
         {
-            return CliReply.Error("Backend is using a static LB algorithm and only accepts weights '0%' and '100%'.");
+            return CliReply.Error("The backend's algorithm is static, so the weight can only become 0% or 100%.");
         }
 
         s.UserWeight = weight;
@@ -402,7 +403,7 @@ internal static class CliSet
         string value = At(words, 4);
         if (value.Length == 0)
         {
-            return CliReply.Error("set server <b>/<s> addr requires an address and optionally a port.");
+            return CliReply.Error("'addr' expects an IP address, and then perhaps 'port' and a number.");
         }
 
         if (!IPAddress.TryParse(value, out var address))
@@ -412,7 +413,7 @@ internal static class CliSet
 
         bool sameAddress = address.Equals(s.Address);
         string text = sameAddress
-            ? "no need to change the addr"
+            ? HaproxyTexts.SameAddress
             : $"IP changed from '{s.Address?.ToString() ?? "(none)"}' to '{address}'";
         int port = s.Port;
         if (At(words, 5) == "port")
@@ -421,7 +422,7 @@ internal static class CliSet
             long number = Language.Units.Atol(p, out string rest);
             if (rest == p)
             {
-                return CliReply.Note($"{text}, problem converting port '{p}' to an int" + By);
+                return CliReply.Note($"{text}, but the port '{p}' is not a number" + By);
             }
 
             // Like HAProxy, silently ignore any text after the digits and any bits above the lowest 16.
@@ -429,7 +430,7 @@ internal static class CliSet
 
             if (port == s.Port)
             {
-                text += ", no need to change the port";
+                text += HaproxyTexts.SamePort;
             }
             else
             {
@@ -462,12 +463,12 @@ internal static class CliSet
         string? old = s.Fqdn;
         if (s.Resolution is null || !c.Plane.Resolved.Join(s, value))
         {
-            return CliReply.Error("set server <b>/<s> fqdn failed because no resolution is configured.");
+            return CliReply.Error("This server has no 'resolvers', so it cannot get another name.");
         }
 
         if (old == value)
         {
-            return CliReply.Note("no need to change the FDQN by 'stats socket command'");
+            return CliReply.Note("no need to change the name, which is the same");
         }
 
         return CliReply.Note(
@@ -478,7 +479,7 @@ internal static class CliSet
     {
         if (!s.Config.Check)
         {
-            return new CliReply("health checks are not enabled on this server", 3);
+            return new CliReply("this server has no 'check'", 3);
         }
 
         if (value.Length == 0)
@@ -488,7 +489,7 @@ internal static class CliSet
 
         if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int port))
         {
-            return new CliReply("provided port is not an integer", 3);
+            return new CliReply("the port must be a whole number", 3);
         }
 
         if (port > 65535)
@@ -504,12 +505,12 @@ internal static class CliSet
     {
         if (!s.Config.Check)
         {
-            return new CliReply("health checks are not enabled on this server", 3);
+            return new CliReply("this server has no 'check'", 3);
         }
 
         if (At(words, 4).Length == 0)
         {
-            return CliReply.Error("set server <b>/<s> check-addr requires an address and optionally a port.");
+            return CliReply.Error("'check-addr' expects an IP address, and then perhaps a port.");
         }
 
         if (!IPAddress.TryParse(At(words, 4), out var address))

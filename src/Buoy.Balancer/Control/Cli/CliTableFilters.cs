@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Control.Cli;
@@ -51,12 +52,12 @@ internal sealed class CliTableFilters
             };
             if (sign is null)
             {
-                return place + "Require and operator among \"eq\", \"ne\", \"le\", \"ge\", \"lt\", \"gt\"";
+                return place + HaproxyTexts.OperatorExpected;
             }
 
             if (i + 2 >= words.Length || !Number(words[i + 2], out long value))
             {
-                return place + "Require a valid integer value to compare against";
+                return place + HaproxyTexts.ComparedValueExpected;
             }
 
             filters._filters.Add((type, index, sign, value));
@@ -104,7 +105,7 @@ internal sealed class CliTableFilters
         }
 
         type = found;
-        return layout.Stores(found) ? null : "Data type not stored in this table";
+        return layout.Stores(found) ? null : HaproxyTexts.DataTypeNotStored;
     }
 
     /// <summary>Parses a 64-bit decimal number with no trailing text.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.StickTables;
 using Buoy.Linux;
 
@@ -9,10 +10,10 @@ namespace Buoy.Balancer.Control.Cli;
 internal static class CliTables
 {
     private const string ShowUsage =
-        "Optional argument only supports \"data.<store_data_type>\" <operator> <value> and key <key>";
+        HaproxyTexts.TableFilterUsage;
     private const string ClearUsage =
-        "Required arguments: <table> \"data.<store_data_type>\" <operator> <value> or <table> key <key>";
-    private const string SetUsage = "Required arguments: <table> key <key> [data.<store_data_type> <value>]*";
+        HaproxyTexts.TableUsage;
+    private const string SetUsage = "'set table' expects TABLE key KEY, and then any number of data.TYPE VALUE";
 
     public static CliReply Show(CliContext context, string[] words)
     {
@@ -35,7 +36,7 @@ internal static class CliTables
                 return CliReply.Error("Permission denied");
             }
 
-            return new(HeaderLine(table) + "# contents not dumped due to insufficient privileges\n");
+            return new(HeaderLine(table) + "# entries are shown from level operator on\n");
         }
 
         long now = EventLoop.Now;
@@ -120,7 +121,7 @@ internal static class CliTables
 
             if (table.Remove(key) == StickTable.Removal.InUse)
             {
-                return CliReply.Error("Entry currently in use, cannot remove");
+                return CliReply.Error(HaproxyTexts.EntryInUse);
             }
 
             return CliReply.Done;
@@ -162,7 +163,7 @@ internal static class CliTables
         if (table.Config.Type == StickKeyType.Binary)
         {
             return CliReply.Error(
-                "Inserting keys into tables of type other than ip, ipv6, string and integer is not supported");
+                "A key can be added only to a table of type ip, ipv6, integer or string");
         }
 
         if (Key(table, words, out byte[] key) is { } wrong)
@@ -277,7 +278,7 @@ internal static class CliTables
                 var (name, index) = CliTableFilters.Element(words[i]);
                 if (!words[i].StartsWith("data.", StringComparison.Ordinal))
                 {
-                    Error = "\"data.<type>\" followed by a value expected";
+                    Error = HaproxyTexts.DataValueExpected;
                 }
                 else if (CliTableFilters.Stored(layout, name, out var type) is { } wrong)
                 {
@@ -285,11 +286,11 @@ internal static class CliTables
                 }
                 else if (name != words[i] && (!type.IsArray() || layout.PlaceOf(type, index) is null))
                 {
-                    Error = "index out of range in this data array";
+                    Error = "the array has no element with this index";
                 }
                 else if (i + 1 >= words.Length || !CliTableFilters.Number(words[i + 1], out long value))
                 {
-                    Error = "Require a valid integer value to store";
+                    Error = HaproxyTexts.StoredValueExpected;
                 }
                 else
                 {

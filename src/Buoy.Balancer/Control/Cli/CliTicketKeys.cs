@@ -28,7 +28,7 @@ internal static class CliTicketKeys
 
         if (meant.Count == 0 && w[2] != "*")
         {
-            return CliReply.Error("'show tls-keys' unable to locate referenced filename");
+            return CliReply.Error("No 'tls-ticket-keys' file has this name or number");
         }
 
         var s = new StringBuilder("# id secret\n");
@@ -48,18 +48,19 @@ internal static class CliTicketKeys
     {
         if (w.Length < 5)
         {
-            return CliReply.Error("'set ssl tls-key' expects a filename and the new TLS key in base64 encoding.");
+            return CliReply.Error(
+                "'set ssl tls-key' expects the name or number of a key file, and then a key in base64.");
         }
 
         if (Find(Files(c), w[3]) is not { } file)
         {
-            return CliReply.Error("'set ssl tls-key' unable to locate referenced filename");
+            return CliReply.Error("No 'tls-ticket-keys' file has this name or number");
         }
 
         byte[] key = new byte[w[4].Length];
         if (!Convert.TryFromBase64String(w[4], key, out int length))
         {
-            return CliReply.Error("'set ssl tls-key' received invalid base64 encoded TLS key.");
+            return CliReply.Error("The key is not valid base64.");
         }
 
         if (file.Keys.Add(key[..length]))
@@ -67,7 +68,7 @@ internal static class CliTicketKeys
             return CliReply.Note("TLS ticket key updated!");
         }
 
-        return CliReply.Error("'set ssl tls-key' received a key of wrong size.");
+        return CliReply.Error("The key must be as long as the others in its file.");
     }
 
     private static List<(int Id, TicketKeys Keys)> Files(CliContext c) => [.. c.Plane.State.Config.Binds

@@ -41,13 +41,13 @@ internal static unsafe class CliVariables
     {
         if (!c.Session.Experimental)
         {
-            return CliReply.Error("This command is restricted to experimental mode only.");
+            return CliReply.Error("Send 'experimental-mode on' before this command.");
         }
 
         if (words.Length < 4)
         {
             return CliReply.Error(words.Length < 3 ? "Missing process-wide variable identifier."
-                : "Missing either 'expr', 'fmt' or expression.");
+                : "After the variable's name, give an expression, or 'fmt' and a format.");
         }
 
         var name = VariableName.Parse(words[2], out string error);
@@ -58,7 +58,7 @@ internal static unsafe class CliVariables
                 return CliReply.Error($"'set var': {error}");
             }
 
-            return CliReply.Error($"'set var': cannot set variable '{words[2]}', only scope 'proc' is permitted here.");
+            return CliReply.Error($"'set var' expects a name that begins with proc., but got '{words[2]}'.");
         }
 
         var context =

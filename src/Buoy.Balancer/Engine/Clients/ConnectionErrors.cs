@@ -1,3 +1,5 @@
+using Buoy.Balancer.Language;
+
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
@@ -29,7 +31,7 @@ internal enum ConnectionError
     TlsHandshake = 34,
 }
 
-/// <summary>The messages of <see cref="ConnectionError"/>.</summary>
+/// <summary>The names and messages of <see cref="ConnectionError"/>.</summary>
 internal static class ConnectionErrors
 {
     private static readonly string[] Names =
@@ -51,31 +53,5 @@ internal static class ConnectionErrors
         return Names[error - ConnectionError.ProxyAbort];
     }
 
-    public static string Text(ConnectionError error) => error switch
-    {
-        ConnectionError.None => "Success",
-        ConnectionError.ProxyAbort => "Connection closed while waiting for PROXY protocol header",
-        ConnectionError.ProxyError => "Connection error while waiting for PROXY protocol header",
-        ConnectionError.ProxyTimeout => "Timeout while waiting for PROXY protocol header",
-        ConnectionError.ProxyTruncated => "Truncated PROXY protocol header received",
-        ConnectionError.ProxyNotHeader => "Received something which does not look like a PROXY protocol header",
-        ConnectionError.ProxyInvalid => "Received an invalid PROXY protocol header",
-        ConnectionError.ProxyBadProtocol => "Received an unhandled protocol in the PROXY protocol header",
-        ConnectionError.NetScalerAbort => "Connection closed while waiting for NetScaler Client IP header",
-        ConnectionError.NetScalerError => "Connection error while waiting for NetScaler Client IP header",
-        ConnectionError.NetScalerTimeout => "Timeout while waiting for a NetScaler Client IP header",
-        ConnectionError.NetScalerTruncated => "Truncated NetScaler Client IP header received",
-        ConnectionError.NetScalerBadMagic => "Received an invalid NetScaler Client IP magic number",
-        ConnectionError.NetScalerBadProtocol => "Received an unhandled protocol in the NetScaler Client IP header",
-        ConnectionError.TlsAbort => "Connection closed during SSL handshake",
-        ConnectionError.TlsError => "Connection error during SSL handshake",
-        ConnectionError.TlsTimeout => "Timeout during SSL handshake",
-        ConnectionError.TlsAuthority => "SSL client CA chain cannot be verified",
-        ConnectionError.TlsCertificate => "SSL client certificate not trusted",
-        ConnectionError.TlsUnexpectedName =>
-            "Server presented an SSL certificate different from the configured one",
-        ConnectionError.TlsOtherName => "Server presented an SSL certificate different from the expected one",
-        ConnectionError.TlsHandshake => "SSL handshake failure",
-        _ => "Unknown connection error",
-    };
+    public static string Text(ConnectionError error) => HaproxyTexts.ConnectionError((int)error);
 }

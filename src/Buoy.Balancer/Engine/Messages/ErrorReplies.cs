@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
 using Buoy.Http;
 
 namespace Buoy.Balancer.Engine;
@@ -10,18 +11,14 @@ internal static class ErrorReplies
 {
     private static readonly Dictionary<int, ErrorPage> BuiltIn = new()
     {
-        [400] = Make("400 Bad request", "400 Bad request", "Your browser sent an invalid request."),
-        [403] = Make("403 Forbidden", "403 Forbidden", "Request forbidden by administrative rules."),
-        [408] = Make("408 Request Time-out", "408 Request Time-out",
-            "Your browser didn't send a complete request in time."),
-        [413] = Make("413 Payload Too Large", "413 Payload Too Large",
-            "The request entity exceeds the maximum allowed."),
-        [500] = Make("500 Internal Server Error", "500 Internal Server Error", "An internal server error occurred."),
-        [502] = Make("502 Bad Gateway", "502 Bad Gateway",
-            "The server returned an invalid or incomplete response."),
-        [503] = Make("503 Service Unavailable", "503 Service Unavailable",
-            "No server is available to handle this request."),
-        [504] = Make("504 Gateway Time-out", "504 Gateway Time-out", "The server didn't respond in time."),
+        [400] = Make("400 Bad request", "400 Bad request", HaproxyTexts.PageText(400)),
+        [403] = Make("403 Forbidden", "403 Forbidden", HaproxyTexts.PageText(403)),
+        [408] = Make("408 Request Time-out", "408 Request Time-out", HaproxyTexts.PageText(408)),
+        [413] = Make("413 Payload Too Large", "413 Payload Too Large", HaproxyTexts.PageText(413)),
+        [500] = Make("500 Internal Server Error", "500 Internal Server Error", HaproxyTexts.PageText(500)),
+        [502] = Make("502 Bad Gateway", "502 Bad Gateway", HaproxyTexts.PageText(502)),
+        [503] = Make("503 Service Unavailable", "503 Service Unavailable", HaproxyTexts.PageText(503)),
+        [504] = Make("504 Gateway Time-out", "504 Gateway Time-out", HaproxyTexts.PageText(504)),
     };
 
     /// <summary>Pages of errorfiles by their content.</summary>
@@ -62,12 +59,12 @@ internal static class ErrorReplies
 
     private static readonly Dictionary<int, byte[]> UnreadPages = new()
     {
-        [400] = MakeUnread("400 Bad request", "Your browser sent an invalid request."),
-        [408] = MakeUnread("408 Request Time-out", "Your browser didn't send a complete request in time."),
-        [413] = MakeUnread("413 Payload Too Large", "The request entity exceeds the maximum allowed."),
-        [414] = MakeUnread("414 URI Too Long", "The URI provided was too long for the server to process."),
-        [431] = MakeUnread("431 Request Header Fields Too Large", "Request Header Fields Too Large."),
-        [422] = MakeUnread("422 Unprocessable Content", "The server cannot process the contained instructions."),
+        [400] = MakeUnread("400 Bad request", HaproxyTexts.PageText(400)),
+        [408] = MakeUnread("408 Request Time-out", HaproxyTexts.PageText(408)),
+        [413] = MakeUnread("413 Payload Too Large", HaproxyTexts.PageText(413)),
+        [414] = MakeUnread("414 URI Too Long", HaproxyTexts.PageText(414)),
+        [431] = MakeUnread("431 Request Header Fields Too Large", HaproxyTexts.PageText(431)),
+        [422] = MakeUnread("422 Unprocessable Content", HaproxyTexts.PageText(422)),
     };
 
     private static byte[] MakeUnread(string status, string text)

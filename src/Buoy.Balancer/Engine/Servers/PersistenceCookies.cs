@@ -362,8 +362,8 @@ internal sealed unsafe class PersistenceCookies
         {
             if (HttpHead.Name(_scratch, _head.Fields[i]).SequenceEqual("set-cookie"u8))
             {
-                _plane.State.Console?.Invoke(Severity.Alert, $"Blocking cacheable cookie in response from instance "
-                    + $"{_config.Proxies[c->Backend].Name}, server {_config.Servers[c->Server].Name}.");
+                _plane.State.Console?.Invoke(Severity.Alert, HaproxyTexts.CacheableCookieBlocked(
+                    _config.Proxies[c->Backend].Name, _config.Servers[c->Server].Name));
                 return true;
             }
         }

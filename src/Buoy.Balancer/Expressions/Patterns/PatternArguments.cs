@@ -14,7 +14,7 @@ internal sealed record PatternSubject(string Keyword, SampleType Type, MatchMeth
 
 /// <summary>
 /// Reads what follows the criterion of an ACL: <c>[flags] [operator] [value] …</c> (configuration manual 7.1). Errors
-/// use HAProxy's wording, without the location and the full stop, which callers add.
+/// lack the location and the full stop, which callers add.
 /// </summary>
 internal sealed class PatternArguments(PatternStore store, PatternSubject subject, SourcePlace place)
 {
@@ -35,14 +35,8 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
     public bool NeverMatches { get; private set; }
 
     /// <summary>The text of that warning, which follows the keyword's name.</summary>
-    public const string NeverMatchesText = """
-         :
-          no pattern to match against were provided, so this ACL will never match.
-          If this is what you intended, please add '--' to get rid of this warning.
-          If you intended to match only for existence, please use '-m found'.
-          If you wanted to force an int to match as a bool, please use '-m bool'.
-
-        """;
+    public const string NeverMatchesText = " has no pattern, so it is always false. Add one, or -m found to ask for "
+        + "any value, or -m bool for a number other than 0. If patterns come at run time, end the line with --.";
 
     /// <summary>Reads <paramref name="words"/> from <paramref name="index"/> up to the end or an empty word.</summary>
     public PatternTest? Read(IReadOnlyList<string> words, int index, out string error)
@@ -83,7 +77,7 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
                     break;
                 default:
                     _error =
-                        $"'{word}' is not a valid ACL option. Please use '--' before any pattern beginning with a '-'";
+                        $"'{word}' is no flag of an ACL. If it is a pattern, put -- before it";
                     break;
             }
         }
@@ -125,7 +119,7 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
     {
         if (text.Length > 0 && !int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
         {
-            _error = "the argument of -u must be an integer";
+            _error = "-u needs a whole number as the id of the list";
             return;
         }
 
@@ -136,15 +130,15 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
     {
         if (_loaded)
         {
-            _error = "'-m' must only be specified before patterns and files in parsing ACL expression";
+            _error = "-m stands too late. Put it before the first pattern and before -f";
         }
         else if (MatchMethods.Find(name) is not { } method)
         {
-            _error = $"unknown matching method '{name}' when parsing ACL expression";
+            _error = $"-m names the method '{name}', which does not exist";
         }
         else if (!Suits(subject.Type, method))
         {
-            _error = $"matching method '{name}' cannot be used with fetch keyword '{subject.Keyword}'";
+            _error = $"the result of '{subject.Keyword}' cannot be compared by the method '{name}'";
         }
         else
         {
@@ -161,8 +155,8 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
     {
         if (_method is null)
         {
-            _error = "matching method must be specified first (using '-m') when using a sample fetch of this type "
-                + $"('{subject.Keyword}')";
+            _error = $"the result of '{subject.Keyword}' has no usual way of comparing. Name one with -m, such as -m "
+                + "str or -m found";
         }
 
         return _method is not null;
@@ -226,7 +220,7 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
 
             if (text is null)
             {
-                _error = $"'{word}' is neither a number nor a supported operator";
+                _error = $"expected a number, a range or one of eq, le, lt, ge and gt, but got '{word}'";
                 return;
             }
 

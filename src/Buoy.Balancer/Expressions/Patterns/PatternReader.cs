@@ -7,7 +7,7 @@ using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 
-/// <summary>Parses the text of patterns (configuration manual 7.1.1 to 7.1.6). Errors use HAProxy's wording.</summary>
+/// <summary>Parses the text of patterns (configuration manual 7.1.1 to 7.1.6).</summary>
 internal static class PatternReader
 {
     private const int BitsV4 = 32;
@@ -129,7 +129,8 @@ internal static class PatternReader
         long? to = high.Length == 0 && colon >= 0 ? long.MaxValue : Number(high, 0);
         if (from is null || to is null || text is "" or ":" or "-" || to < from)
         {
-            error = colon < 0 ? $"'{text}' is not a dotted number" : $"'{text}' is not a valid dotted number range";
+            error = colon < 0 ? $"'{text}' is not a dotted number" : "expected a version such as 1.1, or a range of "
+                + $"two, but got '{text}'";
             return null;
         }
 
@@ -157,7 +158,7 @@ internal static class PatternReader
         error = "";
         if (text.Length % 2 != 0)
         {
-            error = "an even number of hex digit is expected";
+            error = "each byte needs two hexadecimal digits, but one is left over";
             return null;
         }
 
@@ -165,7 +166,7 @@ internal static class PatternReader
         {
             if (!char.IsAsciiHexDigit(c))
             {
-                error = $"an hex digit is expected (found '{c}')";
+                error = $"expected only 0 to 9 and a to f, but got '{c}'";
                 return null;
             }
         }
@@ -204,7 +205,7 @@ internal static class PatternReader
             }
         }
 
-        error = $"'{text}' is not a valid IPv4 or IPv6 address";
+        error = $"expected an IP address or a network, but got '{text}'";
         return null;
     }
 

@@ -175,7 +175,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
             uint number = generation ?? _current.Number;
             if ((int)(NextGeneration - number) < 0)
             {
-                return $"Version number in the future, please use 'prepare {(UsedByMap ? "map" : "acl")}' before.";
+                return $"This version does not exist yet. 'prepare {(UsedByMap ? "map" : "acl")}' makes one.";
             }
 
             var element = new PatternElement(Interlocked.Increment(ref _order), number, pattern, value, line);

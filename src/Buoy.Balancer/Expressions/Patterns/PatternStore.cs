@@ -25,7 +25,7 @@ internal sealed class PatternStore
     public Func<string, string> Locate { get; set; } = static path => path;
 
     /// <summary>
-    /// Returns the list of a file, which is read at its first use. Returns null and an error in HAProxy's wording if
+    /// Returns the list of a file, which is read at its first use. Returns null and an error if
     /// that fails.
     /// </summary>
     /// <param name="file">As named in the configuration.</param>
@@ -43,8 +43,8 @@ internal sealed class PatternStore
             }
 
             error = known.HasValues
-                ? $"The file \"{file}\" is already used as two column file and cannot be used by as one column file."
-                : $"The file \"{file}\" is already used as one column file and cannot be used by as two column file.";
+                ? $"the file '{file}' is a map on an earlier line, so it cannot also be a list without values"
+                : $"the file '{file}' is a list without values on an earlier line, so it cannot also be a map";
             return null;
         }
 

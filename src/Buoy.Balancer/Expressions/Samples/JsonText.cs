@@ -23,7 +23,7 @@ internal static unsafe class JsonText
         };
         if (input is null)
         {
-            return "Unexpected input code type. Allowed value are 'ascii', 'utf8', 'utf8s', 'utf8p' and 'utf8ps'";
+            return "the encoding must be ascii, utf8, utf8s, utf8p or utf8ps";
         }
 
         arguments.Data = input;

@@ -108,7 +108,7 @@ internal sealed class SampleContext
     public SamplePlaces Places { get; init; }
 
     /// <summary>
-    /// The kind of expression in HAProxy's wording, such as "http-request expression" or "ACL expression".
+    /// The kind of expression for messages, such as "http-request expression" or "ACL expression".
     /// </summary>
     public string What { get; init; } = "expression";
 

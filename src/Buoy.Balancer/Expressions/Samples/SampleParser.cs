@@ -4,7 +4,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>
 /// Parses sample expressions (manual 7.3): a fetch with arguments, then converters, each after a comma or as the next
-/// word. Errors use HAProxy's wording, without the location and the full stop, which callers add.
+/// word. Errors lack the location and the full stop, which callers add.
 /// </summary>
 internal static class SampleParser
 {
@@ -112,8 +112,7 @@ internal static class SampleParser
             return null;
         }
 
-        return $"fetch method '{subject}' extracts information from '{expression.Fetch.Source.Text()}', "
-            + "none of which is available here";
+        return $"fetch method '{subject}' cannot work in this place, because it reads {expression.Fetch.Source.Text()}";
     }
 
     private static bool Converter(
@@ -218,8 +217,8 @@ internal static class SampleParser
             if (!ArgumentSignature.Read(argument) || (text.Length == 0 && NeedsValue(type) && i < signature.Required))
             {
                 error = text.Length == 0
-                    ? $"expected type '{ArgumentSignature.Name(type)}' at position {position}, but got nothing"
-                    : $"failed to parse '{text}' as type '{ArgumentSignature.Name(type)}' at position {position}";
+                    ? $"argument {position} is missing; expected a value of type {ArgumentSignature.Name(type)}"
+                    : $"argument {position} must be of type {ArgumentSignature.Name(type)}, but is '{text}'";
                 return null;
             }
 
@@ -276,7 +275,7 @@ internal static class SampleParser
 
         var type = signature.Types[list.Count];
         error = list.Count == 0
-            ? $"expected type '{ArgumentSignature.Name(type)}' at position 1, but got nothing"
+            ? $"argument 1 is missing; expected a value of type {ArgumentSignature.Name(type)}"
             : $"missing arguments (got {list.Count}/{signature.Required}), type '{ArgumentSignature.Name(type)}' "
                 + "expected";
 

@@ -19,7 +19,7 @@ internal static class ValueOrVariable
         long value = Units.Atol(text, out string rest);
         if (rest.Length > 0)
         {
-            return "expects an integer or a variable name";
+            return "the argument is neither a whole number nor a variable";
         }
 
         arguments.Data = value;

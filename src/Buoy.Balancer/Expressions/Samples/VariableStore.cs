@@ -22,7 +22,7 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
     public bool IsParents { get; init; }
 
     /// <summary>
-    /// Parses a name such as <c>txn.name</c>. Returns null and an error in HAProxy's wording if it is invalid.
+    /// Parses a name such as <c>txn.name</c>. Returns null and an error if it is invalid.
     /// </summary>
     /// <param name="maxNames">
     /// Limits the known names, which are kept forever. Beyond it, a new name returns null without an error.
@@ -56,9 +56,7 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
 
         if (scope is null || dot == text.Length - 1)
         {
-            error = $"invalid variable name '{text}'. A variable name must be start by its scope. The scope can be "
-                + "'proc', "
-                + "'sess', 'txn', 'req', 'res' or 'check'.";
+            error = $"the variable '{text}' has no scope. Begin its name with proc., sess., txn., req., res. or check.";
             return null;
         }
 

@@ -131,7 +131,7 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
             ?? throw new LuaFaultException("socket is closed");
         if (socket.Shard != call.Shard)
         {
-            throw new LuaException("cannot use socket on other thread");
+            throw new LuaException("this socket belongs to another thread");
         }
 
         var wake = call.Wake;

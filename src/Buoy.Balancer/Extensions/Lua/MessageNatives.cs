@@ -298,7 +298,7 @@ internal static unsafe class MessageNatives
     {
         if (SampleNatives.StreamOf(call) is not { Http: false } scope)
         {
-            throw new LuaException("Cannot manipulate HAProxy channels in HTTP mode.");
+            throw new LuaException("A channel is only for TCP mode. In HTTP mode, use txn.http.");
         }
 
         return scope;

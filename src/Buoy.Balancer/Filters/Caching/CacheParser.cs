@@ -32,7 +32,7 @@ internal sealed class CacheParser(ParseContext context, string name)
                 Total(a);
                 break;
             case "max-age" when a.Length == 0:
-                context.WarningTight("'max-age' expects an age parameter in seconds.");
+                context.WarningTight("'max-age' expects a number of seconds.");
                 break;
             case "max-age":
                 _cache = _cache with { MaxAge = context.Number(a) };
@@ -64,7 +64,7 @@ internal sealed class CacheParser(ParseContext context, string name)
         }
         else if (megabytes > MaxMegabytes)
         {
-            Wrong($"\"total-max-size\" ({megabytes}) must not be greater than {MaxMegabytes}");
+            Wrong($"'total-max-size' expects at most {MaxMegabytes} megabytes, but got {megabytes}");
         }
         else
         {
@@ -76,7 +76,7 @@ internal sealed class CacheParser(ParseContext context, string name)
     {
         if (a.Length == 0)
         {
-            context.WarningTight("'max-object-size' expects a maximum file size parameter in bytes.");
+            context.WarningTight("'max-object-size' expects a number of bytes.");
         }
 
         if (!uint.TryParse(a, NumberStyles.None, CultureInfo.InvariantCulture, out uint size))
@@ -90,7 +90,7 @@ internal sealed class CacheParser(ParseContext context, string name)
 
     private void Vary(string a)
     {
-        const string Usage = "'process-vary' expects \"on\" or \"off\" (enable or disable vary processing).";
+        const string Usage = "'process-vary' expects on or off.";
         if (a.Length == 0)
         {
             context.WarningTight(Usage);
@@ -136,7 +136,7 @@ internal sealed class CacheParser(ParseContext context, string name)
         if (_cache.MaxObjectSize > half)
         {
             context.Add(Severity.Alert,
-                $"config : \"max-object-size\" is limited to an half of \"total-max-size\" => {half}");
+                $"config : 'max-object-size' expects at most {half} bytes, which is half of the cache");
             return null;
         }
 

@@ -155,7 +155,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
             if (!Find(wholeLine ? prefix[1..] : prefix, out target))
             {
                 _closing = true;
-                WriteText($"Can't find the target PID matching the prefix '{prefix}'\n");
+                WriteText($"No process is known as '{prefix}'. 'show proc' lists them.\n");
                 return;
             }
 
@@ -211,7 +211,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
                 Prompt("");
                 return true;
             case ["set", "severity-output", ..]:
-                Prompt("one of 'none', 'number', 'string' is a required argument\n");
+                Prompt("'set severity-output' expects none, number or string\n");
                 return true;
             default:
                 return false;
@@ -260,7 +260,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         _relay = SocketTransfer.Over(target.Channel);
         if (_relay < 0)
         {
-            Prompt("Can't connect to the target CLI!\n\n");
+            Prompt("That process does not accept a session.\n\n");
             return;
         }
 

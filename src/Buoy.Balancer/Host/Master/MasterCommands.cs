@@ -50,11 +50,11 @@ internal static class MasterCommands
         ["show", "startup-logs", ..] => master.StartupLogs,
         ["echo", .. var text] => string.Join(' ', text) + "\n",
         ["reload" or "hard-reload", ..] => "Permission denied\n",
-        ["help"] => List("The following commands are valid at this level:", All),
-        ["help", .. var what] => List("The following commands are valid at this level:", Near(what)),
+        ["help"] => List("Commands at this level:", All),
+        ["help", .. var what] => List("Commands at this level:", Near(what)),
         [_, ..] when Near(words) is { Count: > 3 } near =>
-            List("Unknown command, but maybe one of the following ones is a better match:", near),
-        _ => List("Unknown command. Please enter one of the following commands only:", All),
+            List("Unknown command. These commands are similar:", near),
+        _ => List("Unknown command. These are the commands at this level:", All),
     };
 
     private static string Processes(MasterProcess master)

@@ -358,7 +358,7 @@ internal sealed class MasterProcess : IDisposable
 
         if (failed && !_noExit)
         {
-            _messages.Write(Severity.Alert, "exit-on-failure: killing every processes with SIGTERM");
+            _messages.Write(Severity.Alert, "exit-on-failure: a worker has failed, so all others get SIGTERM");
             _stopping = true;
             _workers.ForEach(w => w.Process.Signal(ProcessControl.SigTerm));
             _programs.Signal(ProcessControl.SigTerm);

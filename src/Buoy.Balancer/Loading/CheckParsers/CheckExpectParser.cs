@@ -15,7 +15,7 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
     {
         if (context[2].Length == 0)
         {
-            throw new ConfigurationException("expects at least a matching pattern as arguments.");
+            throw new ConfigurationException("expects what to look for, such as status 200 or string OK.");
         }
 
         for (; _at < context.Words.Count; _at++)
@@ -64,7 +64,7 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
                 long min = context.LongNumber(Argument(word, "integer"));
                 if (min is < -1 or > int.MaxValue)
                 {
-                    throw new ConfigurationException("'min-recv' expects -1 or an integer from 0 to INT_MAX.");
+                    throw new ConfigurationException("'min-recv' expects a number of bytes, or -1.");
                 }
 
                 _options = _options with { MinRecv = (int)min };
@@ -128,7 +128,7 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
             }
         }
 
-        throw new ConfigurationException($"'{word}' only supports {names} status (got '{a}')..");
+        throw new ConfigurationException($"'{word}' only supports {names} status (got '{a}').");
     }
 
     private void Pattern(string word, bool inverse)
@@ -138,11 +138,10 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
         if (!known)
         {
             throw new ConfigurationException(http
-                ? "'only supports min-recv, [!]string', '[!]rstring', '[!]string-lf', '[!]status', '[!]rstatus', "
-                    + "[!]hdr, "
-                    + $"[!]fhdr or comment but got '{word}' as argument.."
-                : "'only supports min-recv, '[!]binary', '[!]string', '[!]rstring', '[!]string-lf''[!]rbinary', "
-                    + $"'[!]binary-lf' or comment but got '{word}' as argument..");
+                ? "expects status, rstatus, string, rstring, string-lf, hdr, fhdr, min-recv or comment, but got "
+                    + $"'{word}'."
+                : "expects string, rstring, string-lf, binary, rbinary, binary-lf, min-recv or comment, but got "
+                    + $"'{word}'.");
         }
 
         if (_pattern is not null)
@@ -216,7 +215,8 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
         {
             if (!char.IsAsciiDigit(c) && c is not ('-' or ','))
             {
-                throw new ConfigurationException($"invalid character '{c}' in the list of status codes.");
+                throw new ConfigurationException(
+                    $"expected status codes and ranges such as 200,300-399, but got '{c}'.");
             }
         }
 
@@ -242,7 +242,7 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
         if (kind is not ("name" or "name-lf") || context[_at + 1].Length == 0)
         {
             throw new ConfigurationException(
-                $"'{word}' expects at the name keyword as first argument followed by a pattern.");
+                $"'{word}' expects name or name-lf first, and then the header's name.");
         }
 
         var name = Part(word, kind, "name", null);
@@ -270,13 +270,13 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
             if (method.Length == 0)
             {
                 throw new ConfigurationException(
-                    $"'{word}' : '-m' expects at a matching pattern ('str', 'beg', 'end', 'sub' or 'reg').");
+                    $"'{word}' expects a method after -m: str, beg, end, sub or reg.");
             }
 
             if (method is not ("str" or "beg" or "end" or "sub" or "reg"))
             {
                 throw new ConfigurationException(
-                    $"'{word}' : '-m' only supports 'str', 'beg', 'end', 'sub' or 'reg' (got '{method}').");
+                    $"'{word}' expects str, beg, end, sub or reg after -m, but got '{method}'.");
             }
 
             a = context[++_at];
@@ -292,7 +292,7 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
             if (method == "reg")
             {
                 throw new ConfigurationException(
-                    $"'{word}': log-format string is not supported with a regex matching method.");
+                    $"'{word}' expects a fixed pattern with -m reg, and no format.");
             }
 
             return new HeaderPattern(method, formats.Text(a, shown ?? a), null);

@@ -24,14 +24,13 @@ internal static class CheckFinisher
                 if ((which == "command" ? s.CheckRules.Command : s.CheckRules.Path) is not null)
                 {
                     context.Add(Severity.Warning,
-                        $"config : 'external-check {which}' will be ignored for {name} (requires "
-                        + "'option external-check').");
+                        $"config : 'external-check {which}' is ignored, because {name} lacks 'option external-check'.");
                 }
             }
         }
 
         string rule = s.TcpCheckOption && s.CheckRules.Tcp.Count > 0
-            ? " nor tcp_check rule 'connect' with port information" : "";
+            ? ", and no connect rule names one" : "";
 
         // A server without an address, for example because of unset environment variables, may get its address and port
         // at run time.
@@ -46,7 +45,8 @@ internal static class CheckFinisher
 
             // HAProxy starts if the server has a name in place of an address.
             string text =
-                $"config : config: {name}: server '{server.Name}' has neither service port nor check port{rule}.";
+                $"config : {name}: server '{server.Name}' cannot be checked, because it has no port{rule}. Give it the "
+                + "option port.";
             if (System.Net.IPAddress.TryParse(server.Host, out _))
             {
                 context.Add(Severity.Alert, text);
@@ -60,13 +60,13 @@ internal static class CheckFinisher
         if (s.Check != CheckKind.Http && !s.InheritedHttpRules && s.CheckRules.Http.Count > 0)
         {
             context.Add(Severity.Warning,
-                $"config : {name} uses http-check rules without 'option httpchk', so the rules are ignored.");
+                $"config : the http-check rules of {name} never run. Add 'option httpchk'.");
         }
 
         if (!s.TcpCheckOption && !s.InheritedTcpRules && s.CheckRules.Tcp.Count > 0)
         {
             context.Add(Severity.Warning,
-                $"config : {name} uses tcp-check rules without 'option tcp-check', so the rules are ignored.");
+                $"config : the tcp-check rules of {name} never run. Add 'option tcp-check'.");
         }
     }
 
@@ -96,27 +96,27 @@ internal static class CheckFinisher
         if (!global.ExternalCheck)
         {
             context.Add(Severity.Alert,
-                $"{head}'option external-check' unable to find required 'global.external-check'.");
+                $"{head}'option external-check' needs the line external-check in the global section.");
         }
 
         var rules = proxy.Settings.CheckRules;
         if (rules.Command is null)
         {
             context.Add(Severity.Alert,
-                $"{head}'option external-check' unable to find required 'external-check command'.");
+                $"{head}'option external-check' has no program to run. Add external-check command PROGRAM.");
         }
 
         if (!global.InsecureForkWanted)
         {
-            context.Add(Severity.Warning, $"{head}'insecure-fork-wanted' not enabled in the global section, 'option "
-                + "external-check' will likely fail.");
+            context.Add(Severity.Warning, $"{head}'option external-check' starts programs. Allow that with "
+                + "insecure-fork-wanted in the global section.");
         }
 
         if (rules.Command is { } command && !command.StartsWith('/') && rules.Path is null)
         {
             context.Add(Severity.Alert,
-                $"config : Proxy '{proxy.Name}': 'external-check command' does not have a leading '/' and "
-                + "'external-check path' is not set.");
+                $"config : Proxy '{proxy.Name}': the check's program cannot be found. Give its full path, or add "
+                + "'external-check path'.");
         }
     }
 }

@@ -42,7 +42,7 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
     /// <param name="what">What the expression is for, in messages: "port" or "status-code".</param>
     public SampleExpression Expression(string text, string what)
     {
-        string head = $"error detected while parsing {what} expression : ";
+        string head = $"the expression of {what} is invalid: ";
         var expression = SampleParser.Parse(text, Samples(what), out string error);
         if (expression is null)
         {
@@ -51,7 +51,7 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
 
         if (SampleParser.CheckPlace(expression, SamplePlaces.Check, text) is { } wrong)
         {
-            throw new ConfigurationException($"{head} {wrong}.\n.");
+            throw new ConfigurationException($"{head}{wrong}.");
         }
 
         return expression;
@@ -75,7 +75,7 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
         string[] inside = action[(verb.Length + 1)..^1].Split(',');
         if (inside[0].Length == 0)
         {
-            throw new ConfigurationException($"{head}Empty variable name cannot be accepted.");
+            throw new ConfigurationException($"{head}the name of the variable is missing.");
         }
 
         if (VariableName.Parse(inside[0], out string error) is not { } name)
@@ -88,8 +88,8 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
         {
             if (inside.Length > 1)
             {
-                throw new ConfigurationException($"{head}unset-var does not expect parameters after the "
-                    + "variable name. Only \"set-var\" and \"set-var-fmt\" manage conditions.");
+                throw new ConfigurationException(
+                    $"{head}unset-var takes only the name of a variable, and no conditions.");
             }
 
             return new CheckUnsetVariable { Name = name };
@@ -117,7 +117,7 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
     }
 
     private const string Expected =
-        "Expects 'set-var(<var-name>)', 'set-var-fmt(<var-name>)' or 'unset-var(<var-name>)'.";
+        "expected a variable in parentheses, as in set-var(check.name).";
 
     /// <summary>
     /// Parses the expression of <c>set-var</c>. As in HAProxy, words after the expression are ignored.

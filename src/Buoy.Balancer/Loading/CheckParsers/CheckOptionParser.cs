@@ -68,7 +68,7 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         }
         else if (which is not ("command" or "path"))
         {
-            context.Alert($"'external-check' only supports 'command' and 'path'. but got '{which}'.");
+            context.Alert($"'external-check' expects command or path, but got '{which}'.");
         }
         else if (context[2].Length == 0)
         {
@@ -96,7 +96,7 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         {
             if (context[2] != "user")
             {
-                context.Alert($"'option mysql-check' only supports optional values: 'user' (got '{context[2]}').");
+                context.Alert($"'option mysql-check' expects user or nothing, but got '{context[2]}'.");
                 return;
             }
 
@@ -108,7 +108,7 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
 
             if (context[4] is not ("" or "post-41" or "pre-41"))
             {
-                context.Alert($"keyword 'user' only supports 'post-41' and 'pre-41' (got '{context[4]}').");
+                context.Alert($"expected post-41, pre-41 or nothing after the user's name, but got '{context[4]}'.");
                 return;
             }
 
@@ -136,13 +136,13 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         if (hidden >= 0)
         {
             context.WarningTight(
-                "'option httpchk' : hiding headers or body at the end of the version string is deprecated. "
-                + "Please, consider to use 'http-check send' directive instead.");
+                "'option httpchk' has headers or a body after its version, which HAProxy 3.2 refuses. Move them to "
+                + "http-check send.");
             string rest = version[hidden..].TrimStart('\r')[1..];
             version = version[..hidden];
             if (!ParseHiddenHeaders(rest, headers, ref body))
             {
-                context.Alert($"'option httpchk' : unable to parse the request '{rest}\n'..");
+                context.Alert($"'option httpchk' : unable to parse the request '{rest}\n'.");
                 return;
             }
         }

@@ -139,8 +139,7 @@ internal static class CheckRuleParser
             && first is not CheckConnect)
         {
             throw new ConfigurationException(
-                "first step MUST also be a 'connect', optionally preceded by a 'set-var', an "
-                + "'unset-var' or a 'comment', when there is a 'connect' step in the tcp-check ruleset.");
+                "this connect comes after a step that already needs a connection. Put a connect before that step.");
         }
 
         var connect = new CheckConnect();
@@ -165,7 +164,7 @@ internal static class CheckRuleParser
                     i++;
                     break;
                 case "addr":
-                    var to = CheckAddress(context, a, "\n", "..");
+                    var to = CheckAddress(context, a, "\n", ".");
                     connect = connect with { Address = to.Address, AddressPort = to.Port > 0 ? to.Port : null };
                     i++;
                     break;
@@ -174,7 +173,7 @@ internal static class CheckRuleParser
                     i++;
                     break;
                 case "proto" when a.Length == 0:
-                    throw new ConfigurationException("'proto' expects a MUX protocol as argument..");
+                    throw new ConfigurationException("'proto' expects a MUX protocol as argument.");
                 case "sni":
                     connect = connect with { ServerName = Text(context[i], a) };
                     i++;
@@ -199,11 +198,11 @@ internal static class CheckRuleParser
                     i++;
                     break;
                 case "proto":
-                    throw new ConfigurationException($"'proto' : unknown or incompatible MUX protocol '{a}'..");
+                    throw new ConfigurationException($"'proto' : unknown or incompatible MUX protocol '{a}'.");
                 default:
                     throw new ConfigurationException(
-                        "expects 'comment', 'port', 'addr', 'send-proxy', 'ssl', 'sni', 'alpn' "
-                        + $"or 'via-socks4', 'linger', 'default' but got '{context[i]}' as argument..");
+                        "expects the options port, addr, ssl, sni, alpn, send-proxy, via-socks4, linger, default or "
+                        + $"comment, but got '{context[i]}'.");
             }
         }
 
@@ -215,7 +214,7 @@ internal static class CheckRuleParser
     {
         if (a.Length == 0)
         {
-            throw new ConfigurationException("'port' expects a port number or a sample expression as argument..");
+            throw new ConfigurationException("'port' expects a number, or an expression that gives one.");
         }
 
         long port = Units.Atol(a, out string rest);
@@ -230,7 +229,7 @@ internal static class CheckRuleParser
         }
 
         throw new ConfigurationException(
-            $"expects a valid TCP port (from range 1 to 65535) or a sample expression, got {a}..");
+            $"'port' expects a number from 1 to 65535, or an expression that gives one, but got '{a}'.");
     }
 
     /// <summary>
@@ -241,7 +240,7 @@ internal static class CheckRuleParser
     {
         if (a.Length == 0)
         {
-            throw new ConfigurationException("'addr' expects <ipv4|ipv6> as argument..");
+            throw new ConfigurationException("'addr' expects <ipv4|ipv6> as argument.");
         }
 
         try
@@ -262,7 +261,7 @@ internal static class CheckRuleParser
     {
         if (a.Length <= 0)
         {
-            throw new ConfigurationException($"'{word}' expects a string as argument..");
+            throw new ConfigurationException($"'{word}' expects a string as argument.");
         }
 
         return a;
@@ -298,7 +297,8 @@ internal static class CheckRuleParser
         {
             if (context[3] != "comment")
             {
-                throw new ConfigurationException($"expects 'comment' but got '{context[3]}' as argument..");
+                throw new ConfigurationException(
+                    $"expects nothing but a comment after the data, but got '{context[3]}'.");
             }
 
             comment = Text("comment", context[4]);
@@ -324,7 +324,7 @@ internal static class CheckRuleParser
                     string value = context[i + 2];
                     if (a.Length == 0 || value.Length == 0)
                     {
-                        throw new ConfigurationException("'hdr' expects <name> and <value> as arguments.");
+                        throw new ConfigurationException("'hdr' expects the name of a header, and then its value.");
                     }
 
                     var text = Header(formats, value);
@@ -355,8 +355,7 @@ internal static class CheckRuleParser
                     break;
                 default:
                     throw new ConfigurationException(
-                        "expects 'comment', 'meth', 'uri', 'uri-lf', 'ver', 'hdr', 'body' or "
-                        + $"'body-lf' but got '{o}' as argument..");
+                        $"expects the options meth, uri, uri-lf, ver, hdr, body, body-lf or comment, but got '{o}'.");
             }
         }
 
@@ -366,7 +365,7 @@ internal static class CheckRuleParser
             && rules.Any(r => r is CheckHttpSend) && !rules.Any(r => r is CheckConnect))
         {
             throw new ConfigurationException(
-                $"unable to add http-check send rule at step {rules.Count + 1} (missing connect rule)..");
+                $"step {rules.Count + 1} sends a second request on one connection. Put http-check connect before it.");
         }
 
         send = WithOptionDefaults(send with { Headers = headers }, settings.HttpCheck);

@@ -104,11 +104,8 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         if (verifies && tls.Authorities is null)
         {
             throw new ConfigurationException(
-                "verify is enabled by default but no CA file specified. If you're running on a LAN "
-                + "where you're certain to trust the server's certificate, please set an explicit 'verify none' "
-                + "statement on "
-                + "the 'server' line, or use 'ssl-server-verify none' in the global section to disable server-side "
-                + "verifications by default.");
+                "the server's certificate cannot be verified without a CA. Add ca-file FILE, or ca-file @system-ca. To "
+                + "trust any certificate, add verify none.");
         }
 
         var store = context.Certificates;
@@ -202,8 +199,8 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         if ((low > 0 || high > 0) && without > 0)
         {
             context.Add(Severity.Warning,
-                $"{head}no-sslv3/no-tlsv1x are ignored for this server. Use only 'ssl-min-ver' and "
-                + "'ssl-max-ver' to fix.");
+                $"{head}ssl-min-ver and ssl-max-ver override this server's options no-sslv3 and no-tlsv1x. Remove "
+                + "those.");
         }
         else if ((without & All) > 0)
         {
@@ -215,9 +212,8 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
                 if ((left & (1 << (v & 0xFF))) == 0)
                 {
                     context.Add(Severity.Warning,
-                        $"{head}backend '{proxy}': SSL/TLS versions range not contiguous for server "
-                        + $"'{server.Name}'. Hole find for TLSv1.{v - Lowest}. Use only 'ssl-min-ver' and "
-                        + "'ssl-max-ver' to fix.");
+                        $"{head}backend '{proxy}': server '{server.Name}' turns TLSv1.{v - Lowest} off between two "
+                        + "versions that are on. Give one range with ssl-min-ver and ssl-max-ver.");
                 }
             }
         }
@@ -225,7 +221,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         if ((high > 0 && high < Lowest) || (high > 0 && low > high))
         {
             throw new ConfigurationException(
-                $"backend '{proxy}': all SSL/TLS versions are disabled for server '{server.Name}'.");
+                $"backend '{proxy}': the options of server '{server.Name}' leave no TLS version on.");
         }
 
         return (low < Lowest ? 0 : low, high);

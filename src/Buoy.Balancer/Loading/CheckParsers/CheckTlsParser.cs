@@ -29,8 +29,7 @@ internal static class CheckTlsParser
                     "required" => tls with { Verify = true },
                     "" => throw new ConfigurationException("'verify' : missing verify method."),
                     var unknown => throw new ConfigurationException(
-                        $"'verify' : unknown verify method '{unknown}', only 'none' and "
-                        + "'required' are supported."),
+                        $"'verify' expects none or required, but got '{unknown}'."),
                 };
             case "ca-file":
                 return tls with { Authorities = Readable(context, o,
@@ -62,7 +61,7 @@ internal static class CheckTlsParser
             case "alpn":
                 return tls with { TrafficProtocols = CheckTls.ProtocolList(Value(context, o, NoProtocols, ref i)) };
             case "npn":
-                Value(context, o, "missing the comma-delimited NPN protocol suite.", ref i);
+                Value(context, o, "expected a list of protocols, such as http/1.1.", ref i);
                 IgnoredKeywords.Warn(context, IgnoredKeywords.Server, o);
                 return tls;
             case "ssl" or "no-ssl":
@@ -118,7 +117,7 @@ internal static class CheckTlsParser
         return versions;
     }
 
-    public const string NoProtocols = "missing the comma-delimited ALPN protocol suite.";
+    public const string NoProtocols = "expected a list of protocols, such as h2,http/1.1.";
 
     /// <summary>
     /// Applies ssl-min-ver, ssl-max-ver, force-… or no-…. Returns null for any other option or an unknown version.
@@ -213,6 +212,6 @@ internal static class CheckTlsParser
             Added = context.Samples,
         };
         return SampleParser.Parse(text, samples, out string error)
-            ?? throw new ConfigurationException($"error detected while parsing sni expression : {error}");
+            ?? throw new ConfigurationException($"'sni' expects a sample expression: {error}");
     }
 }

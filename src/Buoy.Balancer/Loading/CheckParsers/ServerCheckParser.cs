@@ -53,13 +53,13 @@ internal static class ServerCheckParser
             case "error-limit":
                 if (context[++i].Length == 0)
                 {
-                    throw new ConfigurationException("'error-limit' expects an integer argument..");
+                    throw new ConfigurationException("'error-limit' expects an integer argument.");
                 }
 
                 int limit = context.Number(context[i]);
                 if (limit <= 0)
                 {
-                    throw new ConfigurationException("error-limit has to be > 0..");
+                    throw new ConfigurationException("error-limit has to be > 0.");
                 }
 
                 return server with { ErrorLimit = limit };
@@ -70,8 +70,8 @@ internal static class ServerCheckParser
                     {
                         "fastinter" => ErrorAction.FastInter, "fail-check" => ErrorAction.FailCheck,
                         "sudden-death" => ErrorAction.SuddenDeath, "mark-down" => ErrorAction.MarkDown,
-                        _ => throw new ConfigurationException("'on-error' expects one of 'fastinter', 'fail-check', "
-                            + $"'sudden-death' or 'mark-down' but got '{context[i]}'."),
+                        _ => throw new ConfigurationException("'on-error' expects fastinter, fail-check, sudden-death "
+                            + $"or mark-down, but got '{context[i]}'."),
                     },
                 };
             case "resolve-opts":
@@ -81,7 +81,7 @@ internal static class ServerCheckParser
             case "track":
                 if (context[++i].Length <= 0)
                 {
-                    throw new ConfigurationException("'track' expects [<proxy>/]<server> as argument..");
+                    throw new ConfigurationException("'track' expects SERVER or BACKEND/SERVER.");
                 }
 
                 return server with { Track = context[i] };
@@ -118,17 +118,17 @@ internal static class ServerCheckParser
     {
         if (server is { Check: true, Track: not null })
         {
-            return "unable to enable checks and tracking at the same time!";
+            return "a server follows either its own check or another server. Remove check or track.";
         }
 
         if (server is { Track: not null, InitialState: not (null or Health.InitialState.Up) })
         {
-            return "unable to set init-state and tracking at the same time!";
+            return "a server with track gets its state from the other server. Remove init-state.";
         }
 
         if (server.Agent is { Port: 0 })
         {
-            return $"server {server.Name} does not have agent port. Agent check has been disabled.";
+            return $"server {server.Name} has agent-check, but no port for it. Add agent-port.";
         }
 
         return null;
@@ -147,14 +147,14 @@ internal static class ServerCheckParser
                 // HAProxy prints an alert here, but still starts.
                 string name = server.Name.Length > 0 ? $"'server {proxy}/{server.Name}' : " : "";
                 context.Diagnostics.Add(new Diagnostic(Severity.Alert,
-                    $"config : [{context.Place}] : {name}'layer7' can only be used in http proxies.."));
+                    $"config : [{context.Place}] : {name}observe layer7 needs 'mode http'. Use observe layer4 here."));
                 return ObserveMode.None;
             case "layer7":
                 return ObserveMode.Layer7;
             default:
                 throw new ConfigurationException(a.Length == 0
-                    ? "'observe' expects <mode> as argument.."
-                    : $"'observe' expects one of 'none', 'layer4', 'layer7' but got '{a}'.");
+                    ? "'observe' expects <mode> as argument."
+                    : $"'observe' expects none, layer4 or layer7, but got '{a}'.");
         }
     }
 
@@ -168,8 +168,7 @@ internal static class ServerCheckParser
                 "prevent-dup-ip" => server with { ResolveDuplicates = false },
                 "ignore-weight" => server with { ResolveIgnoreWeight = true },
                 _ => throw new ConfigurationException(
-                    $"'resolve-opts' : unknown resolve-opts option '{option}', supported "
-                    + "methods are 'allow-dup-ip', 'ignore-weight', and 'prevent-dup-ip'.."),
+                    $"'resolve-opts' expects allow-dup-ip, prevent-dup-ip or ignore-weight, but got '{option}'."),
             };
         }
 
@@ -181,7 +180,7 @@ internal static class ServerCheckParser
         const int MaxCount = 5;
         if (a.Length == 0)
         {
-            throw new ConfigurationException("'resolve-net' expects a list of networks..");
+            throw new ConfigurationException("'resolve-net' expects a list of networks.");
         }
 
         var networks = new List<IPNetwork>();
@@ -191,14 +190,14 @@ internal static class ServerCheckParser
             if (networks.Count == MaxCount || parts.Length > 2 || !IPAddress.TryParse(parts[0], out var address)
                 || (!parts[0].Contains(':') && parts[0].Count(c => c == '.') != 3))
             {
-                throw new ConfigurationException($"'resolve-net' invalid network '{text}'..");
+                throw new ConfigurationException($"'resolve-net' invalid network '{text}'.");
             }
 
             int longest = address.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32;
             int length = parts.Length > 1 ? context.StrictNumber(parts[1]) : longest;
             if (length < 0 || length > longest)
             {
-                throw new ConfigurationException($"'resolve-net' invalid network '{text}'..");
+                throw new ConfigurationException($"'resolve-net' invalid network '{text}'.");
             }
 
             byte[] bytes = address.GetAddressBytes();
@@ -224,7 +223,7 @@ internal static class ServerCheckParser
             case "agent-port":
                 if (a.Length == 0)
                 {
-                    throw new ConfigurationException("'agent-port' expects a port number as argument..");
+                    throw new ConfigurationException("'agent-port' expects a port number as argument.");
                 }
 
                 int port = context.Number(a);
@@ -234,7 +233,7 @@ internal static class ServerCheckParser
             case "agent-send":
                 if (a.Length == 0)
                 {
-                    throw new ConfigurationException("'agent-send' expects a string as argument..");
+                    throw new ConfigurationException("'agent-send' expects a string as argument.");
                 }
 
                 return agent with { Send = ByteText.Bytes(a) };
@@ -247,7 +246,7 @@ internal static class ServerCheckParser
     {
         if (a.Length == 0)
         {
-            throw new ConfigurationException("'agent-addr' expects an address as argument..");
+            throw new ConfigurationException("'agent-addr' expects an address as argument.");
         }
 
         if (IPAddress.TryParse(a, out var address))
@@ -267,6 +266,6 @@ internal static class ServerCheckParser
             // A failed lookup gets the same message below as a name without an address.
         }
 
-        throw new ConfigurationException($"parsing agent-addr failed. Check if '{a}' is correct address..");
+        throw new ConfigurationException($"'agent-addr' expects an IP address or a name that resolves, but got '{a}'.");
     }
 }

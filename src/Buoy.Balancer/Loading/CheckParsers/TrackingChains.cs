@@ -65,7 +65,7 @@ internal sealed class TrackingChains(LoadingContext context, List<ProxyBuilder> 
                 string name = track[..slash];
                 if (_backends.Backend(name) is not { } other)
                 {
-                    return $"unable to find required proxy '{name}' for tracking.";
+                    return $"'track' names the backend '{name}', which does not exist.";
                 }
 
                 proxy = other;
@@ -75,13 +75,14 @@ internal sealed class TrackingChains(LoadingContext context, List<ProxyBuilder> 
             int at = PositionOf(proxy, wanted);
             if (at < 0)
             {
-                return $"unable to find required server '{wanted}' for tracking.";
+                return $"'track' names the server '{wanted}', which does not exist.";
             }
 
             first ??= $"{proxy.Name}/{wanted}";
             if ($"{proxy.Name}/{wanted}" == own)
             {
-                return $"unable to track {first} as it belongs to a tracking chain looping back to {own}.";
+                return $"tracking {first} leads in a circle back to {own}. One server of the chain needs its own "
+                    + "check.";
             }
 
             if (!proxy.Servers[at].Pinned)
@@ -97,8 +98,7 @@ internal sealed class TrackingChains(LoadingContext context, List<ProxyBuilder> 
             return null;
         }
 
-        return $"unable to use {proxy.Name}/{server.Name} for tracking as it does not have any check nor agent "
-            + "enabled.";
+        return $"{proxy.Name}/{server.Name} has neither a check nor an agent, so there is nothing to track.";
     }
 
     private int PositionOf(ProxyBuilder proxy, string server)

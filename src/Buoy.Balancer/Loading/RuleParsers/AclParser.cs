@@ -79,7 +79,7 @@ internal static class AclParser
 
         if (reader.NeverMatches)
         {
-            warning = $"parsing acl keyword '{word}'{PatternArguments.NeverMatchesText}";
+            warning = $"the ACL on '{word}'{PatternArguments.NeverMatchesText}";
         }
 
         return new AclExpression(expression, test, keyword);
@@ -189,13 +189,13 @@ internal static class AclParser
         string warning;
         if (acl.Name.Length > 0)
         {
-            warning = $"acl '{acl.Name}' will never match{inside} because it only involves keywords that are "
-                + $"incompatible with '{where}'";
+            warning = $"the ACL '{acl.Name}' is always false{inside}, because none of its fetches has a value in this "
+                + $"place: {where}";
         }
         else
         {
-            warning = $"anonymous acl will never match{inside} because it uses keyword "
-                + $"'{acl.Lines[0].Expression.Fetch.Name}' which is incompatible with '{where}'";
+            warning = $"this condition is always false{inside}, because the fetch "
+                + $"'{acl.Lines[0].Expression.Fetch.Name}' has no value in this place: {where}";
         }
 
         section.Warn(warning, parsing: true);

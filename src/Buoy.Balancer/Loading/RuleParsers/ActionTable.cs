@@ -122,8 +122,7 @@ internal static class ActionTable
     {
         if (name is "set-var" or "set-var-fmt" or "unset-var")
         {
-            return r => r.Fail($"invalid or incomplete action '{name}'. Expects 'set-var(<var-name>)', "
-                + "'set-var-fmt(<var-name>)' or 'unset-var(<var-name>)'");
+            return r => r.Fail($"expected a variable in parentheses, as in set-var(txn.name), but got '{name}'");
         }
 
         if (Table.TryGetValue(TableKey(name), out var entry) && entry.Rulesets.Contains(ruleset))
@@ -283,7 +282,7 @@ internal static class ActionTable
     {
         if (r[0].Length == 0 || r.At + 1 >= r.Words.Count || (r[2].Length > 0 && r[2] is not ("if" or "unless")))
         {
-            return r.Fail("expects exactly 2 arguments <match-regex> and <replace-format>");
+            return r.Fail("expects a regular expression, and then its replacement");
         }
 
         if (r.Regex(r.Take()) is { } regex && r.Format(r.Take()) is { } format)
@@ -298,14 +297,14 @@ internal static class ActionTable
     {
         if (r[0].Length == 0)
         {
-            return r.Fail("expects 1 argument: <status>; or 3 arguments: <status> reason <fmt>");
+            return r.Fail("expects a status code, and then perhaps reason TEXT");
         }
 
         string text = r.Take();
         long status = Units.Atol(text, out string rest);
         if (rest.Length > 0 || status is < 100 or > 999)
         {
-            return r.Fail("expects an integer status code between 100 and 999");
+            return r.Fail("the status must be a number from 100 to 999");
         }
 
         IFormatString? reason = null;
@@ -331,7 +330,7 @@ internal static class ActionTable
         conditions = null;
         if (parts[0].Length == 0)
         {
-            r.Fail("Empty variable name cannot be accepted");
+            r.Fail("the name of the variable is missing");
             return null;
         }
 
@@ -387,9 +386,7 @@ internal static class ActionTable
             return new UnsetVariableAction(name);
         }
 
-        return r.Fail("unset-var does not expect parameters after the variable name. Only \"set-var\" and "
-            + "\"set-var-fmt\" manage "
-            + "conditions");
+        return r.Fail("unset-var takes only the name of a variable, and no conditions");
     }
 
     private static RuleAction? Map(ActionReader r, MapChange change)
@@ -419,7 +416,7 @@ internal static class ActionTable
 
     private static RuleAction? Capture(ActionReader r)
     {
-        const string Usage = "expects <expression> [ 'len' <length> | id <idx> ]";
+        const string Usage = "expects a sample expression, and then len LENGTH or id SLOT";
         if (r.Ended)
         {
             return r.Fail(Usage);
@@ -479,8 +476,8 @@ internal static class ActionTable
                     return null;
                 }
 
-                return $"config : Proxy '{proxy.Name}': unable to find capture id '{value}' referenced by {what} "
-                    + "capture rule.";
+                return $"config : Proxy '{proxy.Name}': a {what} capture rule uses the slot {value}, which no line "
+                    + "declares.";
             });
         }
 
@@ -502,7 +499,7 @@ internal static class ActionTable
         int level = Array.IndexOf(Levels, r[0]);
         if (level < 0)
         {
-            return r.Fail("expects exactly 1 argument (log level name or 'silent')");
+            return r.Fail("expects one log level, such as info, or silent");
         }
 
         r.At++;
@@ -525,7 +522,7 @@ internal static class ActionTable
         string text = r[0];
         if (text.Length == 0)
         {
-            return r.Fail("expects exactly 1 argument (integer/hex value)");
+            return r.Fail("expects one number, in decimal or with 0x");
         }
 
         r.At++;
@@ -540,7 +537,7 @@ internal static class ActionTable
 
         if (end < text.Length)
         {
-            return r.Fail($"invalid character starting at '{text[end..]}' (integer/hex value expected)");
+            return r.Fail($"expected a number in decimal or with 0x, but it goes on with '{text[end..]}'");
         }
 
         return new PacketAction((uint)value, mark) { MarksPackets = true };
@@ -580,7 +577,7 @@ internal static class ActionTable
                 return new TimeoutAction(set, ms, null);
             }
 
-            return r.Fail("null value is not valid for a 'set-timeout' rule");
+            return r.Fail("the timeout must be longer than 0");
         }
 
         if (r.PlacedExpression() is not { } expression)
@@ -604,7 +601,7 @@ internal static class ActionTable
             return new StrictModeAction(mode == "on");
         }
 
-        return r.Fail($"Unexpected value '{mode}'. Only 'on' and 'off' are supported");
+        return r.Fail($"expected on or off, but got '{mode}'");
     }
 
     private static RuleAction? Service(ActionReader r)

@@ -30,7 +30,7 @@ internal sealed class ErrorParser(RuleSection section)
     {
         if (_context[2].Length == 0)
         {
-            _context.Alert($"{k} : expects <status_code> and <url> as arguments.");
+            _context.Alert($"'{k}' expects a status code, and then a URL.");
             return;
         }
 
@@ -81,7 +81,7 @@ internal sealed class ErrorParser(RuleSection section)
     {
         if (_context[1].Length == 0)
         {
-            _context.Alert("http-error : expects at least a <status> as arguments.");
+            _context.Alert("'http-error' expects status CODE, and then the response.");
             return;
         }
 
@@ -101,7 +101,7 @@ internal sealed class ErrorParser(RuleSection section)
 
         if (status == 0)
         {
-            _context.Alert("http-error : expects at least a <status> as arguments.");
+            _context.Alert("'http-error' expects status CODE, and then the response.");
             return;
         }
 

@@ -39,7 +39,7 @@ internal sealed class HttpErrorsParser
         int status = _context.Number(_context[1]);
         if (path.Length == 0)
         {
-            _context.Alert("errorfile : expects <status_code> and <file> as arguments.");
+            _context.Alert("'errorfile' expects a status code, and then the path of a file.");
             return;
         }
 

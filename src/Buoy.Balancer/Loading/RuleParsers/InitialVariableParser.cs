@@ -18,7 +18,7 @@ internal static class InitialVariableParser
         string text = context[1];
         if (text.Length == 0 || context[2].Length == 0)
         {
-            context.Alert($"'{k}' requires a process-wide variable name ('proc.<name>') and "
+            context.Alert($"'{k}' expects a variable such as proc.name, and then "
                 + $"{(format ? "a format string" : "a sample expression")}.");
             return;
         }
@@ -33,7 +33,7 @@ internal static class InitialVariableParser
         if (name.Value.Scope != VariableScope.Process)
         {
             context.Alert(
-                $"'{k}': cannot set variable '{text}', only scope 'proc' is permitted in the global section.");
+                $"'{k}' expects a name that begins with proc. in the global section, but got '{text}'.");
             return;
         }
 

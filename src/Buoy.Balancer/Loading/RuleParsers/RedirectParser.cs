@@ -59,7 +59,7 @@ internal static class RedirectParser
                     if (code is not (301 or 302 or 303 or 307 or 308))
                     {
                         return r.Fail(
-                            $"'code': unsupported HTTP code '{number}' (must be one of 301, 302, 303, 307 or 308)");
+                            $"'code' expects 301, 302, 303, 307 or 308, but got '{number}'");
                     }
 
                     break;
@@ -74,19 +74,19 @@ internal static class RedirectParser
                     break;
                 default:
                     return r.Fail(
-                        "expects 'code', 'prefix', 'location', 'scheme', 'set-cookie', 'clear-cookie', 'drop-query', "
-                        + $"'ignore-empty' or 'append-slash' (was '{word}')");
+                        "expected location, prefix, scheme, code, drop-query, keep-query, append-slash, ignore-empty, "
+                        + $"set-cookie, set-cookie-fmt or clear-cookie, but got '{word}'");
             }
         }
 
         if (kind is null)
         {
-            return r.Fail("redirection type expected ('prefix', 'location', or 'scheme')");
+            return r.Fail("the target is missing; expected location, prefix or scheme");
         }
 
         if (r.Response && kind != RedirectKind.Location)
         {
-            return r.Fail("response only supports redirect type 'location'");
+            return r.Fail("a response can be redirected only with location");
         }
 
         // The legacy "redirect" keyword takes plain text, whereas the redirect action takes a log format.

@@ -119,7 +119,7 @@ internal static class ReplyParser
                     p.Any = true;
                     break;
                 case "hdr" when r[0].Length == 0 || r[1].Length == 0:
-                    return Wrong(r, "'hdr' expects <name> and <value> as arguments");
+                    return Wrong(r, "'hdr' expects the name of a header, and then its value");
                 case "hdr":
                     var name = new SampleArgument(ArgumentType.Text, r.Take().ToLowerInvariant());
                     if (r.Format(r.Take()) is not { } value)
@@ -225,8 +225,8 @@ internal static class ReplyParser
         bool page = p.DefaultPage || p.Group is not null || (!always && !p.Any);
         if (page && !StatusTexts.HasPage(p.Status))
         {
-            return Wrong(r, $"status code '{p.Status}' not handled by default with "
-                + $"'{(p.Group is null ? "default-errorfiles" : "errorfiles")}' argument.");
+            return Wrong(r, $"{(p.Group is null ? "default-errorfiles" : "errorfiles")} has no page for the status "
+                + $"{p.Status}.");
         }
 
         if (p.Group is not null)
@@ -238,7 +238,7 @@ internal static class ReplyParser
         {
             if (p.Headers.Count > 0)
             {
-                r.Section.Context.Warning("hdr parameters ignored by the http reply when used with an erorrfile.");
+                r.Section.Context.Warning("an errorfile has its own headers, so those of hdr are not sent.");
             }
 
             reply = p.File;
@@ -247,7 +247,7 @@ internal static class ReplyParser
 
         if (body && p.ContentType is null)
         {
-            return Wrong(r, "a content type must be defined when non-empty payload is configured");
+            return Wrong(r, "a body needs its content-type");
         }
 
         if (body && p.Status is 204 or 304)
@@ -258,8 +258,7 @@ internal static class ReplyParser
         if (!body && p.ContentType is not null)
         {
             r.Section.Context.Warning(
-                $"content-type '{p.ContentType}' ignored by the http reply because neither errorfile nor "
-                + "payload defined.");
+                $"the response has no body, so its content-type '{p.ContentType}' is not sent.");
         }
 
         reply = new Reply
@@ -284,8 +283,8 @@ internal static class ReplyParser
                 if (!state.ErrorGroups.TryGetValue(name, out var pages))
                 {
                     action.Reply = new Reply { Status = p.Status };
-                    return $"config : Proxy '{proxy}': unknown http-errors section '{name}' referenced by an http "
-                        + "reply .";
+                    return $"config : Proxy '{proxy}': a response names the http-errors section '{name}', which does "
+                        + "not exist.";
                 }
 
                 action.Reply = pages.TryGetValue(p.Status, out var page) ? page : new Reply { Status = p.Status };

@@ -65,7 +65,7 @@ internal sealed class RuleFinisher(
         if (r.MonitorUri is not null && proxy.HasFrontend)
         {
             context.Add(Severity.Warning,
-                $"config : monitor-uri will be ignored for {proxy.TypeName} '{proxy.Name}' (needs 'mode http').");
+                $"config : {proxy.TypeName} '{proxy.Name}' does not serve its monitor-uri without 'mode http'.");
         }
 
         foreach (var (name, count) in ((string, int)[])[
@@ -75,8 +75,7 @@ internal sealed class RuleFinisher(
             if (count > 0)
             {
                 context.Add(Severity.Warning,
-                    $"config : '{name}' rules ignored for {proxy.TypeName} '{proxy.Name}' as they "
-                    + "require HTTP mode.");
+                    $"config : the '{name}' rules of {proxy.TypeName} '{proxy.Name}' never run without 'mode http'.");
             }
         }
     }
@@ -162,7 +161,7 @@ internal sealed class RuleFinisher(
         int at = proxy.Servers.FindIndex(s => s.Name == server);
         if (at < 0)
         {
-            Problem(p, $"unable to find server '{server}' in proxy '{section}', referenced");
+            Problem(p, $"proxy '{section}' has no server '{server}', which is named");
             return;
         }
 
@@ -193,16 +192,16 @@ internal sealed class RuleFinisher(
             if (target is null)
             {
                 context.Add(Severity.Alert,
-                    $"config : Proxy '{proxy.Name}': unable to find required use_backend: '{rule.Name}'.");
+                    $"config : Proxy '{proxy.Name}': use_backend names the backend '{rule.Name}', which does not "
+                    + "exist.");
             }
             else if (target.Settings.Mode != proxy.Settings.Mode
                 && !(proxy.Settings.Mode == ProxyMode.Tcp && target.Settings.Mode == ProxyMode.Http))
             {
                 context.Add(Severity.Alert,
-                    $"config : {Mode(proxy)} {proxy.TypeName} '{proxy.Name}' ({proxy.Place}) tries to use "
-                    + $"incompatible {Mode(target)} {target.TypeName} '{target.Name}' ({target.Place}) in a "
-                    + "'use_backend' rule "
-                    + "(see 'mode').");
+                    $"config : {proxy.TypeName} '{proxy.Name}' ({proxy.Place}) is in mode {Mode(proxy)}, but "
+                    + $"use_backend names {target.TypeName} '{target.Name}' ({target.Place}) in mode {Mode(target)}. "
+                    + "Give both the same 'mode'.");
             }
             else
             {
@@ -230,7 +229,7 @@ internal sealed class RuleFinisher(
             if (table is null)
             {
                 context.Add(Severity.Alert,
-                    $"config : Proxy '{proxy.Name}': unable to find table '{name}' referenced by {track.Name}.");
+                    $"config : Proxy '{proxy.Name}': {track.Name} names the table '{name}', which does not exist.");
                 continue;
             }
 
@@ -238,19 +237,16 @@ internal sealed class RuleFinisher(
             if (!SampleCasts.Possible(track.Key.Type, StickTables.StickKeys.TypeOf(table.Type)))
             {
                 context.Add(Severity.Alert,
-                    $"config : Proxy '{proxy.Name}': stick-table '{name}' uses a type incompatible with "
-                    + $"the '{track.Name}' rule.");
+                    $"config : Proxy '{proxy.Name}': the sample of {track.Name} cannot be converted to a key of the "
+                    + $"table '{name}'.");
             }
         }
 
         if (r.InspectDelay == 0 && r.Content.Exists(c => c.Action is TrackAction track && NeedsRequest(track.Key)))
         {
             context.Add(Severity.Warning,
-                $"config : {proxy.TypeName} '{proxy.Name}' : a 'tcp-request content track-sc*' "
-                + "rule explicitly depending on request contents without any 'tcp-request inspect-delay' setting. This "
-                + "means "
-                + "that this rule will randomly find its contents. This can be fixed by setting the tcp-request "
-                + "inspect-delay.");
+                $"config : {proxy.TypeName} '{proxy.Name}' : a track-sc rule reads the request without waiting for it, "
+                + "so it misses some clients. Add 'tcp-request inspect-delay'.");
         }
     }
 
@@ -273,8 +269,8 @@ internal sealed class RuleFinisher(
             if (at < 0)
             {
                 context.Add(Severity.Alert,
-                    $"config : {proxy.TypeName} '{proxy.Name}' : unable to find server '{rule.Name}' "
-                    + "referenced in a 'use-server' rule.");
+                    $"config : {proxy.TypeName} '{proxy.Name}' : use-server names the server '{rule.Name}', which does "
+                    + "not exist.");
             }
             else
             {

@@ -76,7 +76,7 @@ internal sealed partial class RuleParser
 
         if (_context[2] is not ("if" or "unless"))
         {
-            _context.Alert("'monitor fail' requires either 'if' or 'unless' followed by a condition.");
+            _context.Alert("'monitor fail' expects a condition that begins with if or unless.");
             return;
         }
 
@@ -88,8 +88,7 @@ internal sealed partial class RuleParser
         }
         else
         {
-            _context.Alert($"error detected while parsing a '{_context[1]}' condition : {error}.".Replace(
-                "a 'fail'", "a 'monitor fail'"));
+            _context.Alert($"the condition of this 'monitor fail' rule is invalid: {error}.");
         }
     }
 
@@ -102,7 +101,7 @@ internal sealed partial class RuleParser
         if (AclParser.Condition(section, _context.Words, 2, SamplePlaces.FrontendHttpRequest, "stats admin",
             out string error) is not { } condition)
         {
-            _context.Alert($"error detected while parsing a 'stats admin' rule : {error}.");
+            _context.Alert($"the condition of this 'stats admin' rule is invalid: {error}.");
             return false;
         }
 
@@ -123,7 +122,7 @@ internal sealed partial class RuleParser
             WarnOfSide("capture", frontend: true);
             if (_context[2] != "header" || _context[3].Length == 0 || _context[4] != "len" || _context[5].Length == 0)
             {
-                _context.Alert($"'capture {direction}' expects 'header' <header_name> 'len' <len>.");
+                _context.Alert($"'capture {direction}' expects header NAME len LENGTH.");
                 return;
             }
 
@@ -148,8 +147,8 @@ internal sealed partial class RuleParser
         else
         {
             _context.Alert(direction == "cookie"
-                ? "'capture' expects 'cookie' <cookie_name> 'len' <len>."
-                : "'capture' expects 'cookie' or 'request header' or 'response header'.");
+                ? "'capture cookie' expects NAME len LENGTH."
+                : "'capture' expects cookie, request or response as its first word.");
         }
     }
 
@@ -182,7 +181,7 @@ internal sealed partial class RuleParser
 
         if (_context[4].Length == 0)
         {
-            _context.Alert("'declare capture': 'len' requires a numeric value that represents the capture length");
+            _context.Alert("'declare capture' expects a number of bytes after len");
             return;
         }
 
@@ -218,10 +217,9 @@ internal sealed partial class RuleParser
             if (counts[later] > 0)
             {
                 string name = kind <= RuleKind.Content ? "tcp-request" : KindNames[(int)kind];
-                string article = KindNames[later][0] == 'h' ? "an" : "a";
                 section.Warn(
-                    $"a '{name}' rule placed after {article} '{KindNames[later]}' rule "
-                    + "will still be processed before.", parsing: true);
+                    $"this '{name}' rule runs before the '{KindNames[later]}' rules above it. Move it up, so that the "
+                    + "file shows the order.", parsing: true);
                 return;
             }
         }

@@ -22,28 +22,29 @@ internal sealed partial class RuleParser
         if (!known)
         {
             _context.Alert(request
-                ? $"'tcp-request' expects 'inspect-delay', 'connection', or 'content' in {section.Title} (got '{kind}')"
-                : $"'tcp-response' expects 'inspect-delay' or 'content' in {section.Title} (got '{kind}')");
+                ? $"'tcp-request' expects connection, session, content or inspect-delay, but {section.Title} has "
+                    + $"'{kind}'"
+                : $"'tcp-response' expects content or inspect-delay, but {section.Title} has '{kind}'");
             return;
         }
 
         if (section.Proxy is null && !section.NamedDefaults && request)
         {
-            _context.Alert($"{keyword} {kind} is not allowed in anonymous 'defaults' sections");
+            _context.Alert($"'{keyword} {kind}' rules need a proxy, or a defaults section with a name");
             return;
         }
 
         if (!request && !(section.Proxy?.HasBackend ?? section.NamedDefaults))
         {
             _context.Alert(
-                $"tcp-response {kind} is only allowed in 'backend' sections or 'defaults' section with a name");
+                $"'tcp-response {kind}' rules need a backend, or a defaults section with a name");
             return;
         }
 
         if (request && kind is "connection" or "session" && !section.HasFrontend)
         {
             _context.Alert(
-                $"tcp-request {kind} is not allowed because {section.Title.Replace("'", "")} is not a frontend");
+                $"'tcp-request {kind}' rules need a frontend, but this is {section.Title}");
             return;
         }
 
@@ -62,7 +63,7 @@ internal sealed partial class RuleParser
         string bad = "";
         if (value.Length == 0 || _context.Duration(value, out bad) is not { } ms)
         {
-            _context.Alert($"'{keyword} inspect-delay' expects a positive delay in milliseconds, in {section.Title}"
+            _context.Alert($"'{keyword} inspect-delay' expects a time such as 5s in {section.Title}"
                 + (bad.Length > 0 ? $" (unexpected character '{bad}')" : ""));
             return;
         }
@@ -82,7 +83,7 @@ internal sealed partial class RuleParser
         string name = _context[2];
         if (name is "capture" && ruleset is "tcp-request connection" or "tcp-request session")
         {
-            _context.Alert($"'{name} {_context[3]}' is not allowed in '{ruleset}' rules in {section.Title}");
+            _context.Alert($"the '{ruleset}' rules of {section.Title} run too early for '{name} {_context[3]}'");
             return;
         }
 
@@ -126,7 +127,8 @@ internal sealed partial class RuleParser
             if (!reader.Ended)
             {
                 _context.Alert(
-                    $"'{ruleset} {name}' only accepts 'if' or 'unless', in {section.Title} (got '{reader[0]}')");
+                    $"'{ruleset} {name}' expects if, unless or nothing at its end, but {section.Title} has "
+                    + $"'{reader[0]}'");
                 return;
             }
 
@@ -134,7 +136,7 @@ internal sealed partial class RuleParser
             if (condition is null)
             {
                 _context.Alert(
-                    $"'{ruleset} {name}' : error detected in {section.Title} while parsing '{reader[0]}' condition : "
+                    $"the condition after '{reader[0]}' of this '{ruleset} {name}' rule in {section.Title} is invalid: "
                     + error);
                 return;
             }

@@ -26,7 +26,7 @@ internal sealed partial class RuleParser(RuleSection section)
     {
         string? instead = keyword switch
         {
-            "block" => "'http-request deny' which uses the exact same syntax",
+            "block" => "http-request deny, with the same condition",
             "reqadd" => "'http-request add-header' instead",
             "rspadd" => "'http-response add-header' instead",
             "reqrep" or "reqirep" => "'http-request replace-header' instead",
@@ -44,7 +44,7 @@ internal sealed partial class RuleParser(RuleSection section)
             return null;
         }
 
-        return $"The '{keyword}' directive is not supported anymore since HAProxy 2.1. Use {instead}.";
+        return $"HAProxy 2.1 has removed '{keyword}'. Write {instead}.";
     }
 
     public void Parse()
@@ -112,7 +112,7 @@ internal sealed partial class RuleParser(RuleSection section)
         bool wrong = section.Proxy is null && !section.NamedDefaults;
         if (wrong)
         {
-            _context.Alert($"'{keyword}' not allowed in anonymous 'defaults' section.");
+            _context.Alert($"'{keyword}' rules need a proxy, or a defaults section with a name.");
         }
 
         return wrong;
@@ -141,27 +141,26 @@ internal sealed partial class RuleParser(RuleSection section)
         string name = _context[1];
         if (name.Length == 0)
         {
-            _context.Alert("character '' is not permitted in acl name ''.");
+            _context.Alert("'acl' expects a name, a fetch and perhaps patterns.");
             return;
         }
 
         if (Language.Units.BadNameCharacter(name) is { } bad)
         {
-            _context.Alert($"character '{bad}' is not permitted in acl name '{name}'.");
+            _context.Alert($"the name of an ACL cannot have '{bad}', but '{name}' does.");
             return;
         }
 
         if (string.Equals(name, "or", StringComparison.OrdinalIgnoreCase))
         {
             _context.Alert(
-                $"acl name '{name}' will never match. 'or' is used to express a logical disjunction within a "
-                + "condition.");
+                $"no condition can use the ACL '{name}', because that word means || there. Rename it.");
             return;
         }
 
         if (AclParser.Line(section, _context.Words, 2, out string error, out string? warning) is not { } line)
         {
-            _context.Alert($"error detected while parsing ACL '{name}' : {error}.");
+            _context.Alert($"the ACL '{name}' is invalid: {error}.");
             return;
         }
 
@@ -213,7 +212,7 @@ internal sealed partial class RuleParser(RuleSection section)
         if (list.Count > 0 && list[^1] is { Final: true, Condition: null })
         {
             _context.WarningTight(
-                $"previous '{ruleset}' action is final and has no condition attached, further entries are NOOP.");
+                $"this rule never runs, because an earlier '{ruleset}' rule without a condition ends the list.");
         }
 
         var places = ruleset == "http-request"
@@ -228,7 +227,7 @@ internal sealed partial class RuleParser(RuleSection section)
             }
 
             _context.Abort(
-                $"error detected in {section.Title} while parsing '{ruleset} {name}' rule : {reader.Error}.");
+                $"invalid '{ruleset} {name}' rule in {section.Title}: {reader.Error}.");
             return;
         }
 
@@ -268,7 +267,7 @@ internal sealed partial class RuleParser(RuleSection section)
         if (!reader.Ended)
         {
             _context.AbortTight(
-                $"'{what}' expects either 'if' or 'unless' followed by a condition but found '{reader[0]}'.");
+                $"'{what}' expects if, unless or nothing at its end, but got '{reader[0]}'.");
             return false;
         }
 
@@ -276,7 +275,7 @@ internal sealed partial class RuleParser(RuleSection section)
             section, reader.Words, reader.At, reader.Places, "http-request", out string error);
         if (condition is null)
         {
-            _context.Abort($"error detected while parsing an '{what}' condition : {error}.");
+            _context.Abort($"the condition of this '{what}' rule is invalid: {error}.");
         }
 
         return condition is not null;
@@ -306,7 +305,7 @@ internal sealed partial class RuleParser(RuleSection section)
 
         if (action is null)
         {
-            _context.Alert($"error detected in {section.Title} while parsing redirect rule : {error}.");
+            _context.Alert($"invalid redirect in {section.Title}: {error}.");
             return;
         }
 
@@ -362,7 +361,7 @@ internal sealed partial class RuleParser(RuleSection section)
 
         if (_context[2].Length == 0)
         {
-            _context.Alert("'use-server' requires either 'if' or 'unless' followed by a condition.");
+            _context.Alert("'use-server' expects a condition that begins with if or unless.");
             return;
         }
 
@@ -391,14 +390,14 @@ internal sealed partial class RuleParser(RuleSection section)
         WarnOfSide(k, frontend: false);
         if (_context[1] is not ("if" or "unless"))
         {
-            _context.Alert($"'{k}' requires either 'if' or 'unless' followed by a condition.");
+            _context.Alert($"'{k}' expects a condition that begins with if or unless.");
             return;
         }
 
         if (AclParser.Condition(section, _context.Words, 1, SamplePlaces.SetServer, k,
             out string error) is not { } condition)
         {
-            _context.Alert($"error detected while parsing a '{k}' rule : {error}.");
+            _context.Alert($"the condition of this '{k}' rule is invalid: {error}.");
             return;
         }
 
@@ -425,15 +424,14 @@ internal sealed partial class RuleParser(RuleSection section)
             condition = AclParser.Condition(section, _context.Words, 2, places, $"{what} rule", out string error);
             if (condition is null)
             {
-                _context.Alert($"error detected while parsing switching rule : {error}.");
+                _context.Alert($"the condition of this rule is invalid: {error}.");
                 return false;
             }
         }
         else if (word.Length > 0)
         {
             _context.Alert(
-                $"unexpected keyword '{word}' after {what} rule, only 'if' and "
-                + "'unless' are allowed.");
+                $"this {what} rule may go on only with if or unless, but has '{word}'.");
             return false;
         }
 

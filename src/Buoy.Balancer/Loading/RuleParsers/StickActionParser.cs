@@ -28,7 +28,8 @@ internal static class StickActionParser
 
         if (number < 0 || number > MaxNumber(r))
         {
-            return r.Fail($"{number} track-sc number exceeding {MaxNumber(r)} (MAX_SESS_STKCTR-1) value");
+            return r.Fail(
+                $"there is no counter {number}; the last is {MaxNumber(r)}, unless tune.stick-counters is raised");
         }
 
         if (r.PlacedExpression(r[0]) is not { } key)
@@ -65,7 +66,7 @@ internal static class StickActionParser
         long number = Units.Atol(r.Inside, out string rest);
         if (rest.Length > 0)
         {
-            return r.Fail($"invalid stick table track ID. Expects {r.Name}(<Track ID>)");
+            return r.Fail($"expected the number of a counter in parentheses, as in {r.Name}(0)");
         }
 
         bool first = r.Name.StartsWith("sc-inc-gpc0", StringComparison.Ordinal);
@@ -74,7 +75,7 @@ internal static class StickActionParser
             return new IncrementCounterAction((int)number, first ? Gpc0 : Gpc1, 0);
         }
 
-        return r.Fail($"invalid stick table track ID. The max allowed ID is {MaxNumber(r)}");
+        return r.Fail($"there is no such counter; the last is {MaxNumber(r)}, unless tune.stick-counters is raised");
     }
 
     /// <summary><c>sc-inc-gpc(I,N)</c>.</summary>
@@ -157,13 +158,13 @@ internal static class StickActionParser
         number = (int)Math.Clamp(value, 0, MaxNumber(r));
         if (rest.Length > 0)
         {
-            r.Fail($"invalid stick table track ID '{r.Name}'. Expects {expects}");
+            r.Fail($"expected {expects}, but got '{r.Name}'");
             return false;
         }
 
         if (value < 0 || value > MaxNumber(r))
         {
-            r.Fail($"invalid stick table track ID '{r.Name}'. The max allowed ID is {MaxNumber(r)}");
+            r.Fail($"'{r.Name}' names no counter; the last is {MaxNumber(r)}, unless tune.stick-counters is raised");
             return false;
         }
 

@@ -18,7 +18,7 @@ internal static class StickRuleParser
 
         if (!section.HasBackend)
         {
-            context.Warning($"'stick' ignored because {section.Title} has no backend capability.");
+            context.Warning($"'stick' is ignored in {section.Title}, because it applies only to backends.");
             return;
         }
 
@@ -65,7 +65,7 @@ internal static class StickRuleParser
             condition = AclParser.Condition(section, context.Words, at, places, "stick rule", out error);
             if (condition is null)
             {
-                context.Alert($"'stick': error detected while parsing sticking condition : {error}.");
+                context.Alert($"the condition of this 'stick' rule is invalid: {error}.");
                 return;
             }
         }

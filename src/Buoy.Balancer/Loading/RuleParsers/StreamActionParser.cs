@@ -16,8 +16,7 @@ internal static class StreamActionParser
         if (!r.Section.State.Experimental)
         {
             r.Section.Context.Abort(
-                "'normalize-uri' action is experimental, must be allowed via a global "
-                + "'expose-experimental-directives'");
+                "normalize-uri needs the line expose-experimental-directives in the global section");
             r.Reported = true;
             return null;
         }
@@ -80,7 +79,7 @@ internal static class StreamActionParser
         if (!r.Section.HasFrontend)
         {
             return r.Fail(
-                $"'tcp-request switch-mode' not allowed because {r.Section.Title} has no frontend capability");
+                $"switch-mode needs a frontend, but this is {r.Section.Title}");
         }
 
         if (r[0].Length == 0)
@@ -106,8 +105,7 @@ internal static class StreamActionParser
             protocol = r.Take();
             if (!MuxProtocols.All.Contains(protocol))
             {
-                return r.Fail("'tcp-request switch-mode': 'proto' expects a valid MUX protocol, if specified (got "
-                    + $"'{protocol}')");
+                return r.Fail($"'proto' expects h1 or h2, but got '{protocol}'");
             }
 
             if (protocol is not ("h1" or "h2"))
@@ -118,8 +116,8 @@ internal static class StreamActionParser
 
         if (!r.Ended)
         {
-            return r.Fail($"'tcp-request content switch-mode' only accepts 'if' or 'unless', in {r.Section.Title} (got "
-                + $"'{r[0]}')");
+            return r.Fail(
+                $"'switch-mode' expects if, unless or nothing at its end, but {r.Section.Title} has '{r[0]}'");
         }
 
         r.Section.Rules.SwitchesMode = true;
@@ -130,7 +128,7 @@ internal static class StreamActionParser
     {
         if (r.Ruleset != "tcp-request connection")
         {
-            return r.Fail($"'expect-proxy {r[0]}' is not allowed in '{r.Ruleset}' rules in {r.Section.Title}");
+            return r.Fail($"the '{r.Ruleset}' rules of {r.Section.Title} run too late for 'expect-proxy {r[0]}'");
         }
 
         if (r[0] != "layer4")
@@ -145,8 +143,7 @@ internal static class StreamActionParser
             return new ExpectProxyAction();
         }
 
-        return r.Fail($"'tcp-request connection expect-proxy' only accepts 'if' or 'unless', in {r.Section.Title} (got "
-            + $"'{r[0]}')");
+        return r.Fail($"'expect-proxy' expects if, unless or nothing at its end, but {r.Section.Title} has '{r[0]}'");
     }
 
     /// <summary>do-resolve(VARIABLE,RESOLVERS[,ipv4|ipv6]) EXPRESSION.</summary>
@@ -175,8 +172,8 @@ internal static class StreamActionParser
         return Wrong(first);
 
         RuleAction? Wrong(string text) =>
-            r.Fail($"Can't parse '{text}'. Expects 'do-resolve(<varname>,<resolvers>[,<options>]) "
-            + "<expr>'. Available options are 'ipv4' and 'ipv6'");
+            r.Fail("expected do-resolve(VARIABLE,RESOLVERS) with perhaps ipv4 or ipv6 as a third argument, and then an "
+                + $"expression, but got '{text}'");
     }
 
     public static RuleAction? ExpectNetScaler(ActionReader r)
@@ -184,7 +181,7 @@ internal static class StreamActionParser
         const string Name = "expect-netscaler-cip";
         if (r.Ruleset != "tcp-request connection")
         {
-            return r.Fail($"'{Name} {r[0]}' is not allowed in '{r.Ruleset}' rules in {r.Section.Title}");
+            return r.Fail($"the '{r.Ruleset}' rules of {r.Section.Title} run too late for '{Name} {r[0]}'");
         }
 
         if (r[0] != "layer4")

@@ -101,8 +101,8 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
 
         if (entries.Count == 0)
         {
-            context.Add(Severity.Warning, $"config : Proxy '{proxy.Name}': no SSL certificate specified {where}, ssl "
-                + "connections will fail (use 'crt').");
+            context.Add(Severity.Warning, $"config : Proxy '{proxy.Name}': each handshake fails until a certificate is "
+                + $"added {where}.");
         }
 
         ReportExpired(entries, proxy.Name, where);
@@ -131,8 +131,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         if (tls.SigningFile is not { } path)
         {
             throw new ConfigurationException(
-                $"cannot enable certificate generation, no CA certificate File configured {where} (use "
-                + "'ca-sign-file').");
+                $"generate-certificates has no CA to sign with {where}. Add ca-sign-file.");
         }
 
         byte[]? pem = ReferencedFiles.Exists(path) ? ReferencedFiles.ReadAllBytes(path) : null;
@@ -188,12 +187,12 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
 
     private static string Problem(ServerProblem problem, TlsServerSettings settings) => problem switch
     {
-        ServerProblem.Ciphers => $"unable to set SSL cipher list to '{settings.Ciphers}'",
-        ServerProblem.CipherSuites => $"unable to set TLS 1.3 cipher suites to '{settings.CipherSuites}'",
-        ServerProblem.Curves => $"unable to set SSL curves list to '{settings.Curves}'",
+        ServerProblem.Ciphers => $"OpenSSL has none of the ciphers '{settings.Ciphers}'",
+        ServerProblem.CipherSuites => $"OpenSSL refuses the ciphersuites '{settings.CipherSuites}'",
+        ServerProblem.Curves => $"OpenSSL refuses the curves '{settings.Curves}'",
         ServerProblem.Signatures => $"unable to set SSL signature algorithms list to '{settings.Signatures}'",
         ServerProblem.ClientSignatures =>
-            $"unable to set SSL client signature algorithms list to '{settings.ClientSignatures}'",
+            $"OpenSSL refuses the client-sigalgs '{settings.ClientSignatures}'",
         ServerProblem.WeakCertificate => "a certificate is too weak for 'ssl-security-level'",
         ServerProblem.Authorities => $"unable to load CA file '{settings.Authorities}'",
         _ => $"unable to configure CRL file '{settings.Revocations}'",
@@ -206,7 +205,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         var s = tls.Settings;
         if (s.Verification != ClientVerification.None && s.Authorities is null && s.UntoldAuthorities is null)
         {
-            throw new ConfigurationException($"verify is enabled but no CA file specified {where}.");
+            throw new ConfigurationException($"clients cannot be verified without a CA. Add ca-file {where}.");
         }
 
         var defaults = CheckTlsParser.Defaults(string.Join(' ', options));
@@ -292,8 +291,8 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         int without = own.Without | general.Without;
         if ((low > 0 || high > 0) && without > 0)
         {
-            context.Add(Severity.Warning, $"config : Proxy '{proxy}': no-sslv3/no-tlsv1x are ignored {where}. Use "
-                + "only 'ssl-min-ver' and 'ssl-max-ver' to fix.");
+            context.Add(Severity.Warning, $"config : Proxy '{proxy}': ssl-min-ver and ssl-max-ver override the options "
+                + $"no-sslv3 and no-tlsv1x {where}. Remove those.");
             without = 0;
         }
 
@@ -323,7 +322,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
 
         if (low > high)
         {
-            throw new ConfigurationException($"all SSL/TLS versions are disabled {where}.");
+            throw new ConfigurationException($"the options leave no TLS version on {where}.");
         }
 
         return (low, high);

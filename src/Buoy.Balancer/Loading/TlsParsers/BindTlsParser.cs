@@ -13,7 +13,7 @@ internal static class BindTlsParser
 
     private static readonly Dictionary<string, string> Missing = new()
     {
-        ["alpn"] = CheckTlsParser.NoProtocols.TrimEnd('.'), ["npn"] = "missing the comma-delimited NPN protocol suite",
+        ["alpn"] = CheckTlsParser.NoProtocols.TrimEnd('.'), ["npn"] = "expected a list of protocols, such as http/1.1",
         ["ca-file"] = "missing CAfile path", ["ca-verify-file"] = "missing CAfile path",
         ["crl-file"] = "missing CRLfile path", ["ca-ignore-err"] = "missing error IDs list",
         ["crt-ignore-err"] = "missing error IDs list", ["ciphers"] = "missing cipher suite",
@@ -23,7 +23,7 @@ internal static class BindTlsParser
         ["ca-sign-file"] = "missing CAfile path", ["ca-sign-pass"] = "missing CAkey password",
         ["verify"] = "missing verify method",
         ["ssl-min-ver"] = "missing the ssl/tls version", ["ssl-max-ver"] = "missing the ssl/tls version",
-        ["tls-ticket-keys"] = "missing TLS ticket keys file path", ["crt"] = "missing certificate location",
+        ["tls-ticket-keys"] = "expected the path of a file with ticket keys", ["crt"] = "missing certificate location",
         ["crt-list"] = "missing certificate location",
     };
 
@@ -128,8 +128,8 @@ internal static class BindTlsParser
                     "none" => ClientVerification.None,
                     "optional" => ClientVerification.Optional,
                     "required" => ClientVerification.Required,
-                    _ => throw new ConfigurationException($"'verify' : unknown verify method '{value}', only 'none', "
-                        + "'optional', and 'required' are supported"),
+                    _ => throw new ConfigurationException(
+                        $"'verify' expects none, optional or required, but got '{value}'"),
                 } } };
             default:
                 if (TakesValue(o) && o is not ("ssl-min-ver" or "ssl-max-ver"))
@@ -189,8 +189,8 @@ internal static class BindTlsParser
         {
             if (one != "all" && context.Number(one) is < 1 or > LastError)
             {
-                throw new ConfigurationException($"'{option}' : ID '{Units.Atoi(one)}' out of range (1..{LastError}) "
-                    + $"in error IDs list '{list}'");
+                throw new ConfigurationException($"'{option}' expects all, or the numbers of errors from 1 to "
+                    + $"{LastError}, but '{list}' has {Units.Atoi(one)}");
             }
         }
 

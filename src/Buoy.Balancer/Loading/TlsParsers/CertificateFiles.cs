@@ -30,7 +30,7 @@ internal static class CertificateFiles
                 string directory = context.FilePath(context[1]);
                 if (!ReferencedFiles.IsDirectory(directory))
                 {
-                    return $"global statement '{k}' expects a directory path as an argument.";
+                    return $"'{k}' expects a directory.";
                 }
 
                 store.ChainDirectory = directory;
@@ -39,12 +39,12 @@ internal static class CertificateFiles
                 bool alone = words is ["none"] or ["all"];
                 if (words.Length == 0 || words.Any(w => w is not ("none" or "all") && !Kinds.Contains(w)))
                 {
-                    return $"'{k}' expects one or multiple arguments (none, all, bundle, sctl, ocsp, issuer).";
+                    return $"'{k}' expects none or all, or some of bundle, key, issuer, ocsp and sctl.";
                 }
 
                 if (!alone && words.Any(w => w is "none" or "all"))
                 {
-                    return $"'{k}' 'none' and 'all' can be only used alone";
+                    return $"'{k}' expects no other word beside none or all";
                 }
 
                 store.Beside = words switch

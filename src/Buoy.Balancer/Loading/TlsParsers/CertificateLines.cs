@@ -97,8 +97,8 @@ internal static class CertificateLines
             {
                 if (i == lines.Length - 1 && lines[i].Length > 0)
                 {
-                    throw new ConfigurationException($"parsing [{path}:{i + 1}]: Missing LF on last line, file might "
-                        + $"have been truncated at position {lines[i].Length + 1}.");
+                    throw new ConfigurationException($"parsing [{path}:{i + 1}]: the last line has no newline after "
+                        + $"column {lines[i].Length}. Add one, unless the file was cut off.");
                 }
 
                 if (Line(context, lines[i], new SourcePlace(path, i + 1)) is { } certificates)

@@ -16,7 +16,7 @@ internal sealed class CertificateStoreParser(LoadingContext context, string name
         {
             if (context[1].Length == 0)
             {
-                context.Alert($"'{k}' expects a directory path as an argument.");
+                context.Alert($"'{k}' expects a directory.");
             }
             else if (context.AtMost(1))
             {

@@ -27,7 +27,7 @@ internal sealed class TicketFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new ConfigurationException($"'{path}' : unable to load ssl tickets keys file");
+            throw new ConfigurationException($"the file '{path}' with the ticket keys cannot be read");
         }
 
         var keys = new List<byte[]>();
@@ -36,7 +36,7 @@ internal sealed class TicketFiles
             byte[] key = new byte[lines[i].Length + 1];
             if (!Convert.TryFromBase64String(lines[i], key, out int length))
             {
-                throw new ConfigurationException($"'{path}' : unable to decode base64 key on line {i + 1}");
+                throw new ConfigurationException($"line {i + 1} of the file '{path}' is no ticket key in base64");
             }
 
             if (length is not (TicketKeys.ShortKey or TicketKeys.LongKey)
@@ -51,7 +51,7 @@ internal sealed class TicketFiles
         if (keys.Count < TicketKeys.MaxKeys)
         {
             throw new ConfigurationException(
-                $"'{path}' : please supply at least {TicketKeys.MaxKeys} keys in the tls-tickets-file");
+                $"the file '{path}' has too few ticket keys; expected {TicketKeys.MaxKeys} or more");
         }
 
         return _read[path] = new TicketKeys(keys) { File = path };

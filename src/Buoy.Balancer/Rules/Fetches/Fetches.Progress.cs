@@ -139,7 +139,7 @@ internal static class ProgressFetches
             var log = Of(c);
             s.SetInteger(log is null ? 0 : (read(log.Value) - DateTimeOffset.UnixEpoch).Ticks / Ticks(a));
             return log is not null;
-        }, static (a, _) => Ticks(a) > 0 ? null : $"expects 's', 'ms' or 'us', got '{a[0]!.Text}'");
+        }, static (a, _) => Ticks(a) > 0 ? null : $"the unit '{a[0]!.Text}' is none of s, ms and us");
 
     private static long Ticks(SampleArguments unit) => unit[0]?.Text switch
     {

@@ -194,7 +194,7 @@ internal static unsafe class CryptoConverters
         long bits = arguments.Integer(0, 0);
         if (bits is not (128 or 192 or 256))
         {
-            return "key size must be 128, 192 or 256 (bits).";
+            return "AES takes a key of 128, 192 or 256 bits.";
         }
 
         var parts = new Source[3];
@@ -207,8 +207,8 @@ internal static unsafe class CryptoConverters
                 int n = Base64Text.Decode(text, decoded, url: false);
                 if (n < 0)
                 {
-                    return $"failed to parse {i switch { 0 => "nonce", 1 => "key", _ => "aead_tag" }} : argument "
-                        + "needs to be base64 encoded, and can either be a string or a variable";
+                    return $"the {i switch { 0 => "nonce", 1 => "key", _ => "aead_tag" }} is neither base64 nor the "
+                        + "name of a variable";
                 }
 
                 source = source with { Text = decoded[..n] };

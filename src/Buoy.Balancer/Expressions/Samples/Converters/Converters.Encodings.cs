@@ -92,7 +92,7 @@ internal static unsafe class EncodingConverters
             long size = arguments.Integer(1, 0);
             if (size <= 0 && arguments[0]!.Text.Length + arguments.Count > 1)
             {
-                return $"chunk_size needs to be positive ({size})";
+                return $"a chunk cannot have {size} bytes; expected 1 or more";
             }
         }
 
@@ -224,7 +224,7 @@ internal static unsafe class EncodingConverters
     {
         if (arguments[0] is { Text.Length: > 0 } a && a.Text != "query")
         {
-            return "Unexpected encode type. Allowed value is 'query'";
+            return "the only encoding is query";
         }
 
         return null;

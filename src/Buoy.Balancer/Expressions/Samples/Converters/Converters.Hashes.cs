@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// <summary>Hashes, digests and comparisons (manual 7.3.1).</summary>
 internal static class HashConverters
 {
-    private const string UnknownDigest = "algorithm must be a valid OpenSSL message digest name.";
+    private const string UnknownDigest = "OpenSSL knows no digest of this name; expected one such as sha256.";
 
     private delegate uint Hash32(ReadOnlySpan<byte> data);
 
@@ -160,8 +160,7 @@ internal static class HashConverters
         int n = Base64Text.Decode(ByteText.Bytes(text), key, url: false);
         if (n < 0)
         {
-            return "failed to parse key : argument needs to be base64 encoded, and can either be a string or a "
-                + "variable";
+            return "the key is neither base64 nor the name of a variable";
         }
 
         arguments.Data = new HmacKey(algorithm, key[..n], default);

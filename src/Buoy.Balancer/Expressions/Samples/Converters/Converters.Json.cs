@@ -10,7 +10,7 @@ internal static unsafe class JsonConverters
     public static IEnumerable<ConverterEntry> Entries() =>
     [
         new("json_query", "string[,string]", SampleType.Str, SampleType.Any, Query,
-            (a, _) => a[0] is { Length: > 0 } ? CheckType(a) : "json_path must not be empty"),
+            (a, _) => a[0] is { Length: > 0 } ? CheckType(a) : "the path is missing; expected one such as $.name"),
         new("jwt_header_query", "[string,string]", SampleType.Bin, SampleType.Any,
             (SampleScope c, SampleArguments a, ref Sample s) => Token(c, a, ref s, 0), (a, _) => CheckType(a)),
         new("jwt_payload_query", "[string,string]", SampleType.Bin, SampleType.Any,
@@ -21,7 +21,7 @@ internal static unsafe class JsonConverters
     {
         if (arguments[1] is { Length: > 0 } a && a.Text != "int")
         {
-            return "output_type only supports \"int\" as argument";
+            return "the second argument can only be int";
         }
 
         return null;

@@ -58,7 +58,7 @@ internal static unsafe class MqttConverters
             return null;
         }
 
-        return $"Unknown MQTT field name '{arguments[1]?.Text}' for packet type '{type}'";
+        return $"a packet of type '{type}' has no field '{arguments[1]?.Text}'";
     }
 
     /// <summary>Reads a packet sequentially. Once a read has failed, all later reads fail too.</summary>

@@ -189,7 +189,7 @@ internal static unsafe class TextConverters
             return CheckConcat(arguments, context);
         }
 
-        return "one of the optional arguments has to be nonempty";
+        return "all arguments are empty, so there is nothing to add";
     }
 
     /// <summary>The variable of concat and add_item as text; empty where there is none.</summary>
@@ -255,7 +255,7 @@ internal static unsafe class TextConverters
         {
             if (c is not ('i' or 'g'))
             {
-                return $"invalid regex flag '{c}', only 'i' and 'g' are supported";
+                return $"expected the flags i or g, but got '{c}'";
             }
         }
 

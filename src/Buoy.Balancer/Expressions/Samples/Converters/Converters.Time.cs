@@ -34,7 +34,7 @@ internal static class TimeConverters
         string unit = arguments[1]?.Text ?? "s";
         long? divisor = unit switch { "s" or "" => 1, "ms" => PerSecondMs, "us" => PerSecondUs, _ => null };
         arguments.Data = divisor;
-        return divisor is null ? $"expects 's', 'ms' or 'us', got '{unit}'" : null;
+        return divisor is null ? $"the unit '{unit}' is none of s, ms and us" : null;
     }
 
     private static bool HttpDate(SampleScope scope, SampleArguments arguments, ref Sample sample)

@@ -31,7 +31,7 @@ internal static unsafe class DistccFetches
             return null;
         }
 
-        return "token name must be exactly 4 characters";
+        return "a distcc token has four letters, such as ARGV";
     }
 
     private static bool Find(SampleScope scope, SampleArguments arguments, bool body, ref Sample sample)

@@ -26,7 +26,7 @@ internal static class InternalFetches
         string unit = arguments[1]?.Text ?? "s";
         long? perSecond = unit switch { "s" or "" => 1, "ms" => 1000, "us" => 1_000_000, _ => null };
         arguments.Data = perSecond;
-        return perSecond is null ? $"expects 's', 'ms' or 'us', got '{unit}'" : null;
+        return perSecond is null ? $"the unit '{unit}' is none of s, ms and us" : null;
     }
 
     private static bool Date(SampleScope scope, SampleArguments arguments, ref Sample sample)

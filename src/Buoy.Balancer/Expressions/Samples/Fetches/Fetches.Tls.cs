@@ -158,7 +158,7 @@ internal static class TlsFetches
             return null;
         }
 
-        return "only rfc2253 or a blank value are currently supported as the format argument.";
+        return "the format must be rfc2253, or be left out.";
     }
 
     private static FetchEntry Text(string name, SampleSource source, Func<TlsConnection, string?> read) =>
