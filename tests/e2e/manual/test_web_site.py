@@ -175,7 +175,7 @@ def test_mistakes_with_a_site_change_nothing(site):
     give_certificate(node, good, root)
     is_refused("needs --key", TLS.replace(" --key privkey.pem", ""))
     node.write("/root/other.pem", certificate("other").partition("-----BEGIN CERT")[0])
-    is_refused("inconsistencies between private key and certificate", TLS.replace("privkey", "other"))
+    is_refused("the private key does not belong to the certificate", TLS.replace("privkey", "other"))
     is_refused("where the balancer itself will listen", f"{TLS} --server 192.168.4.11:80")
     node.shell("systemd-run --unit other openssl s_server -www -accept 443 -cert /root/fullchain.pem -key "
                "/root/privkey.pem; until ss -ltn | grep :443; do sleep 0.1; done")
