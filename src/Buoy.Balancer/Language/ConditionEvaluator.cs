@@ -30,16 +30,15 @@ internal sealed class ConditionEvaluator
     private readonly string _text;
     private readonly Func<string, string?> _variable;
     private readonly RuntimeOptions _options;
-    private readonly int[] _version;
+    private readonly int[] _version = Numbers(CompatibleRelease.Version);
     private int _at;
     private int _depth;
 
-    private ConditionEvaluator(string text, Func<string, string?> variable, RuntimeOptions options, string version)
+    private ConditionEvaluator(string text, Func<string, string?> variable, RuntimeOptions options)
     {
         _text = text;
         _variable = variable;
         _options = options;
-        _version = Numbers(version);
     }
 
     /// <summary>
@@ -47,21 +46,19 @@ internal sealed class ConditionEvaluator
     /// through <see cref="Words"/> first.
     /// </summary>
     /// <exception cref="ConditionException">The expression is wrong.</exception>
-    public static bool Evaluate(
-        string text, Func<string, string?> variable, RuntimeOptions? options = null,
-        string version = CompatibleRelease.Version)
+    public static bool Evaluate(string text, Func<string, string?> variable, RuntimeOptions? options = null)
     {
         if (text.Length == 0)
         {
             return false;
         }
 
-        var e = new ConditionEvaluator(text, variable, options ?? new RuntimeOptions(), version);
+        var e = new ConditionEvaluator(text, variable, options ?? new RuntimeOptions());
         bool value = e.Or();
         if (e.Skip() != text.Length)
         {
             throw new ConditionException(
-                $"unexpected character '{text[e._at]}' at the end of conditional expression '{text}'", e._at);
+                $"the condition '{text}' is complete before '{text[e._at]}'; expected &&, || or nothing", e._at);
         }
 
         return value;
@@ -222,16 +219,14 @@ internal sealed class ConditionEvaluator
         if (wanted == 2 && arguments.Count < 2)
         {
             throw new ConditionException(
-                $"missing arguments (got {Math.Max(1, arguments.Count)}/2), type 'string' expected in "
-                + $"argument 1 of predicate '{name}' used in conditional expression", start);
+                $"the predicate '{name}' needs two arguments, but has {Math.Max(1, arguments.Count)}", start);
         }
 
         string a = arguments.Count > 0 ? arguments[0] : "";
         return name switch
         {
             "defined" => a.Length > 0 && _variable(a) is not null,
-            "feature" when a == "QUIC" => Compare(VersionBlocks.ReleasedVersion, _version) < 0
-                && Linux.Ngtcp2.Problem is null,
+            "feature" when a == "QUIC" => Linux.Ngtcp2.Problem is null,
             "feature" => a.Length == 0 || Features.Contains(a),
             "enabled" => _options.IsEnabled(a),
             "strstr" => a.Contains(arguments[1], StringComparison.Ordinal),
@@ -307,7 +302,7 @@ internal sealed class ConditionEvaluator
 
         string before = _at < _text.Length ? $" before '{_text[_at..]}'" : "";
         throw new ConditionException(
-            $"expected ')'{before} in argument 1 of predicate '{name}' used in conditional expression", start);
+            $"the arguments of the predicate '{name}' lack their closing parenthesis{before}", start);
     }
 
     private const string LibraryName = "OpenSSL";

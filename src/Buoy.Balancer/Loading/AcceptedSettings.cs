@@ -77,7 +77,7 @@ internal static class AcceptedSettings
         {
             if (a.Length == 0)
             {
-                wrong = $"global statement '{k}' expects an option as an argument.";
+                wrong = $"'{k}' expects at least one option, such as ssl-min-ver TLSv1.2.";
             }
             else if (context.Words.Skip(1).FirstOrDefault(option => !SslOption(k, option)) is { } unknown)
             {
@@ -90,17 +90,24 @@ internal static class AcceptedSettings
                 || (k, a) is ("profiling.tasks", "auto") or ("tune.idle-pool.shared", "full");
             if (!known)
             {
-                wrong = $"'{k}' expects either 'on'{(k == "profiling.tasks" ? ", 'auto'," : "")} "
-                    + $"or 'off' but got '{a}'.";
+                wrong = $"'{k}' expects {(k == "profiling.tasks" ? "auto, " : "")}on or off, but got '{a}'.";
             }
         }
         else if (k == "ssl-server-verify" && a.Length > 0 && a is not ("none" or "required"))
         {
-            wrong = $"'{k}' expects 'none' or 'required' as argument.";
+            wrong = $"'{k}' expects none or required.";
         }
         else if (k == "tune.http.maxhdr" && a.Length > 0 && context.Number(a) is < 1 or > 32767)
         {
             wrong = $"'{k}' expects a numeric value between 1 and 32767";
+        }
+        else if (k == "tune.ssl.default-dh-param" && a.Length > 0 && context.Number(a) < 1024)
+        {
+            wrong = $"'{k}' expects at least 1024 bits, but got '{a}'.";
+        }
+        else if (k == "tune.idletimer" && context.Duration(a, out _) is null)
+        {
+            wrong = $"'{k}' expects a time, but got '{a}'.";
         }
         else if (a.Length == 0)
         {
@@ -125,17 +132,17 @@ internal static class AcceptedSettings
 
         if (k.EndsWith("sigalgs", StringComparison.Ordinal))
         {
-            return $"global statement '{k}' expects signature algorithms as an arguments.";
+            return $"'{k}' expects a list of signature algorithms, separated by colons.";
         }
 
         if (k.EndsWith("-curves", StringComparison.Ordinal))
         {
-            return $"global statement '{k}' expects a curves suite as an arguments.";
+            return $"'{k}' expects a list of curves, separated by colons.";
         }
 
         if (k.Contains("-ciphers", StringComparison.Ordinal))
         {
-            return $"global statement '{k}' expects a cipher suite as an argument.";
+            return $"'{k}' expects a list of ciphers, separated by colons.";
         }
 
         return k == "server-state-base" ? $"'{k}' expects one argument: a directory path." : null;
@@ -147,6 +154,8 @@ internal static class AcceptedSettings
     public static string Value(LoadingContext context) => context.Words switch
     {
         [var k, var size] when In(Sizes, k) => $"{context.Size(size)}",
+        [var k, var size] when k.StartsWith("tune.vars.", StringComparison.Ordinal) => $"{context.Size(size)}",
+        ["tune.h2.header-table-size", var number] => $"{context.StrictNumber(number)}",
         [var k, var number] when In(Integers, k) || In(OtherIntegers, k) => $"{context.LongNumber(number)}",
         _ => string.Join(' ', context.Words.Skip(1)),
     };

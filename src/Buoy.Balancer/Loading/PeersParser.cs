@@ -105,7 +105,7 @@ internal sealed class PeersParser(LoadingContext context, string name)
     {
         if (_hasPeer)
         {
-            context.Alert("mixing \"peer\" and \"bind\" line is forbidden");
+            context.Alert("a peers section has either peer lines, or a bind line with server lines");
             return;
         }
 
@@ -116,6 +116,11 @@ internal sealed class PeersParser(LoadingContext context, string name)
     private List<ListenerConfig> Listeners(string address, IEnumerable<string> options)
     {
         var binds = context.Lines.Bind(LineKind.PeersBind, name, address, _bindDefaults.Concat(options), Head);
+        if (binds.Count > 1)
+        {
+            context.Mistake($"a peers section listens on one address and one port, but got '{address}'.");
+        }
+
         if (binds[0] is { Interface: { } device, Namespace: null } && !UdpInterfaces.Exists(device))
         {
             // This is not an error, because HAProxy also starts with such a line.
@@ -130,7 +135,7 @@ internal sealed class PeersParser(LoadingContext context, string name)
     {
         if (keyword == "peer" && _hasBind)
         {
-            context.Alert("mixing \"peer\" and \"bind\" line is forbidden");
+            context.Alert("a peers section has either peer lines, or a bind line with server lines");
             return;
         }
 
@@ -142,8 +147,8 @@ internal sealed class PeersParser(LoadingContext context, string name)
             if (context[2].Length > 0 && !Keywords.Server.ContainsKey(context[2]))
             {
                 context.Add(Severity.Alert,
-                    $"config : [{context.Place}] : 'server {peer}/{peer}' : unknown keyword '{context[2]}'. "
-                    + "Hint: no address was expected for this server.");
+                    $"config : [{context.Place}] : 'server {peer}/{peer}' : the local peer has its address on the bind "
+                    + $"line, so remove '{context[2]}'.");
                 return;
             }
 
@@ -189,7 +194,8 @@ internal sealed class PeersParser(LoadingContext context, string name)
         if (!complete && !_disabled)
         {
             context.Add(Severity.Warning,
-                $"config : Removing incomplete section 'peers {name}' (no peer named '{Local}').");
+                $"config : the peers section '{name}' is off, because none of its peers has this node's name "
+                + $"'{Local}'.");
         }
 
         for (int i = 0; i < _peers.Count; i++)

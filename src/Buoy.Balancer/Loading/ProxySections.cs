@@ -1,5 +1,7 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.Rules.Actions;
 
 namespace Buoy.Balancer.Loading;
 
@@ -17,6 +19,40 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
     private ProxySettings _defaults = new();
 
     public List<ProxyBuilder> All { get; } = [];
+
+    /// <summary>The settings of the proxy or defaults section that was begun last.</summary>
+    public ProxySettings? Latest { get; private set; }
+
+    /// <summary>Makes each proxy that lacks one of its lines reject all traffic, before any rule of its own.</summary>
+    public void CloseMistaken()
+    {
+        foreach (var proxy in All)
+        {
+            if (proxy.Settings.Mistake is not { } place)
+            {
+                continue;
+            }
+
+            if (proxy.Udp is not null || proxy.Settings.IsForLogs)
+            {
+                // No rule runs here, so none could close the proxy.
+                context.AlertAt(place, $"{proxy.TypeName} '{proxy.Name}' cannot start without this line.");
+                continue;
+            }
+
+            var reject = new Rule(new EndAction(RuleResult.Reject), Condition: null, place);
+            var rules = proxy.Settings.Rules;
+            if (proxy.HasFrontend)
+            {
+                rules.Connection.Insert(0, reject);
+            }
+
+            rules.Content.Insert(0, reject);
+            proxy.QuicBinds.Clear();
+            context.Advise($"config : {proxy.TypeName} '{proxy.Name}' rejects all its traffic until the line at "
+                + $"{place} is corrected.");
+        }
+    }
 
     /// <summary>Begins a defaults section, and returns the parser for its lines.</summary>
     public Action Defaults(string name)
@@ -54,8 +90,8 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         bool named = name.Length > 0 && name != "from";
         if (from.Length > 0 && settings.Rules.HasRules)
         {
-            context.AlertTight("a defaults section cannot inherit from a defaults section defining TCP/HTTP rules "
-                + $"(defaults section at {_defaultsPlaces.GetValueOrDefault(from)}).");
+            context.AlertTight($"the defaults section at {_defaultsPlaces.GetValueOrDefault(from)} has rules, so only "
+                + "proxies can inherit from it, and no other defaults.");
         }
 
         if (named)
@@ -64,6 +100,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         }
 
         _defaultsUse[settings] = (context.Place, false, false);
+        Latest = settings;
 
         var parser = new ProxyParser(context, null, settings, "defaults", () => global.Logs, () => global.Description)
         {
@@ -86,7 +123,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
 
         if (Units.BadNameCharacter(name) is { } bad)
         {
-            context.Alert($"character '{bad}' is not permitted in '{k}' name '{name}'.");
+            context.Alert($"the name of a {k} cannot have '{bad}', but '{name}' does.");
         }
 
         // A udp-lb section inherits nothing, because the settings of a defaults section are for TCP and HTTP.
@@ -113,7 +150,7 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         {
             if (kind != ProxyKind.Backend)
             {
-                context.AlertOnly("please use the 'bind' keyword for listening addresses.");
+                context.Mistake($"unexpected '{context[2]}' after the section's name; put addresses on a 'bind' line.");
             }
 
             linked = false;
@@ -136,11 +173,12 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         if (same is not null)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: {proxy.TypeName} '{name}' has the same name as "
-                + $"{same.TypeName} '{same.Name}' declared at {same.Place}.");
+                $"config : parsing [{context.Place}] : the name of {proxy.TypeName} '{name}' is taken by "
+                + $"{same.TypeName} '{same.Name}' at {same.Place}.");
         }
 
         All.Add(proxy);
+        Latest = proxy.Settings;
         _byName.Add(proxy);
         context.ProxyCount = All.Count;
         var parser = new ProxyParser(context, proxy, proxy.Settings, k, () => global.Logs,
@@ -166,25 +204,26 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         context.Rules.DefaultsUsers[defaults] = kind;
         if (kind == ProxyKind.Listen)
         {
-            context.AlertTight("a listen section cannot inherit from a defaults section defining TCP/HTTP rules.");
+            context.AlertTight("these defaults have rules, so only frontends or only backends can inherit them, and no "
+                + "listen section.");
         }
         else if (kind == ProxyKind.Frontend ? use.Backend : use.Frontend)
         {
             context.AbortTight(
-                "frontends and backends cannot inherit from the same defaults section if it defines TCP/HTTP "
-                + $"rules (defaults section at {use.Place}).");
+                $"the defaults section at {use.Place} has rules, so it serves either frontends or backends. Make one "
+                + "for each.");
         }
         else if (kind == ProxyKind.Frontend && rules.ResponseContent.Count > 0)
         {
             context.AlertTight(
-                "a frontend section cannot inherit from a defaults section defining 'tcp-response content' rules "
-                + $"(defaults section at {use.Place}).");
+                $"the defaults section at {use.Place} has rules for a server's response, which a frontend cannot "
+                + "inherit.");
         }
         else if (kind == ProxyKind.Backend && rules.Connection.Count + rules.Session.Count > 0)
         {
             context.AlertTight(
-                "a backend section cannot inherit from a defaults section defining 'tcp-request connection' or "
-                + $"'tcp-request session' rules (defaults section at {use.Place}).");
+                $"the defaults section at {use.Place} has rules for a new connection or session, which a backend "
+                + "cannot inherit.");
         }
 
         _defaultsUse[defaults] =

@@ -26,12 +26,19 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
     public List<ProgramParser> Programs { get; } = [];
     public List<AcmeParser> Acme { get; } = [];
 
+    public bool IsInGlobal { get; private set; }
+
+    /// <summary>The settings of the proxy or defaults section that the current line is in, or null.</summary>
+    public ProxySettings? CurrentProxy { get; private set; }
+
     /// <summary>Closes the current section, because a section cannot continue in the next file.</summary>
     public void BeginFile()
     {
         _parseLine = null;
         _refusedSection = false;
         context.Section = "";
+        IsInGlobal = false;
+        CurrentProxy = null;
     }
 
     /// <summary>Handles the current line, which begins with the keyword <paramref name="k"/>.</summary>
@@ -39,6 +46,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
     {
         if (!context.Negated && Keywords.Sections.TryGetValue(k, out var status))
         {
+            IsInGlobal = k == "global";
+            CurrentProxy = null;
             _refusedSection = status == KeywordStatus.Refused;
             if (_refusedSection)
             {
@@ -49,7 +58,11 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
 
             _parseLine = null;
             context.Section = context[1].Length > 0 && k != "global" ? context[1] : k;
+            var previous = Proxies.Latest;
+            int alerts = context.Alerts;
             Section(k);
+            bool hasBegunProxy = Proxies.Latest != previous && context.Alerts == alerts;
+            CurrentProxy = hasBegunProxy ? Proxies.Latest : null;
             return;
         }
 
@@ -142,8 +155,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         if (Resolvers.Find(r => r.Name == name) is { } same)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: resolvers '{name}' has same name as another "
-                + $"resolvers (declared at {same.Place}).");
+                $"config : parsing [{context.Place}] : the name of the resolvers section '{name}' is taken by the one "
+                + $"at {same.Place}.");
         }
 
         var parser = new ResolversParser(context, name, context.Place);
@@ -162,14 +175,14 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
 
         if (Units.BadNameCharacter(name) is { } bad)
         {
-            context.Alert($"invalid ring name '{name}' (character '{bad}' is not permitted).");
+            context.Alert($"the name of a ring cannot have '{bad}', but '{name}' does.");
             return;
         }
 
         if (Rings.Exists(r => r.Name == name))
         {
             context.Alert($"sink named '{name}' already exists.");
-            _parseLine = () => context.Alert($"'{context.Keyword}' directive not usable with this type of sink.");
+            _parseLine = () => context.Alert($"'{context.Keyword}' belongs to a ring whose name is taken.");
             return;
         }
 
@@ -195,8 +208,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         if (LogForwards.Find(f => f.Name == name) is { } same)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: log-forward section '{name}' has the same name as "
-                + $"another log-forward section declared at {same.Place}.");
+                $"config : parsing [{context.Place}] : the name of the log-forward section '{name}' is taken by the "
+                + $"one at {same.Place}.");
         }
 
         var forward = new LogForwardParser(context, name, () => global.Logs);
@@ -227,8 +240,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         if (Peers.Find(p => p.Name == name) is { } same)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: peers section '{name}' has the same name as another "
-                + $"peers section declared at {same.Place}.");
+                $"config : parsing [{context.Place}] : the name of the peers section '{name}' is taken by the one at "
+                + $"{same.Place}.");
             return;
         }
 
@@ -246,7 +259,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         }
         else if (Programs.Exists(p => p.Name == name))
         {
-            context.AlertTight($"'{name}' program section already exists in the configuration.");
+            context.AlertTight($"the name of the program section '{name}' is taken by an earlier one.");
         }
         else if (context.AtMost(1))
         {
@@ -265,7 +278,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         }
         else if (Acme.Exists(a => a.Name == name))
         {
-            context.AlertTight($"'{name}' acme section already exists in the configuration.");
+            context.AlertTight($"the name of the acme section '{name}' is taken by an earlier one.");
         }
         else if (context.AtMost(1))
         {
@@ -293,8 +306,8 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
         if (Mailers.Find(m => m.Name == name) is { } same)
         {
             context.Add(Severity.Alert,
-                $"config : Parsing [{context.Place}]: mailers section '{name}' has the same name as another "
-                + $"mailers section declared at {same.Place}.");
+                $"config : parsing [{context.Place}] : the name of the mailers section '{name}' is taken by the one at "
+                + $"{same.Place}.");
             return;
         }
 

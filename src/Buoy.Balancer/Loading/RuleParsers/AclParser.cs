@@ -5,7 +5,7 @@ using Buoy.Balancer.Expressions.Samples;
 namespace Buoy.Balancer.Loading.RuleParsers;
 
 /// <summary>
-/// Parses ACLs and conditions. Error messages have HAProxy's wording, without the file position and the full stop.
+/// Parses ACLs and conditions. Error messages have no file position and no full stop.
 /// </summary>
 internal static class AclParser
 {
@@ -22,17 +22,17 @@ internal static class AclParser
     {
         // If a blank follows the comma after a fetch, HAProxy applies the next word as a converter, and also takes it
         // as the first pattern.
-        if (index + 1 < words.Count && words[index].EndsWith(','))
+        bool hasBlankAfterComma = index + 1 < words.Count && words[index].EndsWith(',');
+        if (!hasBlankAfterComma)
         {
-            section.Context.Advise($"config : parsing [{section.Place}] : the words behind '{words[index]}' are "
-                + "read as patterns. If a converter follows, remove the blank before it.");
-            if (Line(section, words, index, words.Skip(index + 1), out error, out warning) is { } converted)
-            {
-                return converted;
-            }
+            return Line(section, words, index, [], out error, out warning);
         }
 
-        return Line(section, words, index, [], out error, out warning);
+        section.Context.Advise($"config : parsing [{section.Place}] : the words behind '{words[index]}' are "
+            + "read as patterns. If a converter follows, remove the blank before it.");
+        var line = Line(section, words, index, words.Skip(index + 1), out error, out warning);
+        section.Context.ClosesProxy |= line is null;
+        return line;
     }
 
     private static AclExpression? Line(
@@ -79,7 +79,7 @@ internal static class AclParser
 
         if (reader.NeverMatches)
         {
-            warning = $"parsing acl keyword '{word}'{PatternArguments.NeverMatchesText}";
+            warning = $"the ACL on '{word}'{PatternArguments.NeverMatchesText}";
         }
 
         return new AclExpression(expression, test, keyword);
@@ -189,13 +189,13 @@ internal static class AclParser
         string warning;
         if (acl.Name.Length > 0)
         {
-            warning = $"acl '{acl.Name}' will never match{inside} because it only involves keywords that are "
-                + $"incompatible with '{where}'";
+            warning = $"the ACL '{acl.Name}' is always false{inside}, because none of its fetches has a value in this "
+                + $"place: {where}";
         }
         else
         {
-            warning = $"anonymous acl will never match{inside} because it uses keyword "
-                + $"'{acl.Lines[0].Expression.Fetch.Name}' which is incompatible with '{where}'";
+            warning = $"this condition is always false{inside}, because the fetch "
+                + $"'{acl.Lines[0].Expression.Fetch.Name}' has no value in this place: {where}";
         }
 
         section.Warn(warning, parsing: true);
