@@ -94,12 +94,6 @@ public sealed record SpliceMessage(SpliceMessageKind Kind, ulong Tag = 0)
         init => Entries = [new(value.From, value.FromPortWire), new(value.To, 0)];
     }
 
-    /// <summary>
-    /// In a <see cref="SpliceMessageKind.Fronts"/> message, whether the daemon sends the <see cref="Path"/> with each
-    /// port.
-    /// </summary>
-    public bool NamesPaths => Tag == 1;
-
     public byte[] ForServer { get; init; } = [];
 
     public byte[] ForClient { get; init; } = [];

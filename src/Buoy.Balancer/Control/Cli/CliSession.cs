@@ -331,13 +331,6 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 return;
             }
 
-            if (line == "_replicate" && IsFromClusterSocket)
-            {
-                Leave();
-                plane.Cli.Replicate(fd);
-                return;
-            }
-
             if (line == Trials.SampledRequest.Command && IsFromClusterSocket)
             {
                 long now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
