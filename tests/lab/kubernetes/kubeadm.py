@@ -1,6 +1,6 @@
 """
 Three booted machines for the real kubeadm, kubelet, containerd, etcd and kube-proxy. Their segment has no way out, and
-their /proc/sys is read-only but for net. A privileged pod could write there, so none runs but that of Buoy 0.3.0.
+their /proc/sys is read-only but for net. A privileged pod could write there, so none runs.
 """
 import base64
 import os

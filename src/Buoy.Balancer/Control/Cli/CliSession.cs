@@ -156,16 +156,11 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <summary>Closes at once.</summary>
     public void Close()
     {
-        if (!_closed)
+        if (_closed)
         {
-            Leave();
-            Stream.Dispose();
+            return;
         }
-    }
 
-    /// <summary>Ends the session, and leaves its socket open.</summary>
-    private void Leave()
-    {
         _closed = true;
         _idle?.Cancel();
         _wait?.Cancel();
@@ -177,6 +172,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
 
         loop.Remove(fd); // This does nothing while the session waits for the shards.
         plane.Cli.Closed(this);
+        Stream.Dispose();
     }
 
     private void Touch()
