@@ -43,6 +43,12 @@ public sealed record BalancerDiagnostics(string Resource, bool Listens, string? 
 
     /// <summary>Describes the damaged PEM files that it has started with.</summary>
     public IReadOnlyList<string>? Damage { get; init; }
+
+    /// <summary>The places of the errors in the configuration that it has started with.</summary>
+    public IReadOnlyList<string>? Mistakes { get; init; }
+
+    /// <summary>The proxies that reject all their traffic because of those.</summary>
+    public IReadOnlyList<string>? Closed { get; init; }
 }
 
 /// <summary>An address that the balancer has bound.</summary>

@@ -35,6 +35,12 @@ public sealed record Inventory(
     /// <summary>Describes the damaged PEM files with which the balancer has started.</summary>
     public IReadOnlyList<string> Damage { get; init; } = [];
 
+    /// <summary>The places of the errors in the configuration with which the balancer has started.</summary>
+    public IReadOnlyList<string> Mistakes { get; init; } = [];
+
+    /// <summary>The proxies that reject all their traffic because of those.</summary>
+    public IReadOnlyList<string> Closed { get; init; } = [];
+
     /// <summary>The balancer's <see cref="TlsOffer"/>s, which only an apply reads.</summary>
     public byte[] Offers { get; init; } = [];
 
@@ -50,8 +56,11 @@ public sealed record Inventory(
         {
             Certificates = [.. inventory.Certificates.Select(c => c with { Part = (ExpiringPart)r.ReadByte() })],
             Offers = r.ReadBytes(r.ReadInt32()),
+            Mistakes = Optional(),
+            Closed = Optional(),
         };
 
+        List<string> Optional() => r.BaseStream.Position == body.Length ? [] : List(r.ReadString);
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
     }
 
@@ -85,6 +94,14 @@ public sealed record Inventory(
         w.Write(Certificates.Select(static c => (byte)c.Part).ToArray());
         w.Write(Offers.Length);
         w.Write(Offers);
+        if (Mistakes.Count > 0)
+        {
+            w.Write(Mistakes.Count);
+            Mistakes.ToList().ForEach(w.Write);
+            w.Write(Closed.Count);
+            Closed.ToList().ForEach(w.Write);
+        }
+
         return bytes.ToArray();
     }
 }

@@ -74,6 +74,17 @@ public sealed class ReleaseGateTests
         Assert.Empty(fresh.Expelled);
     }
 
+    [Fact]
+    public void OldNode_ThatBootsWithAMajorityOfNewOnes_IsToldToExit()
+    {
+        _c.Releases[1] = "0.8.0";
+        Boot(1);
+        SimulatedNode[] fresh = [Boot(2), Boot(3)];
+        _c.View(1, 2, 3);
+        _c.Run(100);
+        Assert.All(fresh, static node => Assert.Equal((false, 1u), (node.Left, node.Expelled.Single())));
+    }
+
     private SimulatedNode Boot(uint id) => _c.Boot(id, DangerTests.Disk(FencedWorld.Thing, [1, 2]));
 
     private SimulatedNode Serve(uint id)

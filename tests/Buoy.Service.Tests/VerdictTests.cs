@@ -71,6 +71,20 @@ public sealed class VerdictTests
     }
 
     [Fact]
+    public void ErrorThatAStartHasSurvived_IsAWarning_AndAClosedProxyAnOutage()
+    {
+        var skipped = Healthy with { Mistakes = ["/a.cfg:7"] };
+        var problem = Assert.Single(Judge(Plain(), With(skipped, skipped)).Problems);
+        Assert.Equal((Reason.ConfigurationError, Health.Warning), (problem.Reason, problem.Health));
+        Assert.Contains("/a.cfg:7", problem.Title, StringComparison.Ordinal);
+
+        var closed = skipped with { Closed = ["web"] };
+        Assert.Equal(ServiceState.Critical, Judge(Plain(), With(closed, closed)).State);
+        var standby = Judge(Plain(), With(Healthy, closed));
+        Assert.Equal((ServiceState.Warning, false), (standby.State, standby.FailoverReady));
+    }
+
+    [Fact]
     public void DamagedPemFile_IsNamedOnce()
     {
         var damaged = Healthy with { Damage = ["'/a.pem' is damaged at line 7"] };

@@ -81,6 +81,12 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 
     public IReadOnlyList<IReadOnlyList<LogTargetConfig>> OtherLogs { get; init; } = [];
 
+    /// <summary>The places of the errors that a cluster's start has survived.</summary>
+    public IReadOnlyList<string> Mistakes { get; init; } = [];
+
+    /// <summary>The proxies that reject all their traffic because of <see cref="Mistakes"/>.</summary>
+    public IReadOnlyList<string> ClosedProxies { get; init; } = [];
+
     /// <summary>When the first file was opened, in milliseconds on the event loop's clock.</summary>
     internal long LoadBegunAt { get; init; } = Linux.EventLoop.Now;
 

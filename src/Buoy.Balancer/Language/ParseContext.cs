@@ -204,6 +204,9 @@ internal partial class ParseContext(Func<string, string?> environment)
     /// </summary>
     public bool SurvivesMistakes { get; init; }
 
+    /// <summary>The lines whose mistakes were survived.</summary>
+    public List<SourcePlace> Survived { get; } = [];
+
     /// <summary>Set by a parser whose error on this line is a mistake, if the line's proxy is then closed.</summary>
     public bool ClosesProxy { get; set; }
 
@@ -213,6 +216,7 @@ internal partial class ParseContext(Func<string, string?> environment)
         string message = $"config : parsing [{place ?? Place}] : {text}";
         if (SurvivesMistakes)
         {
+            Survived.Add(place ?? Place);
             Advise($"{message} {MustBeCorrected}");
             return;
         }
@@ -234,6 +238,7 @@ internal partial class ParseContext(Func<string, string?> environment)
             }
         }
 
+        Survived.Add(Place);
         Alerts = alerts;
         Aborted = false;
         Advise($"config : parsing [{Place}] : {consequence} {MustBeCorrected}");

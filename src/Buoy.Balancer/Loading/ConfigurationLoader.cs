@@ -228,6 +228,9 @@ public sealed class ConfigurationLoader
                 Programs = _sections.Programs.ConvertAll(p => p.Build()),
                 LogProfiles = _context.LogProfiles, UsesRequestNumber = _context.Samples.UsesRequestNumber,
                 OtherLogs = _context.OtherLogs, LoadBegunAt = _begunAt,
+                Mistakes = [.. _context.Survived.Select(static place => $"{place}").Distinct()],
+                ClosedProxies = [.. proxies.Where(static p => p.Settings.Mistake is not null && !p.Settings.Disabled)
+                    .Select(static p => p.Name).Distinct()],
                 Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)],
                 SkippedQuic = _context.Quic.Skipped,
                 AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),

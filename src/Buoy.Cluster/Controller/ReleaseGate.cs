@@ -35,7 +35,12 @@ internal static class ReleaseGate
 
         // Members that this node has just met do not count, because they may have worked with the old ones until now.
         var ownSide = states.Except(old).Where(m => m.Key == context.NodeId || !view.Came.Contains(m.Key));
-        if (ownSide.Max(static m => ServiceOf(m.Value)) > old.Max(static m => ServiceOf(m.Value)))
+        var oldService = old.Max(static m => ServiceOf(m.Value));
+        bool servesMore = ownSide.Max(static m => ServiceOf(m.Value)) > oldService;
+
+        // After a stop of all nodes, one that was forgotten must not send the majority away.
+        bool outvotesIdleNodes = oldService < Service.RunsResources && states.Count > 2 * old.Count;
+        if (servesMore || outvotesIdleNodes)
         {
             context.Log(LogTopic.Problem, $"{found}, which is too old for this cluster, so its daemon is told to exit. "
                 + "Stop it there, upgrade that node, and start it again");

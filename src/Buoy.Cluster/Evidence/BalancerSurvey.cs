@@ -24,7 +24,7 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
     private long _checkedAt;
     private IReadOnlyList<BindDiagnostics> _binds = [];
     private IReadOnlyList<CertificateDiagnostics> _certificates = [];
-    private IReadOnlyList<string> _paused = [], _damage = [];
+    private IReadOnlyList<string> _paused = [], _damage = [], _mistakes = [], _closed = [];
 
     /// <param name="now">Seconds since 1970.</param>
     /// <param name="balancers">How many balancers share the message's size limit.</param>
@@ -44,9 +44,15 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
             Update(ref _certificates, Certificates(inventory, now, MaxBytes / balancers));
             Update(ref _paused, inventory.Paused);
             Update(ref _damage, inventory.Damage);
+            Update(ref _mistakes, inventory.Mistakes);
+            Update(ref _closed, inventory.Closed);
         }
 
-        return state with { Binds = _binds, Certificates = _certificates, Paused = _paused, Damage = _damage };
+        return state with
+        {
+            Binds = _binds, Certificates = _certificates, Paused = _paused, Damage = _damage, Mistakes = _mistakes,
+            Closed = _closed,
+        };
     }
 
     private static void Update<T>(ref IReadOnlyList<T> kept, IReadOnlyList<T> present)

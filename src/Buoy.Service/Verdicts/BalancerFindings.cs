@@ -17,7 +17,10 @@ internal sealed class BalancerFindings(ClusterOverview o)
         .ToLookup(static a => a.Address, static a => a.resource);
 
     public IEnumerable<Finding> Problems() =>
-        [.. DeadProcesses(), .. MissingListeners(), .. MissingAddresses(), .. FailedStandbys(), .. Pauses()];
+    [
+        .. DeadProcesses(), .. MissingListeners(), .. MissingAddresses(), .. FailedStandbys(), .. Pauses(),
+        .. Mistakes(),
+    ];
 
     /// <summary>
     /// Returns why a balancer would not serve on a node that takes over, or null if no reason is known.
@@ -25,7 +28,13 @@ internal sealed class BalancerFindings(ClusterOverview o)
     public string? Obstacle(string node, string resource)
     {
         var all = o.Balancers.Where(b => b.Balancer.Resource == resource).ToList();
-        if (all.Find(b => b.Node == node).Balancer is not { Listens: false } there)
+        var there = all.Find(b => b.Node == node).Balancer;
+        if (there is { Closed: [var closed, ..], Mistakes: [var place, ..] })
+        {
+            return $"{closed} rejects all its traffic there, because of an error at {place}";
+        }
+
+        if (there is not { Listens: false })
         {
             return null;
         }
@@ -99,6 +108,33 @@ internal sealed class BalancerFindings(ClusterOverview o)
             l => l.Node == b.Node && l.Kind == NodeImpairment.Start && l.Resource == b.Balancer.Resource)
         select Warning(Reason.StandbyFails, $"{b.Balancer.Resource} does not start on {b.Node} with its files", "",
             TakeoverForecast.CorrectFiles) with { Quote = error };
+
+    private IEnumerable<Finding> Mistakes() =>
+        from b in o.Balancers
+        where b.Balancer.Mistakes is [_, ..]
+        group b by string.Join(", ", b.Balancer.Mistakes!) into same
+        select OfMistakes(same.Key, [.. same]);
+
+    private Finding OfMistakes(string places, List<(string Node, BalancerDiagnostics Balancer)> balancers)
+    {
+        const string Advice = "buoy check names the error. Correct it. Then: buoy apply";
+        string nodes = And(balancers.Select(static b => b.Node));
+        string closed = And(balancers.SelectMany(static b => b.Balancer.Closed ?? []));
+        if (closed.Length == 0)
+        {
+            return Warning(Reason.ConfigurationError, $"The balancer on {nodes} runs with an error at {places}",
+                "A reload refuses these files.", Advice);
+        }
+
+        string title = $"The balancer on {nodes} rejects all traffic of {closed}";
+        string text = $"It has started with an error at {places}.";
+        if (balancers.Exists(b => o.ActiveNames.Contains(b.Node)))
+        {
+            return Outage(Reason.ConfigurationError, title, text, Advice) with { IsCause = true };
+        }
+
+        return Warning(Reason.ConfigurationError, title, text, Advice);
+    }
 
     private IEnumerable<Finding> Pauses() =>
         from frontend in o.Balancers.Where(b => o.ActiveNames.Contains(b.Node))

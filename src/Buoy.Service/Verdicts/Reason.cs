@@ -80,6 +80,9 @@ public enum Reason
     /// <summary>A runtime command keeps a frontend from accepting clients.</summary>
     FrontendPaused,
 
+    /// <summary>The balancer has started with an error in its files, and may have closed a proxy for it.</summary>
+    ConfigurationError,
+
     /// <summary>A backend has no server up.</summary>
     BackendDown,
 

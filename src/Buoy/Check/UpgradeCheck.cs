@@ -67,33 +67,32 @@ internal static class UpgradeCheck
         }
 
         string pidFile = Path.Combine(ControlPaths.RunDirectory, "cluster.pid");
-        if (!File.Exists(pidFile)
-            || RunningService.Of(File.ReadAllText(pidFile)) is not { Arguments: ["cluster", ..] } daemon)
+        var daemon = File.Exists(pidFile) ? RunningService.Of(File.ReadAllText(pidFile)) : null;
+        if (daemon is { Arguments: ["cluster", ..] })
         {
-            bool hasRunHere = Directory.Exists(Path.Combine(Composition.ClusterCommand.StateDirectory, "cib"));
-            if (hasRunHere)
-            {
-                yield return RingUpgrade.ObstacleWhileStopped();
-                yield return OutdatedProcess.RefusalOfLeftovers();
-                yield return StateMigrations.Refusal(Composition.ClusterCommand.StateDirectory);
-                yield return SpliceObstacle(
-                    UnitVariables.Read(["/etc/default/buoy"]), Composition.ClusterCommand.StateDirectory);
-            }
+            yield return ReleaseUpgrade.Obstacle(daemon) ?? OutdatedProcess.RefusalOfLeftovers();
+            yield return ReleaseUpgrade.KernelObstacle();
 
+            // With --engine corosync, corosync.conf belongs to Corosync, and the daemon starts whatever it has.
+            if (!daemon.Arguments.Any(static a => a is "corosync" or "--engine=corosync"))
+            {
+                yield return Check("the cluster daemon", StartInfoLike(daemon, [.. daemon.Arguments, "--test"]));
+                yield return RingUpgrade.Obstacle(daemon);
+            }
+        }
+        else if (Directory.Exists(Path.Combine(Composition.ClusterCommand.StateDirectory, "cib")))
+        {
+            daemon = StoppedDaemon();
+            yield return RingUpgrade.ObstacleWhileStopped();
+            yield return OutdatedProcess.RefusalOfLeftovers();
+        }
+        else
+        {
             yield break;
         }
 
-        yield return ReleaseUpgrade.Obstacle(daemon) ?? OutdatedProcess.RefusalOfLeftovers();
-        yield return ReleaseUpgrade.KernelObstacle();
         yield return StateMigrations.Refusal(StateOf(daemon));
         yield return SpliceObstacle(daemon.Variables, StateOf(daemon));
-
-        // With --engine corosync, corosync.conf belongs to Corosync, and the daemon starts regardless of its content.
-        if (!daemon.Arguments.Any(static a => a is "corosync" or "--engine=corosync"))
-        {
-            yield return Check("the cluster daemon", StartInfoLike(daemon, [.. daemon.Arguments, "--test"]));
-            yield return RingUpgrade.Obstacle(daemon);
-        }
 
         // Resources that run elsewhere are checked too, because the next node's upgrade moves them here.
         foreach (var resource in Resources(StateOf(daemon)))
@@ -103,7 +102,7 @@ internal static class UpgradeCheck
                 foreach (string file in Files(resource, daemon))
                 {
                     string?[] results = [.. Values(resource, "extraconf").Select(extra =>
-                        CheckBalancer($"resource {resource.Id}", daemon, BalancerSetup.ArgumentsOf(file, extra)))];
+                        CheckResource(resource.Id, daemon, BalancerSetup.ArgumentsOf(file, extra)))];
                     yield return results.Contains(null) ? null : results[0];
                 }
             }
@@ -113,6 +112,28 @@ internal static class UpgradeCheck
                 yield return Check(Unit, AsStoppedUnit());
             }
         }
+    }
+
+    /// <summary>The daemon as its unit would start it.</summary>
+    private static RunningService StoppedDaemon()
+    {
+        var variables = UnitVariables.Read(["/etc/default/buoy"]);
+        variables["BUOY_STATE"] = Composition.ClusterCommand.StateDirectory;
+        return new(0, CurrentProgram.Path, [], "/", variables);
+    }
+
+    /// <summary>Checks what a start would load: with the unit's variables, and with stored copies if any.</summary>
+    private static string? CheckResource(string resource, RunningService daemon, string[] arguments)
+    {
+        var start = StartInfoLike(daemon, ["balancer", "-c", .. arguments]);
+        Dictionary<string, string> variables = UnitVariables.OfBalancer();
+        new StoredCopies(Path.Combine(StateOf(daemon), "files", "stored")).Use(resource, variables);
+        foreach (var (name, value) in variables)
+        {
+            _ = start.Environment.TryAdd(name, value);
+        }
+
+        return Check($"resource {resource}", start);
     }
 
     /// <summary>Without a refusal, servers would see other source addresses after the upgrade.</summary>

@@ -172,8 +172,8 @@ internal static partial class InstalledStack
 
     private static IEnumerable<string> BalancerProblems(List<string> files)
     {
-        if (ConfigurationLoader.Load(
-            [.. files], Balancer.Loading.LoadOptions.OfThisNode()) is not { Config: null } loaded)
+        var strict = Balancer.Loading.LoadOptions.OfThisNode() with { SurvivesMistakes = false };
+        if (ConfigurationLoader.Load([.. files], strict) is not { Config: null } loaded)
         {
             return [];
         }

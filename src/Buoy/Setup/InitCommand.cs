@@ -233,6 +233,12 @@ internal static class InitCommand
             Console.WriteLine(Check.RouterRequirements.Text);
         }
 
+        bool adoptsFile = floating is not null && site is null && services.Length == 0 && !existing.HasBalancer;
+        if (adoptsFile && !AdoptedFile.IsUsable())
+        {
+            return 1;
+        }
+
         if (existing.IsDebianPlaceholder)
         {
             File.Move(NodeFiles.Corosync, NodeFiles.Corosync + ".before-init", overwrite: true);

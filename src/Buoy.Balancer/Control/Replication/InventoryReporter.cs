@@ -10,7 +10,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
 {
     /// <summary>With more certificates than this, the inventory is read less often than once a second.</summary>
     private const int CertificatesPerSecond = 200;
-    private const int MaxDamagedFiles = 20;
+    private const int MaxNamed = 20;
 
     private Inventory? _sent;
     private int _seconds;
@@ -43,7 +43,9 @@ internal sealed class InventoryReporter(ControlPlane plane)
             [.. plane.Proxies.Where(IsPaused).Select(static p => p.Config.Name)])
         {
             Ports = _sent?.Ports ?? PortsOf(Config),
-            Damage = [.. Config.Certificates.Damage.Values.Distinct().Take(MaxDamagedFiles)],
+            Damage = [.. Config.Certificates.Damage.Values.Distinct().Take(MaxNamed)],
+            Mistakes = [.. Config.Mistakes.Take(MaxNamed)],
+            Closed = [.. Config.ClosedProxies.Take(MaxNamed)],
         };
         bool isKnown = _sent is not null && _sent.Certificates.SequenceEqual(present.Certificates)
             && _sent.Paused.SequenceEqual(present.Paused) && _sent.Damage.SequenceEqual(present.Damage);

@@ -30,7 +30,7 @@ internal static class ToolFrame
     public static string ErrorText(string tool, CibException e) => e.Status switch
     {
         ControlStatus.NotConnected => NotConnected(tool, ControlClient.ConnectError()),
-        ControlStatus.NoSuchObject when e.Message.StartsWith("Could not map", StringComparison.Ordinal) =>
+        ControlStatus.NoSuchObject when e.Message.StartsWith(CibEdits.NoSuchNode, StringComparison.Ordinal) =>
             $"{tool}: {e.Message}\n",
         ControlStatus.Invalid when tool == "crm_resource" =>
             $"{tool}: Error performing operation: Invalid configuration\n{e.Message}\n",
