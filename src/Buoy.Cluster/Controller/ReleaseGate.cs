@@ -39,7 +39,8 @@ internal static class ReleaseGate
         bool servesMore = ownSide.Max(static m => ServiceOf(m.Value)) > oldService;
 
         // After a stop of all nodes, one that was forgotten must not send the majority away.
-        bool outvotesIdleNodes = oldService < Service.RunsResources && states.Count > 2 * old.Count;
+        bool isIdle = states.Values.All(static member => ServiceOf(member) < Service.RunsResources);
+        bool outvotesIdleNodes = isIdle && states.Count > 2 * old.Count;
         if (servesMore || outvotesIdleNodes)
         {
             context.Log(LogTopic.Problem, $"{found}, which is too old for this cluster, so its daemon is told to exit. "
