@@ -60,7 +60,7 @@ deb() { # deb PACKAGE PART
   # postinst copies these to /etc, and says why.
   [ "$2" = cluster ] || cp -r "$here/debian/etc" "$stage/"
   (cd "$stage" && find etc -type f -exec cp --parents -t usr/share/buoy {} \; -delete)
-  for script in postinst prerm postrm; do install -m 755 "$here/debian/$script" "$stage/DEBIAN/"; done
+  for script in preinst postinst prerm postrm; do install -m 755 "$here/debian/$script" "$stage/DEBIAN/"; done
   sed -e "s/@VERSION@/$version/; s/@ARCH@/$arch/; s/@GLIBC@/${glibc:-2.34}/" \
     -e "s/@SIZE@/$(du -sk --apparent-size --exclude=DEBIAN "$stage" | cut -f1)/" "$here/debian/$name.control" >"$stage/DEBIAN/control"
   (cd "$stage" && find . -type f ! -path './DEBIAN/*' -printf '%P\0' | sort -z | xargs -0 md5sum) >"$stage/DEBIAN/md5sums"

@@ -22,7 +22,7 @@ finish() {
 }
 trap finish EXIT
 [ -n "${BUOY_FUZZ_BUILD:-}" ] || dotnet build "$root/tests/Buoy.Balancer.Tests" -c Release -v q
-cp -r "${BUOY_FUZZ_BUILD:-$root/tests/Buoy.Balancer.Tests/bin/Release/net10.0}/." "$copy"
+cp -r "${BUOY_FUZZ_BUILD:-$root/tests/Buoy.Balancer.Tests/bin/Release/net11.0}/." "$copy"
 tool="$root/out/sharpfuzz"
 [ -x "$tool/sharpfuzz" ] || dotnet tool install SharpFuzz.CommandLine --version 2.3.0 --tool-path "$tool"
 export DOTNET_ROLL_FORWARD=Major

@@ -84,6 +84,24 @@ public sealed class PackageTests
     [Fact]
     public void Program_IsPositionIndependentWithFullRelro() => AssertHardened(LabCluster.Binary());
 
+    [Theory]
+    [InlineData("amd64", "fpu sse2 pni cx16", "lacks: popcnt ssse3 sse4_1 sse4_2\n")]
+    [InlineData("amd64", "fpu sse2 pni ssse3 cx16 sse4_1 sse4_2 popcnt", null)]
+    [InlineData("arm64", "fp asimd", null)]
+    public void Package_OnTooOldAProcessor_IsRefusedBeforeItIsUnpacked(string arch, string flags, string? refusal)
+    {
+        string cpuinfo = Path.GetTempFileName();
+        File.WriteAllText(cpuinfo, $"flags\t\t: {flags}\n");
+        var result = LabProcess.Run(
+        [
+            "unshare", "-rm", "sh", "-c", "mount --bind $0 /proc/cpuinfo && DPKG_MAINTSCRIPT_ARCH=$1 $2 upgrade 2>&1",
+            cpuinfo, arch, Path.Combine(SharedData.Repository, "packaging", "debian", "preinst"),
+        ]);
+        File.Delete(cpuinfo);
+        Assert.Equal(refusal is null ? 0 : 1, result.Status);
+        Assert.Contains(refusal ?? "", result.Output, StringComparison.Ordinal);
+    }
+
     /// <summary>apt upgrades only to a higher version. The releases' programs wrote theirs into their state.</summary>
     [Fact]
     public void Version_IsHigherThanThatOfEveryRelease()

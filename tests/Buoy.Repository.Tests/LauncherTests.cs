@@ -22,7 +22,7 @@ public sealed class LauncherTests
         cat >"$2/dotnet" <<'SDK'
         #!/bin/sh
         case "$1" in
-        --list-sdks) echo "10.0.100 [here]" ;;
+        --list-sdks) echo "11.0.100 [here]" ;;
         publish)
           while [ "$1" != -o ]; do shift; done
           mkdir -p "$2"; printf '#!/bin/sh\necho "ran $*"\n' >"$2/buoy"; chmod 755 "$2/buoy" ;;
@@ -48,7 +48,7 @@ public sealed class LauncherTests
         var served = Serve(web);
         string[] first = Run(folder, tools, $"http://{web.LocalEndpoint}/install.sh");
         Assert.Contains("ran demo --json", first);
-        Assert.Contains(first, static l => l.Contains("the .NET 10 SDK is missing: fetching it into"));
+        Assert.Contains(first, static l => l.Contains("the .NET 11 SDK is missing: fetching it into"));
         await served;
 
         File.Delete(Path.Combine(folder, "out/buoy"));

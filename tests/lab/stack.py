@@ -25,7 +25,10 @@ def release(revision: str) -> Path:
     with open(checkout / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (checkout / "out/buoy").exists():
-            sh(f"git -C '{REPOSITORY}' archive {revision} | tar -xC {checkout}; {checkout}/buoy build", seconds=1800)
+            # Today's launcher builds it, so that one SDK is enough.
+            sh(f"""cd '{REPOSITORY}'; git archive {revision} | tar -xC {checkout}
+                   cp buoy global.json {checkout}; cp tests/lab/released.targets {checkout}/Directory.Build.targets
+                   {checkout}/buoy build""", seconds=1800)
     return checkout / "out/buoy"
 
 

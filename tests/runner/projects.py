@@ -78,7 +78,7 @@ def files(top):
 
 
 def find(parts):
-    found = [Project(file.stem, (str(file.parent / "bin/Release/net10.0" / file.stem),))
+    found = [Project(file.stem, (str(file.parent / "bin/Release/net11.0" / file.stem),))
              for file in sorted(ROOT.glob("tests/*/*.csproj")) if "<IsTestProject>false" not in file.read_text()]
     found.sort(key=lambda project: (LONGEST + [project.name]).index(project.name))
     return [project for project in found + [RUNNER]

@@ -14,7 +14,7 @@ STAND_INS = {
     "bin/apt-cache": 'shift; for p; do [ "$p" = "$LACKED" ] || echo "$p | 1.0 | mirror"; done',
     "bin/apt-get": '[ "$1" = install ] || exit 0; usr/sbin/policy-rc.d; echo $? >>policies\n'
                    'for p; do [ "$p" != "$BROKEN" ] || exit 100; echo "$p installed" >>installed; done',
-    "bin/dotnet": "echo 10.0.100; mkdir -p out",
+    "bin/dotnet": "echo 11.0.100; mkdir -p out",
     "bin/python3": "echo the tests run",
     "tests/http3/packages.sh": 'if [ "$1" = --check ]; then test -e http3; else touch http3; fi',
     "usr/sbin/policy-rc.d": "exit 0",

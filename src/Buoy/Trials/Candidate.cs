@@ -24,7 +24,7 @@ internal sealed class Candidate : IDisposable
     private readonly Thread _thread;
     private CandidateClient? _client;
     private PidFd? _process;
-    private ProcessExitStatus? _end;
+    private Linux.ProcessExitStatus? _end;
     private volatile string? _problem;
 
     /// <param name="tree">Its files stand in for those on the disk.</param>
