@@ -8,14 +8,14 @@ internal static class FileListingLoader
 {
     public static LoadResult Run(IReadOnlyList<string> paths, LoadOptions options)
     {
+        string? staging = Environment.GetEnvironmentVariable(ReferencedFiles.StagingVariable);
         if (Environment.GetEnvironmentVariable(ReferencedFiles.ListVariable) is not { Length: > 0 } target)
         {
-            return ConfigurationLoader.Load(paths, options);
+            return ReferencedFiles.Record(null, staging, () => ConfigurationLoader.Load(paths, options));
         }
 
         var list = new FileList();
-        var loaded = ReferencedFiles.Record(list, Environment.GetEnvironmentVariable(ReferencedFiles.StagingVariable),
-            () => ConfigurationLoader.Load(paths, options));
+        var loaded = ReferencedFiles.Record(list, staging, () => ConfigurationLoader.Load(paths, options));
 
         // ACME replicates its certificates itself, and /dev/null has no content to watch.
         foreach (string path in (loaded.Config?.Acme ?? []).Select(static c => c.File).Append("/dev/null"))

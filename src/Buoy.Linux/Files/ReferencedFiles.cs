@@ -29,8 +29,9 @@ public static class ReferencedFiles
     [field: ThreadStatic]
     public static Action<string>? Refused { get; set; }
 
+    /// <param name="into">Gets the files, or is null if nobody needs them.</param>
     /// <param name="staging">A directory tree with the same paths as the root, or null for none.</param>
-    public static T Record<T>(FileList into, string? staging, Func<T> load)
+    public static T Record<T>(FileList? into, string? staging, Func<T> load)
     {
         _list = into;
         _staging = staging;

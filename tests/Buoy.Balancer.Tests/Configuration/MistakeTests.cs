@@ -63,7 +63,15 @@ public sealed class MistakeTests : IDisposable
         Assert.DoesNotContain(started.Diagnostics, static d => d.Severity == Severity.Alert);
         Assert.Contains(started.Diagnostics, d => d.Advisory && d.Text.Contains(warning));
         Assert.Equal(warning == Closed, started.Config.Proxies.Any(static p => p.Rules?.Connection.Any() == true));
+
+        // The status has only these to go by.
+        Assert.NotEmpty(started.Config.Mistakes);
+        Assert.Equal(warning == Closed ? ["l"] : [], started.Config.ClosedProxies);
     }
+
+    [Fact]
+    public void SessionLifetime_ThatHaproxyTakesAndIsTooLongHere_IsNoMistake() =>
+        Assert.NotNull(Load("global\ntune.ssl.lifetime 30d", Start with { SurvivesMistakes = false }).Config);
 
     [Theory]
     [InlineData(Listen + "http-reqest deny")]

@@ -4,10 +4,10 @@ import functools
 
 import pytest
 
+from lab.manual.site import FLOATING
 from lab.slips import setups
 from lab.slips.scene import Scene
 from lab.slips.setups import INIT, URL, WEB
-from lab.manual.site import FLOATING
 from lab.stack import HAPROXY_CFG, RELEASES, release
 from lab.system import PROGRAM, require
 
@@ -48,8 +48,29 @@ def test_mistyped_rule_stops_the_upgrade_or_is_named(scene):
     assert scene.is_served_within(10)
 
 
-def test_init_refuses_a_mistyped_rule(scene):
-    scene.add()
+@pytest.mark.prepare(call=functools.partial(release, RELEASES[-1]))
+def test_mistyped_rule_in_a_stored_copy_stops_the_upgrade(scene):
+    scene.layout = "linked"
+    nodes = scene.add()
+    scene.write("/usr/bin/buoy", release(RELEASES[-1]).read_bytes(), 0o755)
+    setups.start_web(scene, MISTYPED)
+    scene.clients.visit(URL)
+    active, _ = scene.await_ok()
+    require(30, lambda: '"current"' in active.shell("buoy revisions --json"), "the files are a revision", 1)
+    scene.write("/etc/git/haproxy.cfg", WEB)
+    active.shell("buoy reload")
+    require(30, lambda: active.shell("buoy revisions --json").count('"current"') == 2, "so are the next", 1)
+    active.attempt("buoy apply --undo")
+    scene.write("/usr/bin/buoy", PROGRAM.read_bytes(), 0o755)
+    for node in nodes:
+        node.shell(f"buoy balancer -c -f {HAPROXY_CFG}")
+        assert node.attempt("buoy check --upgrade")[0] == 1
+
+
+def test_init_and_migrate_refuse_a_mistyped_rule(scene):
+    node, _ = scene.add()
     setups.web_files(scene, MISTYPED)
+    status, text = node.attempt("buoy migrate")
+    assert status and "Buoy can run it" not in text and "haproxy.cfg:" in text, text
     status, text = setups.daemons(scene).attempt(f"{INIT} --address {FLOATING}")
     assert status == 1 and f"correct {HAPROXY_CFG} first" in text, text
