@@ -116,6 +116,17 @@ def test_upgrade(site, revision):
     lives_on(site)
 
 
+@pytest.mark.parametrize("first", ["active", "passive"])
+@pytest.mark.parametrize("revision", from_each(RELEASES))
+def test_either_node_can_be_upgraded_first(site, revision, first):
+    install_before_an_upgrade(site, revision)
+    active = site.settle()
+    with site.load():
+        for node in sorted(site.nodes, key=lambda node: (node is active) != (first == "active")):
+            on(node, "apt install ./newer.deb")
+            site.settle()
+
+
 @pytest.mark.parametrize("revision", from_each([TOO_OLD]))
 def test_package_refuses_before_anything_stops(site, revision):
     install_before_an_upgrade(site, revision)
