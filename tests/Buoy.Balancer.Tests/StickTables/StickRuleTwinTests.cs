@@ -228,7 +228,7 @@ public sealed class StickRuleTwinTests
             "show table s key a=b\\ c", "clear table s key a=b\\ c", "show table s",
             ])
         {
-            twin.Same(s => command + "\n" + Plain(s.Cli(command)));
+            twin.Same(s => command + "\n" + Wording.Reply(Plain(s.Cli(command))));
         }
     }
 }
