@@ -57,6 +57,13 @@ def set_up(pair: Pair, node: Container) -> None:
         node.write(steps.NGINX_SITE, pair.files[steps.NGINX_SITE])
 
 
+def restore_before_the_service(node: Container, restore: str) -> None:
+    """A node that has quorum notices that the service does not run yet, and then the manual promises the status 2."""
+    status, output = node.attempt(restore, 300)
+    if status != (2 if f"the service fails on {node.name}" in output else 0):
+        raise Failure(f"{node.name}: {restore}: status {status}: {output}")
+
+
 def restore_both(pair: Pair) -> None:
     if pair.way.has_belongings:
         add_belongings(pair)
@@ -70,9 +77,11 @@ def restore_both(pair: Pair) -> None:
     for node in [pair.replace(dead, dead.number) for dead in old]:
         set_up(pair, node)
         shutil.copy(old[0].file(BACKUP), node.file(BACKUP))
-        on(node, restore)
         if pair.runner is Runner.SYSTEMD:
+            restore_before_the_service(node, restore)
             on(node, f"systemctl enable --now {pair.service}")
+        else:
+            on(node, restore)
     pair.check("restore")
     if (restored := on(pair.nodes[0], SHOW)) != configuration:
         raise Failure(f"the restored configuration is\n{restored}\nin place of\n{configuration}")
