@@ -94,12 +94,13 @@ public sealed class PackageTests
         File.WriteAllText(cpuinfo, $"flags\t\t: {flags}\n");
         var result = LabProcess.Run(
         [
-            "unshare", "-rm", "sh", "-c", "mount --bind $0 /proc/cpuinfo && DPKG_MAINTSCRIPT_ARCH=$1 $2 upgrade 2>&1",
+            "unshare", "-rm", "sh", "-c", "mount --bind $0 /proc/cpuinfo && DPKG_MAINTSCRIPT_ARCH=$1 $2 install 2>&1",
             cpuinfo, arch, Path.Combine(SharedData.Repository, "packaging", "debian", "preinst"),
         ]);
         File.Delete(cpuinfo);
         Assert.Equal(refusal is null ? 0 : 1, result.Status);
         Assert.Contains(refusal ?? "", result.Output, StringComparison.Ordinal);
+        Assert.Equal(refusal is not null, result.Output.Contains("install them again", StringComparison.Ordinal));
     }
 
     /// <summary>apt upgrades only to a higher version. The releases' programs wrote theirs into their state.</summary>
