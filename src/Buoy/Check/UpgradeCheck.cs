@@ -133,7 +133,14 @@ internal static class UpgradeCheck
             _ = start.Environment.TryAdd(name, value);
         }
 
-        return Check($"resource {resource}", start);
+        string? refusal = Check($"resource {resource}", start);
+        if (refusal is null || !variables.TryGetValue(ReferencedFiles.StagingVariable, out string? copies))
+        {
+            return refusal;
+        }
+
+        return $"{refusal}\nSince an apply went back, the balancer loads stored copies in place of some files. They "
+            + $"are in {copies}. To load the files on the disk again: buoy reload";
     }
 
     /// <summary>Without a refusal, servers would see other source addresses after the upgrade.</summary>

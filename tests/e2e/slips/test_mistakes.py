@@ -64,7 +64,8 @@ def test_mistyped_rule_in_a_stored_copy_stops_the_upgrade(scene):
     scene.write("/usr/bin/buoy", PROGRAM.read_bytes(), 0o755)
     for node in nodes:
         node.shell(f"buoy balancer -c -f {HAPROXY_CFG}")
-        assert node.attempt("buoy check --upgrade")[0] == 1
+        status, text = node.attempt("buoy check --upgrade")
+        assert status == 1 and "stored copies" in text, text
 
 
 def test_init_and_migrate_refuse_a_mistyped_rule(scene):
