@@ -7,7 +7,7 @@ namespace Buoy.Cluster;
 /// The first byte of each message that daemons send through the ring. It names the part that receives the message.
 /// Released values never change. Parts in lower layers cannot use this type, so their values are taken from them.
 /// </summary>
-internal enum RingMessageKind : byte
+public enum RingMessageKind : byte
 {
     /// <summary>Process groups, and the requests of Corosync's tools.</summary>
     Services = ProcessGroups.FirstByte,

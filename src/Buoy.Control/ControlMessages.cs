@@ -12,6 +12,10 @@ namespace Buoy.Control;
 /// <param name="Body">Payload, for CIB commands an XML text.</param>
 public sealed record ControlRequest(string Command, IReadOnlyDictionary<string, string> Arguments, string? Body = null);
 
+/// <summary>Sends a request to the daemon, and waits for its response.</summary>
+/// <param name="patience">The longest wait. Zero means no limit.</param>
+public delegate ControlResponse DaemonCall(ControlRequest request, TimeSpan patience);
+
 /// <summary>The daemon's answer.</summary>
 /// <param name="Status">0, or an exit status of Pacemaker's tools (<see cref="ControlStatus"/>).</param>
 /// <param name="Output">The output, which is XML, JSON or text depending on the command.</param>
@@ -58,6 +62,9 @@ public static class ControlCommand
     /// Makes every node forget the merge conflict <c>id</c>, or all conflicts, along with the losing version.
     /// </summary>
     public const string DismissConflict = "dismiss-conflict";
+
+    /// <summary>No arguments. Output: JSON <see cref="FactsReport"/>.</summary>
+    public const string Facts = "facts";
 
     /// <summary>No arguments. Output: JSON <see cref="MembershipReport"/>.</summary>
     public const string Membership = "membership";
@@ -270,6 +277,9 @@ public sealed record MembershipReport
     /// </summary>
     public IReadOnlyList<uint>? Dispensable { get; init; }
 
+    public MembershipReport WithCounters(IEnumerable<KeyValuePair<string, long>> more) =>
+        this with { Counters = Counters.Concat(more).ToDictionary() };
+
     public MemberReport? Member(string? name) => Members.FirstOrDefault(m => m.Name == name);
 
     /// <summary>
@@ -431,6 +441,7 @@ public sealed record FailoverStep(string What, double Milliseconds, long? Outage
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(ControlRequest))]
 [JsonSerializable(typeof(ControlResponse))]
+[JsonSerializable(typeof(FactsReport))]
 [JsonSerializable(typeof(MembershipReport))]
 [JsonSerializable(typeof(List<FailoverRecord>))]
 [JsonSerializable(typeof(List<DrainReport>))]

@@ -42,4 +42,13 @@ public static class FaultIsolation
             return false;
         }
     }
+
+    /// <summary>As <see cref="Contain"/>, for work with a result. Returns null in place of false.</summary>
+    public static T? Try<T>(this EventLoop loop, string part, Func<T?> make)
+        where T : class
+    {
+        T? made = null;
+        _ = loop.Contain(part, () => made = make());
+        return made;
+    }
 }

@@ -145,6 +145,7 @@ public sealed partial class DaemonTests : IDisposable
                 Ready = ready.Set,
                 Logger = new LineLogger((_, line) => _log.Add(line)),
                 Addresses = early,
+                Parts = daemon => [new AcmeHost(daemon), new DrainHost(daemon), _part?.Invoke(daemon)],
                 Starting = loop => _loop = loop,
             },
             l => _engine = new LoopbackEngine(l), l => new MemoryExecutor(l), _scheduler));
@@ -257,6 +258,8 @@ public sealed partial class DaemonTests : IDisposable
 
         Assert.Equal(0, Call(ControlCommand.CibQuery, null, ("user", "ann")).Status);
         Assert.Equal(ControlStatus.NoPermission, Call(ControlCommand.CibQuery, null, ("user", "bob")).Status);
+        Assert.Equal(0, Call(ControlCommand.Facts, null, ("user", "ann")).Status);
+        Assert.Equal(ControlStatus.NoPermission, Call(ControlCommand.Facts, null, ("user", "bob")).Status);
         Assert.Equal(ControlStatus.NoPermission, Call(ControlCommand.CibApply, Lb("a"), ("user", "ann")).Status);
         Assert.Equal(ControlStatus.NoPermission, Call(ControlCommand.Cleanup, null, ("user", "ann")).Status);
         Assert.Equal(0, Call(ControlCommand.CibApply, Lb("b")).Status);

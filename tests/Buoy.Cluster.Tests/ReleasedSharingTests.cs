@@ -34,8 +34,7 @@ public sealed class ReleasedSharingTests
         Assert.Equal([1u, 2u], applied.Nodes);
         Assert.All(applied.Nodes, node => Assert.Equal(new InstallResult(entry.Stamp, true, null),
             SharingJson.Read(journal.Find(ClusterJournal.Result, "lb", $"{node}"), SharingJson.Default.InstallResult)));
-        var history = JsonSerializer.Deserialize(
-            new SharedHistory(journal, 2).Json, ControlJson.Default.ListFailoverRecord)!;
+        var history = new SharedHistory(journal, 2).All;
         Assert.Equal(events, history.Count);
         Assert.Contains(history.SelectMany(static r => r.Steps), static s => s.What == "vip announced on lb2");
     }

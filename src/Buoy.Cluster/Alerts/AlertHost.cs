@@ -14,9 +14,9 @@ namespace Buoy.Cluster.Alerts;
 /// Connects the <see cref="AlertPlanner"/> with the ring, the store and the recipients. The status is read, and each
 /// message delivered, on a thread of its own. Without a recipient there is no timer and no thread.
 /// </summary>
-internal sealed class AlertHost : IDisposable
+internal sealed class AlertHost : IDaemonPart, IDisposable
 {
-    public const string Part = "alerts";
+    private const string Part = "alerts";
 
     private const byte KindByte = (byte)RingMessageKind.Alerts;
 
@@ -30,7 +30,8 @@ internal sealed class AlertHost : IDisposable
 
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
-    private readonly ClusterDaemonOptions _options;
+    private readonly DaemonContext _daemon;
+    private readonly Func<StatusSample?> _sampleStatus;
     private readonly Action<byte[]> _send;
     private readonly AlertStore _store;
     private readonly AlertPlanner _planner;
@@ -40,18 +41,20 @@ internal sealed class AlertHost : IDisposable
     private EventLoop.LoopTimer? _timer;
     private bool _isSampling, _hasView, _hasWithheld, _isDisposed;
 
-    public AlertHost(EventLoop loop, IClusterEngine engine, ClusterDaemonOptions options, Action<byte[]> send)
+    /// <param name="sampleStatus">Gets the status, or null. It is called on a thread that may wait.</param>
+    public AlertHost(DaemonContext daemon, Func<StatusSample?> sampleStatus)
     {
-        _loop = loop;
-        _engine = engine;
-        _options = options;
-        _send = send;
-        _courier = new AlertCourier(options.RunDirectory);
-        _planner = new AlertPlanner(engine.LocalNodeId);
-        _store = new AlertStore(Path.Combine(options.StateDirectory, ".."));
+        _loop = daemon.Loop;
+        _engine = daemon.Engine;
+        _daemon = daemon;
+        _sampleStatus = sampleStatus;
+        _send = daemon.Send;
+        _courier = new AlertCourier(daemon.RunDirectory);
+        _planner = new AlertPlanner(_engine.LocalNodeId);
+        _store = new AlertStore(daemon.StateDirectory);
         if (_store.LoadProblem is { } problem)
         {
-            loop.Faults?.Note(FaultReport.StoredFile, problem);
+            _loop.Faults?.Note(FaultReport.StoredFile, problem);
         }
 
         _planner.OnBook(_store.Read());
@@ -59,9 +62,12 @@ internal sealed class AlertHost : IDisposable
 
     private static AlertTime Now => new(EventLoop.Now, DateTimeOffset.UtcNow.ToUnixTimeSeconds());
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, _, ..];
+    public RingMessageKind? Kind => RingMessageKind.Alerts;
 
-    public AlertReport? Report(Func<uint, string> nameOf) => _planner.Report(nameOf);
+    public string FaultName => Part;
+
+    public MembershipReport Report(MembershipReport report) =>
+        report with { Alerts = _planner.Report(_daemon.NameOf) };
 
     public void OnView(ClusterView view)
     {
@@ -95,8 +101,19 @@ internal sealed class AlertHost : IDisposable
         }
     }
 
+    public bool Serve(long id, ControlRequest request)
+    {
+        if (request.Command != AlertRequest.Command)
+        {
+            return false;
+        }
+
+        Serve(request, response => _daemon.Respond(id, response));
+        return true;
+    }
+
     /// <summary>Serves an <see cref="AlertRequest"/>. A change gets its response once it is on the disk.</summary>
-    public void Serve(ControlRequest request, Action<ControlResponse> reply)
+    private void Serve(ControlRequest request, Action<ControlResponse> reply)
     {
         List<SharedSecret> changes = [];
         if (Plan(request, changes) is { } refusal)
@@ -126,7 +143,7 @@ internal sealed class AlertHost : IDisposable
     {
         var recipients = _planner.Book.Recipients;
         string node = _engine.LocalNodeName;
-        var status = await AlertCourier.OnOwnThread(_options.SampleStatus);
+        var status = await AlertCourier.OnOwnThread(_sampleStatus);
         var outcomes = await Task.WhenAll(recipients.Select(TestOne).ToList());
         return JsonSerializer.Serialize([.. outcomes], AlertJson.Default.ListAlertOutcome);
 
@@ -287,7 +304,7 @@ internal sealed class AlertHost : IDisposable
         }
 
         long began = EventLoop.Now;
-        var sample = AlertCourier.OnOwnThread(_options.SampleStatus);
+        var sample = AlertCourier.OnOwnThread(_sampleStatus);
         _isSampling = true;
         _ = sample.ContinueWith(_ => Post(() =>
         {
@@ -307,12 +324,12 @@ internal sealed class AlertHost : IDisposable
     {
         if (error is not null)
         {
-            Log.AlertFails(_options.Logger, delivery.Recipient, error);
+            AlertLog.AlertFails(_daemon.Logger, delivery.Recipient, error);
         }
 
         if (_planner.OnResult(delivery, error, Now) is { } record)
         {
-            Log.AlertSent(_options.Logger, delivery.Recipient, delivery.Status.Summary.State);
+            AlertLog.AlertSent(_daemon.Logger, delivery.Recipient, delivery.Status.Summary.State);
             Put(_store.Record(_engine.LocalNodeId, record));
             Save(static _ => { });
         }

@@ -33,8 +33,7 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
 
     public required FailureOnsets Failures { get; init; }
 
-    /// <summary>Null in a daemon that cannot run probes.</summary>
-    public required IApplyTrial? Trial { get; init; }
+    public required IApplyTrial Trial { get; init; }
 
     /// <summary>Runs one of the steps of <see cref="FileCommand"/>.</summary>
     public required Action<string, FileRequest, Action<List<FileResponse>>> RunStep { get; init; }
@@ -184,7 +183,7 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
             T? result = null;
             try
             {
-                result = Trial is null ? null : step(Trial);
+                result = step(Trial);
             }
             catch (Exception e)
             {

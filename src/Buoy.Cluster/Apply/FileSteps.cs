@@ -11,7 +11,7 @@ namespace Buoy.Cluster.Apply;
 /// <summary>Runs the steps of <see cref="FileCommand"/> for this node, and serves this node's part of them.</summary>
 internal sealed class FileSteps(
     ApplyServices services, FileRollout rollout, FileTools tools, FileComparison comparison,
-    ClusterDaemonOptions options)
+    DaemonContext daemon, IApplyTrial trial, IReadOnlyList<string> writable)
 {
     private const int NextStepMs = 1000;
 
@@ -25,7 +25,7 @@ internal sealed class FileSteps(
     public required Func<IEnumerable<NodeProbes>> Probes { get; init; }
 
     /// <summary>The files and directories in which an apply may write on this node.</summary>
-    public List<string> Writable() => [.. Setups().SelectMany(FileInstaller.DirectoriesOf).Union(options.Writable)];
+    public List<string> Writable() => [.. Setups().SelectMany(FileInstaller.DirectoriesOf).Union(writable)];
 
     /// <param name="setup">Null for a single file that belongs to no resource.</param>
     public void Run(string command, FileRequest request, BalancerSetup? setup, Action<List<FileResponse>> done)
@@ -86,7 +86,7 @@ internal sealed class FileSteps(
         {
             CountsRewrites = countsRewrites,
             Restores = request.Restores,
-            Log = text => services.Worker.Post(() => Log.Installed(options.Logger, text)),
+            Log = text => services.Worker.Post(() => Log.Installed(daemon.Logger, text)),
         };
     }
 
@@ -94,7 +94,7 @@ internal sealed class FileSteps(
     public Func<bool> AddressCheck(BalancerSetup setup)
     {
         string floatingIps = string.Join(',',
-            options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
+            daemon.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
         return () => tools.LacksAddress(setup, floatingIps);
     }
 
@@ -143,7 +143,7 @@ internal sealed class FileSteps(
     private void Explain(FileRequest request, BalancerSetup setup, Action<FileResponse> respond)
     {
         var own = new FileResponse(services.Self);
-        var floatingIps = options.Addresses?.Hosts.Select(static h => h.Kernel?.Address?.ToString()).OfType<string>();
+        var floatingIps = daemon.Addresses?.Hosts.Select(static h => h.Kernel?.Address?.ToString()).OfType<string>();
         var url = request.Url! with { FloatingIps = [.. floatingIps ?? []] };
         var trials = TrialsOf(setup);
         if (request.Revision is not { } number)
@@ -171,17 +171,16 @@ internal sealed class FileSteps(
         });
 
         void Ask(string? files) =>
-            services.Worker.Run(() => own with { Trial = trials?.Explain(files, url) }, respond, Failure(respond));
+            services.Worker.Run(() => own with { Trial = trials.Explain(files, url) }, respond, Failure(respond));
     }
 
-    private CandidateTrials? TrialsOf(BalancerSetup setup) =>
-        options.Trials is { } trial ? new(trial, _store, setup, services.LocalFilesOf(setup)) : null;
+    private CandidateTrials TrialsOf(BalancerSetup setup) => new(trial, _store, setup, services.LocalFilesOf(setup));
 
     /// <summary>Prepares the worker's trial of a version. Only an active node has recent requests.</summary>
     private Func<CandidateReport?> Trial(FileRequest request, BalancerSetup setup, FileStage stage)
     {
         var trials = request.NeedsTrial && stage.IsStarted ? TrialsOf(setup) : null;
-        string socket = Path.Combine(options.RunDirectory, $"balancer-{setup.Resource}.sock");
+        string socket = Path.Combine(daemon.RunDirectory, $"balancer-{setup.Resource}.sock");
         List<ProbeOrigin> probes =
         [
             .. from node in Probes()

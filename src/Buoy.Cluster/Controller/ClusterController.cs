@@ -155,6 +155,12 @@ public sealed class ClusterController
     /// <summary>The latest failover whose completion this node has seen.</summary>
     public Control.FailoverRecord? LastFailover => _parts.Failovers.Last;
 
+    /// <summary>The failovers that this node has recorded, oldest first.</summary>
+    public IReadOnlyList<FailoverRecord> Failovers => _parts.Failovers.All;
+
+    /// <inheritdoc cref="ControlRequests.QueryCib"/>
+    public ControlResponse QueryCib(ControlRequest request) => _parts.Requests.QueryCib(request);
+
     /// <summary>Whether a failover is under way, or was just now.</summary>
     public bool IsRecording(long nowMs) => _parts.Failovers.IsRecording(nowMs);
 

@@ -33,27 +33,28 @@ internal sealed class ControlRequests(
         }
     }
 
+    /// <summary>Returns as much of the CIB as the request's user may read.</summary>
+    public ControlResponse QueryCib(ControlRequest r)
+    {
+        var seen = Access(r) is { } access ? access.Readable(context.Cib.Root) : context.Cib.Root;
+        if (seen is null)
+        {
+            return new(ControlStatus.NoPermission, "", "permission to read the CIB denied");
+        }
+
+        return new(ControlStatus.Ok, seen.ToString());
+    }
+
     private void Route(long id, ControlRequest r)
     {
         switch (r.Command)
         {
-            case ControlCommand.CibQuery when Access(r) is { } access:
-                if (access.Readable(context.Cib.Root) is { } seen)
-                {
-                    context.Respond(id, seen.ToString());
-                }
-                else
-                {
-                    context.Refuse(id, ControlStatus.NoPermission, "permission to read the CIB denied");
-                }
-
-                break;
             case ControlCommand.Cleanup or AttributeCommand.Update when Access(r) is { } access
                 && !MayChangeStatus(access):
                 context.Refuse(id, ControlStatus.NoPermission, "permission to change the status denied");
                 break;
             case ControlCommand.CibQuery:
-                context.Respond(id, context.Cib.Root.ToString());
+                context.Effects.Add(new RespondToControl(id, QueryCib(r)));
                 break;
             case ControlCommand.CibApply:
                 AskApply(id, r);
@@ -68,7 +69,8 @@ internal sealed class ControlRequests(
                 waiters.Ask(id, r);
                 break;
             case ControlCommand.History:
-                context.Respond(id, failovers.ToJson());
+                context.Respond(id,
+                    JsonSerializer.Serialize([.. failovers.All], ControlJson.Default.ListFailoverRecord));
                 break;
             case ControlCommand.Explain:
                 AskExplain(id, r);
@@ -165,7 +167,8 @@ internal sealed class ControlRequests(
             r.Arguments.GetValueOrDefault("groups", "").Split(','));
 
         // The readers' group may read the CIB, unless a role says what this user may see.
-        bool isPlainReader = r.Command == ControlCommand.CibQuery && r.Arguments.ContainsKey(ControlPaths.ReaderGroup)
+        bool isQuery = r.Command is ControlCommand.CibQuery or ControlCommand.Facts;
+        bool isPlainReader = isQuery && r.Arguments.ContainsKey(ControlPaths.ReaderGroup)
             && access is { HasRole: false };
         return isPlainReader ? null : access;
     }

@@ -44,7 +44,8 @@ internal sealed class FailoverHistory(ControllerContext context)
     /// <summary>Whether a failover is under way, or was just now.</summary>
     public bool IsRecording(long nowMs) => _open is not null || nowMs < _closed?.Until;
 
-    public string ToJson() => JsonSerializer.Serialize(_records, ControlJson.Default.ListFailoverRecord);
+    /// <summary>The records, oldest first.</summary>
+    public IReadOnlyList<FailoverRecord> All => _records;
 
     public void NoteOutage(OutageSeen outage) => _outages[outage.Resource] = outage;
 

@@ -145,7 +145,19 @@ internal sealed class DaemonCore : IDisposable
         Witness.OnSilence(silent);
     }
 
-    /// <summary>Handles a ring message that none of the host's own parts has claimed.</summary>
+    /// <summary>Whether a ring message is for this core. The controller logs one of an unknown kind.</summary>
+    public static bool Owns(ReadOnlySpan<byte> message)
+    {
+        if (message.Length < 2 || !Enum.IsDefined((RingMessageKind)message[0]))
+        {
+            return true;
+        }
+
+        return (RingMessageKind)message[0] is RingMessageKind.Controller or RingMessageKind.Part
+            || WitnessHost.Owns(message) || AddressMembership.Owns(message);
+    }
+
+    /// <summary>Handles a ring message that it <see cref="Owns"/>.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> payload)
     {
         if (WitnessHost.Owns(payload))

@@ -1,3 +1,4 @@
+using Buoy.Agents;
 using System.Text.Json;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
@@ -13,7 +14,7 @@ namespace Buoy.Cluster.Evidence;
 /// Collects this node's <see cref="NodeDiagnostics"/>, sends it when it changes, and keeps that of every member. So
 /// each node's status can name what is wrong on another.
 /// </summary>
-internal sealed class EvidenceHost : IDisposable
+internal sealed class EvidenceHost : IDaemonPart, IDisposable
 {
     private const byte KindByte = (byte)RingMessageKind.Evidence;
     private const int PollMs = 1000;
@@ -24,7 +25,9 @@ internal sealed class EvidenceHost : IDisposable
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
-    private readonly ClusterDaemonOptions _options;
+    private readonly BalancerContext _balancers;
+    private readonly Func<MachineDiagnostics?> _inspectMachine;
+    private readonly ChangeWarnings _changes;
     private readonly Action<byte[]> _send;
     private readonly FileWorker _worker;
     private readonly CheckSurvey _checks;
@@ -37,17 +40,21 @@ internal sealed class EvidenceHost : IDisposable
     private NodeDiagnostics? _own;
     private bool _isSent, _isBusy;
 
-    public EvidenceHost(EventLoop loop, IClusterEngine engine, ClusterController controller,
-        ClusterDaemonOptions options, Action<byte[]> send)
+    /// <param name="inspectMachine">Finds what the next boot would run into. It may wait for the disk.</param>
+    public EvidenceHost(
+        DaemonContext daemon, BalancerContext balancers, Func<MachineDiagnostics?> inspectMachine,
+        ScriptReader readScript)
     {
-        _loop = loop;
-        _engine = engine;
-        _controller = controller;
-        _options = options;
-        _send = send;
-        _worker = new FileWorker(loop);
-        _checks = new CheckSurvey(options.ReadScript);
-        _timer = loop.ScheduleAligned(PollMs, Tick);
+        _loop = daemon.Loop;
+        _engine = daemon.Engine;
+        _controller = daemon.Controller;
+        _send = daemon.Send;
+        _balancers = balancers;
+        _inspectMachine = inspectMachine;
+        _worker = new FileWorker(_loop);
+        _checks = new CheckSurvey(readScript);
+        _changes = new ChangeWarnings(() => _controller.Cib, () => Reports);
+        _timer = _loop.ScheduleAligned(PollMs, Tick);
     }
 
     /// <summary>
@@ -57,14 +64,27 @@ internal sealed class EvidenceHost : IDisposable
     public IEnumerable<NodeDiagnostics> Reports =>
         _others.Values.Append(_own).OfType<NodeDiagnostics>().OrderBy(static e => e.Node, StringComparer.Ordinal);
 
-    public ChangeWarnings Changes => field ??= new(() => _controller.Cib, () => Reports);
+    public RingMessageKind? Kind => RingMessageKind.Evidence;
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
+    public MembershipReport Report(MembershipReport report) => report with { Evidence = [.. Reports] };
 
-    /// <param name="left">The nodes that left, including any that has already rejoined with a new daemon.</param>
-    public void OnView(IEnumerable<uint> left)
+    /// <summary>Takes no request, but remembers the state before a change of the CIB.</summary>
+    public bool Serve(long id, ControlRequest request)
     {
-        left.ToList().ForEach(id => _others.Remove(id));
+        if (request.Command == ControlCommand.CibApply)
+        {
+            _changes.OnRequest(id);
+        }
+
+        return false;
+    }
+
+    public ControlResponse Amend(long id, ControlResponse response) => _changes.Complete(id, response);
+
+    public void OnView(ClusterView view)
+    {
+        // These include a node that is already back with a new daemon.
+        view.Left.ToList().ForEach(id => _others.Remove(id));
         _isSent = false;
     }
 
@@ -99,14 +119,13 @@ internal sealed class EvidenceHost : IDisposable
 
     private void Poll()
     {
-        var shared = _options.Balancers;
         string node = _engine.LocalNodeName;
         var balancers = (
-            from setup in shared?.Setups ?? []
-            group shared!.StateOf(setup.Resource) by setup.Name into instances
+            from setup in _balancers.Setups
+            group _balancers.StateOf(setup.Resource) by setup.Name into instances
             let state = instances.MaxBy(static s => s.Listens)
             select (State: new BalancerDiagnostics(instances.Key, state.Listens, state.StandbyError),
-                shared!.Processes.GetValueOrDefault(instances.Key)?.Inventory)).ToList();
+                _balancers.Processes.GetValueOrDefault(instances.Key)?.Inventory)).ToList();
         var guess = _checks.Prepare(_controller.Cib, EventLoop.Now);
         var sharedRoles = _roles.Shared(_controller.Cib, EventLoop.Now);
         _isBusy = true;
@@ -118,7 +137,7 @@ internal sealed class EvidenceHost : IDisposable
 
         NodeDiagnostics Collect() => new(node, balancers.ConvertAll(b => SurveyOf(b.State.Resource)
             .Complete(b.State, b.Inventory, DateTimeOffset.UtcNow.ToUnixTimeSeconds(), balancers.Count)),
-            _options.InspectMachine()) { Guesses = guess(), SharedRoles = sharedRoles, Version = Release };
+            _inspectMachine()) { Guesses = guess(), SharedRoles = sharedRoles, Version = Release };
     }
 
     private BalancerSurvey SurveyOf(string resource) =>

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Buoy.Cluster.Faults;
 
 /// <summary>Counts this node's faults, and exchanges the counts so that each node's status shows them all.</summary>
-internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger log) : IFaultSink
+internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger log) : IDaemonPart, IFaultSink
 {
     private const byte KindByte = (byte)RingMessageKind.Faults;
 
@@ -28,7 +28,7 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
 
     public IEnumerable<FaultReport> Reports => _own.Values.Concat(_others.Values.SelectMany(static r => r));
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
+    public RingMessageKind? Kind => RingMessageKind.Faults;
 
     public bool IsOff(string part) => _own.GetValueOrDefault(part)?.IsOff == true;
 

@@ -11,7 +11,7 @@ namespace Buoy.Cluster.Host;
 /// They are not in the CIB, which many users may read. The daemon connects to each balancer that offers a socket for
 /// this, so it works with a chroot, and with a balancer that outlived a daemon.
 /// </summary>
-internal sealed class AcmeHost : IDisposable
+internal sealed class AcmeHost : IDaemonPart, IDisposable
 {
     private const byte KindByte = (byte)RingMessageKind.Acme;
 
@@ -19,7 +19,7 @@ internal sealed class AcmeHost : IDisposable
     private readonly SharedSecrets _secrets = new();
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
-    private readonly ClusterDaemonOptions _options;
+    private readonly DaemonContext _daemon;
     private readonly Action<byte[]> _send;
     private readonly SecretLinks _balancers;
     private readonly string _file;
@@ -29,15 +29,14 @@ internal sealed class AcmeHost : IDisposable
     private EventLoop.LoopTimer? _again;
     private bool _warned;
 
-    /// <param name="send">Multicasts a message on the ring.</param>
-    public AcmeHost(EventLoop loop, IClusterEngine engine, ClusterDaemonOptions options, Action<byte[]> send)
+    public AcmeHost(DaemonContext daemon)
     {
-        _loop = loop;
-        _engine = engine;
-        _options = options;
-        _send = send;
-        _file = Path.GetFullPath(Path.Combine(options.StateDirectory, "..", SharedSecrets.FileName));
-        _balancers = new SecretLinks(loop, secret => loop.Contain(FaultReport.Acme, () =>
+        _loop = daemon.Loop;
+        _engine = daemon.Engine;
+        _daemon = daemon;
+        _send = daemon.Send;
+        _file = Path.Combine(daemon.StateDirectory, SharedSecrets.FileName);
+        _balancers = new SecretLinks(_loop, secret => _loop.Contain(FaultReport.Acme, () =>
         {
             if (Take(secret))
             {
@@ -47,14 +46,17 @@ internal sealed class AcmeHost : IDisposable
         if (_secrets.Load(_file, DateTimeOffset.UtcNow) is { } problem)
         {
             Warn(problem);
-            loop.Faults?.Note(FaultReport.StoredFile, problem);
+            _loop.Faults?.Note(FaultReport.StoredFile, problem);
         }
 
         Listen();
     }
 
-    /// <summary>Returns whether a ring message is an ACME message.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
+    public RingMessageKind? Kind => RingMessageKind.Acme;
+
+    public string FaultName => FaultReport.Acme;
+
+    public string MessageFaultName => FaultReport.Acme;
 
     /// <summary>
     /// Finds the balancers and connects to them. Call it again when the run directory has been recreated.
@@ -64,15 +66,15 @@ internal sealed class AcmeHost : IDisposable
         try
         {
             // A balancer reads it at its start, so that its first client gets the current certificate.
-            string link = Path.Combine(_options.RunDirectory, SharedSecrets.FileName);
+            string link = Path.Combine(_daemon.RunDirectory, SharedSecrets.FileName);
             if (link != _file)
             {
                 File.Delete(link);
                 File.CreateSymbolicLink(link, _file);
             }
 
-            (_watch ??= new FileChanges(_loop, Connect)).Add(_options.RunDirectory);
-            Array.ForEach(Directory.GetFiles(_options.RunDirectory), Connect);
+            (_watch ??= new FileChanges(_loop, Connect)).Add(_daemon.RunDirectory);
+            Array.ForEach(Directory.GetFiles(_daemon.RunDirectory), Connect);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
         {
@@ -90,7 +92,7 @@ internal sealed class AcmeHost : IDisposable
     }
 
     /// <summary>Handles a secret that a member has sent.</summary>
-    public void OnMessage(ReadOnlySpan<byte> message)
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         if (SharedSecret.Read(Encoding.ASCII.GetString(message[1..])) is { } secret)
         {
@@ -177,5 +179,5 @@ internal sealed class AcmeHost : IDisposable
         }
     }
 
-    private void Warn(string text) => Log.Acme(_options.Logger, text);
+    private void Warn(string text) => Log.Acme(_daemon.Logger, text);
 }

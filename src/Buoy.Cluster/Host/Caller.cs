@@ -40,8 +40,8 @@ internal sealed record Caller(string User, string Groups)
     /// scheduler.
     /// </summary>
     public static bool Reads(ControlRequest request) =>
-        request.Command is ControlCommand.CibQuery or ControlCommand.Membership or ControlCommand.History
-            or FencingCommand.History
+        request.Command is ControlCommand.Facts or ControlCommand.CibQuery or ControlCommand.Membership
+            or ControlCommand.History or FencingCommand.History
         || (request.Command == ControlCommand.Drain && request.Arguments?.ContainsKey("limit") != true
             && request.Arguments?.ContainsKey("idle") != true);
 

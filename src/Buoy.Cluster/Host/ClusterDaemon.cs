@@ -5,16 +5,10 @@ using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cib.Persistence;
-using Buoy.Cluster.Alerts;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Daemon;
-using Buoy.Cluster.Evidence;
 using Buoy.Cluster.Faults;
 using Buoy.Cluster.Migrations;
-using Buoy.Cluster.Probes;
-using Buoy.Cluster.Quic;
-using Buoy.Cluster.Sharing;
-using Buoy.Cluster.Traffic;
 using Buoy.Cluster.Witness;
 using Buoy.Control;
 using Buoy.Linux;
@@ -28,8 +22,8 @@ using Microsoft.Extensions.Logging;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// One node's cluster daemon: a <see cref="DaemonCore"/> on a loop, with its files, sockets and signals.
-/// Everything but the writing of the CIB happens on that loop.
+/// One node's cluster daemon: a <see cref="DaemonCore"/> on a loop, with its files, sockets and signals, and a
+/// list of <see cref="IDaemonPart"/>. Everything but the writing of the CIB happens on that loop.
 /// </summary>
 public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDisposable
 {
@@ -48,21 +42,13 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly ControlServer _control;
     private readonly DaemonServices _services;
     private readonly GuardHost? _guard;
-    private readonly SpliceHost? _splice;
+    private readonly PartList _parts;
+    private readonly DaemonContext _context;
+    private readonly InProcessClient _inProcess;
     private readonly DaemonCore _core;
     private readonly RunDirectoryKeeper _directory;
-    private readonly ReloadHost _reload;
     private readonly FaultHost _faults;
     private readonly ExitRecord _exits;
-    private readonly AcmeHost? _acme;
-    private readonly QuicHost? _quic;
-    private readonly ReplicaHost? _replica;
-    private readonly SharingHost? _sharing;
-    private readonly TrafficHost? _traffic;
-    private readonly EvidenceHost _evidence;
-    private readonly ProbeRelay _relay;
-    private readonly ProbeHost _probes;
-    private readonly AlertHost _alerts;
     private readonly StateMigrations _migrations;
     private readonly CibWriter _writer;
     private readonly ParameterFiles _parameters;
@@ -93,7 +79,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             _faults.Note(FaultReport.DaemonExit, "the previous daemon crashed or was killed", _exits.UncleanExits);
         }
 
-        _migrations = new StateMigrations(Path.GetFullPath(Path.Combine(options.StateDirectory, "..")), OnFileProblem);
+        string state = Path.GetFullPath(Path.Combine(options.StateDirectory, ".."));
+        _migrations = new StateMigrations(state, OnFileProblem);
         var formerNames = _migrations.Run(engine.FormerNodeNames);
         var store = new CibStore(options.StateDirectory, DirectorySync.Sync);
         var load = store.Load();
@@ -126,54 +113,20 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _control = new ControlServer(loop, Path.Combine(options.RunDirectory, Path.GetFileName(ControlPaths.Socket)),
             OnRequest,
             id => Feed(new ControlClientGone(id)), text => Log.Control(_log, text));
-        _services = new DaemonServices(
-            loop, engine, options.RunDirectory, options.ConfigurationKeys, ExitImmediately,
-            text => Log.Control(_log, text));
-        _guard = options.Addresses is null ? null : new GuardHost(
-            loop, engine, options.Addresses, _controller, _core.Macs,
-            Path.Combine(options.StateDirectory, "..", "stations"), OnGuardProblem);
-        _splice = options.Splice is null ? null : new SpliceHost(
-            loop, engine, options.Splice, _controller, () => _guard?.NodeAddresses ?? [], _core.Send,
-            text => Log.Guard(_log, text), options.RunDirectory);
-        _reload = new ReloadHost(loop, engine, executor, _core.Send, (id, response) => _control.Respond(id, response));
-        _acme = Try(FaultReport.Acme, () => new AcmeHost(loop, engine, options, _core.Send));
-        _quic = options is not { Addresses: { } addresses, Balancers: not null } ? null
-            : Try(FaultReport.Quic,
-                () => new QuicHost(loop, addresses, options.RunDirectory, _core.Send, text => Log.Guard(_log, text)));
-        options.Balancers?.Quic = _quic?.Links;
-        _replica = options.Balancers is null ? null : new ReplicaHost(loop, engine, options.Balancers.Hub, _core.Send);
-        _sharing = options.Balancers is null ? null
-            : Try(FaultReport.Files,
-                () => new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null)));
-        _probes = new ProbeHost(loop, engine.LocalNodeId, _controller, _core.Send, _log)
+        _inProcess = new InProcessClient(loop, _control);
+        _context = new DaemonContext
         {
-            NodeAddresses = new NodeAddresses(engine, () => _guard?.NodeAddresses ?? []).All,
+            Loop = loop, Engine = engine, Executor = executor, Controller = _controller, Logger = _log,
+            Addresses = options.Addresses, StateDirectory = state, RunDirectory = options.RunDirectory,
+            Send = _core.Send, Respond = _control.Respond, Call = _inProcess.Call,
+            NameOf = id => NameOf(id, null), ReportedAddresses = () => _guard?.NodeAddresses ?? [],
         };
-        _probes.TargetsChanged += () => options.Balancers?.ShareProbes();
-        _traffic = options is not { Addresses: { } node, Balancers: { } balancers } ? null
-            : new TrafficHost(loop, node, balancers, _controller, _core.Send, text => Log.Guard(_log, text))
-            {
-                Probed = () => _probes.Targets, ProbeSources = () => _probes.Sources,
-            };
-        _sharing?.ClientEvidence = () => (_probes.Reports, _traffic?.Reports ?? []);
-        _evidence = new EvidenceHost(loop, engine, _controller, options, _core.Send);
-        _alerts = new AlertHost(loop, engine, options, _core.Send);
-        _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
-        _relay = new ProbeRelay(loop, engine.LocalNodeId, ServeRelayed, _core.Send,
-            (id, response) => _control.Respond(id, response));
-        _directory =
-            new RunDirectoryKeeper(loop, options.RunDirectory, () => _control.IsReachable && _services.IsReachable,
-            () =>
-        {
-            File.WriteAllText(_pidFile, $"{Environment.ProcessId}\n");
-            _control.Listen();
-            _services.Listen();
-            loop.Contain(FaultReport.Acme, () => _acme?.Listen());
-            loop.Contain(FaultReport.Quic, () => _quic?.Listen());
-            _exits.Begin();
-            _watchdog?.WriteMarker();
-            options.RunDirectoryMade?.Invoke();
-        }, text => Log.Control(_log, text));
+        _services = new DaemonServices(_context, options.ConfigurationKeys, ExitImmediately);
+        _guard = options.Addresses is null ? null : new GuardHost(_context, _core.Macs, OnAddressFileProblem);
+        _parts = new PartList(loop);
+        _parts.Add([_guard, _faults, _services, .. options.Parts(_context)]);
+        _directory = new RunDirectoryKeeper(loop, options.RunDirectory,
+            () => _control.IsReachable && _services.IsReachable, RestoreRunDirectory, text => Log.Control(_log, text));
     }
 
     string? IDaemonHost.DiskProblem
@@ -189,7 +142,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }
     }
 
-    bool IDaemonHost.IsApplyPending(string balancer) => _sharing?.IsApplyPending(balancer) == true;
+    bool IDaemonHost.IsApplyPending(string balancer) => _context.LacksFiles(balancer);
 
     bool IDaemonHost.IsOutOfDescriptors => DescriptorBudget.IsExhausted();
 
@@ -283,7 +236,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     public void Stop() => Feed(new ShutdownRequested());
 
     /// <inheritdoc/>
-    public void OnView(ClusterView view) => _services.OnView(_core.OnView(view));
+    public void OnView(ClusterView view) => _services.OnInstalled(_core.OnView(view));
 
     /// <inheritdoc/>
     public void OnQuorum(bool quorate) => _core.OnQuorum(quorate);
@@ -295,93 +248,13 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     public void OnMessage(uint sender, ReadOnlySpan<byte> payload)
     {
         payload = OptionalMessage.Unwrap(payload);
-        string? part = payload.IsEmpty ? null : (RingMessageKind)payload[0] switch
+        if (DaemonCore.Owns(payload))
         {
-            RingMessageKind.Acme => FaultReport.Acme,
-            RingMessageKind.Quic => FaultReport.Quic,
-            RingMessageKind.Services or RingMessageKind.Reload or RingMessageKind.Replica or RingMessageKind.Traffic
-                or RingMessageKind.Probe or RingMessageKind.Faults or RingMessageKind.Evidence
-                or RingMessageKind.ProbeResults or RingMessageKind.Alerts => "message",
-            // With a half handled message of the controller or a floating IP, this node could become a second owner.
-            _ => null,
-        };
-        try
-        {
-            if (part is null || !_faults.IsOff(part))
-            {
-                Deliver(sender, payload);
-            }
-        }
-        catch (Exception e) when (part is not null && _faults.CanContain)
-        {
-            _faults.Note(part, e);
-        }
-    }
-
-    /// <summary>
-    /// Calls <paramref name="make"/> and contains any fault in it. Returns null if the part fails or has failed before.
-    /// </summary>
-    private T? Try<T>(string part, Func<T?> make)
-        where T : class
-    {
-        T? made = null;
-        _loop.Contain(part, () => made = make());
-        return made;
-    }
-
-    private void Deliver(uint sender, ReadOnlySpan<byte> payload)
-    {
-        if (FaultHost.Owns(payload))
-        {
-            _faults.OnMessage(sender, payload);
-        }
-        else if (DaemonServices.Owns(payload))
-        {
-            _services.OnMessage(sender, payload);
-        }
-        else if (ReloadHost.Owns(payload))
-        {
-            _reload.OnMessage(sender, payload);
-        }
-        else if (TrafficHost.Owns(payload))
-        {
-            _traffic?.OnMessage(sender, payload);
-        }
-        else if (EvidenceHost.Owns(payload))
-        {
-            _evidence.OnMessage(sender, payload);
-        }
-        else if (ProbeRelay.Owns(payload))
-        {
-            _relay.OnMessage(sender, payload);
-        }
-        else if (ProbeHost.Owns(payload))
-        {
-            _probes.OnMessage(sender, payload);
-        }
-        else if (AlertHost.Owns(payload))
-        {
-            _alerts.OnMessage(sender, payload);
-        }
-        else if (AcmeHost.Owns(payload))
-        {
-            _acme?.OnMessage(payload);
-        }
-        else if (QuicHost.Owns(payload))
-        {
-            _quic?.OnMessage(sender, payload);
-        }
-        else if (ReplicaHost.Owns(payload))
-        {
-            _replica?.OnMessage(sender, payload);
-        }
-        else if (SpliceHost.Owns(payload))
-        {
-            _splice?.OnMessage(sender, payload);
+            _core.OnMessage(sender, payload);
         }
         else
         {
-            _core.OnMessage(sender, payload);
+            _parts.OnMessage(sender, payload);
         }
     }
 
@@ -394,19 +267,11 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }
 
         _directory.Dispose();
+        _inProcess.Dispose();
         _control.Dispose();
         _exits.Dispose();
-        _acme?.Dispose();
-        _quic?.Dispose();
-        _sharing?.Dispose();
-        _traffic?.Dispose();
-        _evidence.Dispose();
-        _probes.Dispose();
-        _alerts.Dispose();
-        _services.Dispose();
         _core.Dispose();
-        _guard?.Dispose();
-        _splice?.Dispose();
+        _parts.Dispose();
         _writer.Dispose();
         File.Delete(_pidFile);
     }
@@ -422,16 +287,20 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         });
     }));
 
-    /// <summary>
-    /// Logs a problem. If it names the file of MAC addresses or of clients, it also counts as a stored file's fault.
-    /// </summary>
-    private void OnGuardProblem(string text)
+    private void RestoreRunDirectory()
+    {
+        File.WriteAllText(_pidFile, $"{Environment.ProcessId}\n");
+        _control.Listen();
+        _parts.Listen();
+        _exits.Begin();
+        _watchdog?.WriteMarker();
+        _options.RunDirectoryMade?.Invoke();
+    }
+
+    private void OnAddressFileProblem(string text)
     {
         Log.Guard(_log, text);
-        if (text.Contains(Path.GetFullPath(Path.Combine(_options.StateDirectory, "../")), StringComparison.Ordinal))
-        {
-            _faults.Count(FaultReport.StoredFile, text);
-        }
+        _faults.Count(FaultReport.StoredFile, text);
     }
 
     private void OnFileProblem(string text)
@@ -449,39 +318,12 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     void IDaemonHost.StoreStations(string text) => _guard?.StoreMacs(text);
 
     IWitnessLink IDaemonHost.LinkToWitness(
-        string name, string key, string? authority, Action<WitnessResponse> answered, Action<string> problem)
-    {
-        if (name.StartsWith(LeaseAddress.Scheme, StringComparison.Ordinal))
-        {
-            return new LeaseLink(
-                _loop, new LeaseApi(LeaseAddress.Parse(name), key, authority ?? ""), answered, problem);
-        }
+        string name, string key, string? authority, Action<WitnessResponse> answered, Action<string> problem) =>
+        _options.LinkToWitness(_loop, name, key, authority, answered, problem);
 
-        return new DatagramLink(_loop, name, key, answered, problem);
-    }
+    void IDaemonHost.OnView(ClusterView view) => _parts.OnView(view);
 
-    void IDaemonHost.OnView(ClusterView view)
-    {
-        _guard?.OnView();
-        _reload.OnView(view);
-        _faults.OnView(view);
-        _loop.Contain(FaultReport.Acme, () => _acme?.OnView(view));
-        _loop.Contain(FaultReport.Quic, () => _quic?.OnView(view));
-        _replica?.OnView(view);
-        _loop.Contain(FaultReport.Files, () => _sharing?.OnView(view));
-        _traffic?.OnView(view.Left);
-        _evidence.OnView(view.Left);
-        _probes.OnView(view.Left);
-        _loop.Contain(AlertHost.Part, () => _alerts.OnView(view));
-        _relay.OnView(view.Left);
-        _splice?.OnView(view);
-    }
-
-    void IDaemonHost.OnQuorum(bool quorate)
-    {
-        _splice?.IsQuorate = quorate;
-        _services.OnQuorum(quorate);
-    }
+    void IDaemonHost.OnQuorum(bool quorate) => _parts.OnQuorum(quorate);
 
     void IDaemonHost.BeforeEffects()
     {
@@ -495,8 +337,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
     void IDaemonHost.AfterEffects()
     {
-        _splice?.OnTurn();
-        _loop.Contain(FaultReport.History, () => _sharing?.OnTurn());
+        _parts.OnTurn();
         _faults.SetOff(FaultReport.Scheduler, _controller.SchedulerFails);
     }
 
@@ -516,10 +357,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 break;
             case RespondToControl a:
                 _control.Respond(a.RequestId,
-                    Try("request", () => _evidence.Changes.Complete(a.RequestId, a.Response)) ?? a.Response);
+                    _loop.Try("request", () => _parts.Amend(a.RequestId, a.Response)) ?? a.Response);
                 break;
             case PersistCib p:
-                _splice?.OnConfiguration();
+                _parts.OnConfiguration();
                 _writer.Write(p.Sequence, p.Xml);
                 break;
             case StoreParameters p:

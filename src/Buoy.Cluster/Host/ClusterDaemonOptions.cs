@@ -1,4 +1,4 @@
-using Buoy.Agents;
+using Buoy.Cluster.Witness;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership.Configuration;
@@ -24,16 +24,11 @@ public sealed record ClusterDaemonOptions
     /// <summary>How long a node that comes up alone waits for the others, ms.</summary>
     public long StartupWindowMs { get; init; } = 2000;
 
-    /// <summary>Sends the probes of another node's drill, and returns what has failed. Called on any thread.</summary>
-    public Func<string, string> Probe { get; init; } = static _ => "this daemon sends no probes";
+    /// <summary>Makes the daemon's parts. Null stands for one that could not start.</summary>
+    public Func<DaemonContext, IEnumerable<IDaemonPart?>> Parts { get; init; } = static _ => [];
 
-    /// <summary>
-    /// Checks the machine for problems that the next boot would run into. It is called on a thread that may wait for
-    /// the disk.
-    /// </summary>
-    public Func<MachineDiagnostics?> InspectMachine { get; init; } = static () => null;
-
-    public Service.ScriptReader ReadScript { get; init; } = static _ => null;
+    public WitnessConnector LinkToWitness { get; init; } =
+        static (_, _, _, _, _, _) => throw new FormatException("this daemon cannot use a witness");
 
     /// <summary>
     /// Whether to handle SIGTERM, SIGINT and SIGHUP. Tests that run several daemons in one process turn it off.
@@ -57,27 +52,6 @@ public sealed record ClusterDaemonOptions
 
     /// <summary>The floating IPs that the executor's agents operate, or null if no address is guarded.</summary>
     public AddressNode? Addresses { get; init; }
-
-    /// <summary>What the executor's agents report about TCP splicing, or null if no connection is spliced.</summary>
-    public SpliceContext? Splice { get; init; }
-
-    /// <summary>
-    /// The state that the executor's balancers share with the other nodes, or null if nothing is replicated.
-    /// </summary>
-    public BalancerContext? Balancers { get; init; }
-
-    /// <summary>
-    /// The files and directories that other nodes are allowed to have written, besides those of the balancers.
-    /// </summary>
-    public IReadOnlyList<string> Writable { get; init; } = [];
-
-    /// <summary>Runs the probes before and after an apply. Without it an apply is not checked.</summary>
-    public Control.IApplyTrial? Trials { get; init; }
-
-    /// <summary>
-    /// Gets the status for the alerts, or null if there is none. It is called on a thread that may wait for the daemon.
-    /// </summary>
-    public Func<Service.Alerts.StatusSample?> SampleStatus { get; init; } = static () => null;
 
     /// <summary>The watchdog that resets the machine if this daemon hangs, or null if there is none.</summary>
     public Watchdog? Watchdog { get; init; }

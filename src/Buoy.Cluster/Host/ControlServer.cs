@@ -31,6 +31,7 @@ public sealed class ControlServer : IDisposable
     private readonly Action<long> _onGone;
     private readonly Action<string> _onProblem;
     private readonly Dictionary<long, Client> _byRequest = [];
+    private readonly Dictionary<long, Action<ControlResponse>> _submitted = [];
     private readonly HashSet<Client> _clients = [];
     private readonly byte[] _scratch = new byte[ReadSize];
     private long _lastRequest;
@@ -114,9 +115,23 @@ public sealed class ControlServer : IDisposable
         _loop.Add((int)listener.Handle, PollEvents.Readable, _ => OnAccept(listener, onlyReads: path != _path));
     }
 
+    /// <summary>Takes a request of the daemon itself. It has root's rights, and queues with the others.</summary>
+    public void Submit(ControlRequest request, Action<ControlResponse> respond)
+    {
+        _submitted.Add(++_lastRequest, respond);
+        _waiting.Enqueue((_lastRequest, request with { Arguments = Caller.Of(0).Sign(request.Arguments) }));
+        Serve();
+    }
+
     /// <summary>Answers a request. Does nothing if the client has disconnected.</summary>
     public void Respond(long request, ControlResponse response)
     {
+        if (_submitted.Remove(request, out var respond))
+        {
+            respond(response);
+            return;
+        }
+
         if (!_byRequest.Remove(request, out var c))
         {
             return;
@@ -320,7 +335,7 @@ public sealed class ControlServer : IDisposable
 
             // Skip the request of a client that has disconnected: that tool believes that its change was not made.
             var (id, request) = _waiting.Dequeue();
-            if (_byRequest.ContainsKey(id))
+            if (_byRequest.ContainsKey(id) || _submitted.ContainsKey(id))
             {
                 _onRequest(id, request);
             }

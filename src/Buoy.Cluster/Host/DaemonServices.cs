@@ -14,7 +14,7 @@ namespace Buoy.Cluster.Host;
 /// calls of the corosync tools. Their messages share the cluster's total order, and queue behind the cluster's own
 /// messages.
 /// </summary>
-internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDisposable
+internal sealed class DaemonServices : IDaemonPart, IServiceRequests, IProcessGroupSink, IDisposable
 {
     private const byte KindByte = (byte)RingMessageKind.Services;
 
@@ -33,6 +33,7 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
     private readonly IClusterEngine _engine;
     private readonly Func<IEnumerable<KeyValuePair<string, MapValue>>> _fileKeys;
     private readonly Action<string> _kill;
+    private readonly Action<long, ControlResponse> _respond;
     private readonly ServiceServer _server;
     private readonly ProcessGroups _groups;
     private readonly AvailabilityHost _availability;
@@ -50,23 +51,23 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
     private IReadOnlyDictionary<string, long> _cleared = new Dictionary<string, long>();
 
     public DaemonServices(
-        EventLoop loop, IClusterEngine engine, string runDirectory,
-        Func<IEnumerable<KeyValuePair<string, MapValue>>> fileKeys,
-        Action<string> kill, Action<string> onProblem)
+        DaemonContext daemon, Func<IEnumerable<KeyValuePair<string, MapValue>>> fileKeys, Action<string> kill)
     {
-        _loop = loop;
-        _engine = engine;
+        _loop = daemon.Loop;
+        _engine = daemon.Engine;
+        _respond = daemon.Respond;
         _fileKeys = fileKeys;
         _kill = kill;
-        _groups = new ProcessGroups(engine.LocalNodeId, this);
+        _groups = new ProcessGroups(_engine.LocalNodeId, this);
         _quorum = new QuorumNotices(NotifyQuorum);
-        _server = new ServiceServer(loop, Path.Combine(runDirectory, ServiceProtocol.SocketName), this, onProblem);
-        _availability = new AvailabilityHost(loop, _server, onProblem);
-        loop.Schedule(TrackMs, Track);
+        _server = new ServiceServer(_loop, Path.Combine(daemon.RunDirectory, ServiceProtocol.SocketName), this, Warn);
+        _availability = new AvailabilityHost(_loop, _server, Warn);
+        _loop.Schedule(TrackMs, Track);
+
+        void Warn(string text) => Log.Control(daemon.Logger, text);
     }
 
-    /// <summary>Whether a message from the ring is for the services.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 1 && message[0] == KindByte;
+    public RingMessageKind? Kind => RingMessageKind.Services;
 
     /// <summary>Whether the service socket's file still exists.</summary>
     public bool IsReachable => _server.IsReachable;
@@ -81,8 +82,8 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         _server.Dispose();
     }
 
-    /// <summary>Called when the membership changes.</summary>
-    public void OnView(ClusterView view)
+    /// <summary>Called with a new membership once the controller has it, so that no client is ahead of it.</summary>
+    public void OnInstalled(ClusterView view)
     {
         _view = view;
         foreach (uint id in view.Came)
@@ -120,7 +121,6 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         Multicast(kill);
     }
 
-    /// <summary>Handles a message from the ring for which <see cref="Owns"/> returned true.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         switch (message[1])
@@ -143,8 +143,19 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
         }
     }
 
+    public bool Serve(long id, ControlRequest request)
+    {
+        if (Handle(request) is not { } response)
+        {
+            return false;
+        }
+
+        _respond(id, response);
+        return true;
+    }
+
     /// <summary>Answers a corosync tool's request. Returns null if the request is not for these services.</summary>
-    public ControlResponse? Handle(ControlRequest r)
+    private ControlResponse? Handle(ControlRequest r)
     {
         string Argument(string name) => r.Arguments.GetValueOrDefault(name) ?? "";
         var map = Argument("map") == "stats" ? _statistics : _map;

@@ -13,7 +13,7 @@ namespace Buoy.Cluster.Host;
 /// <summary>
 /// The I/O that all floating IPs share: the heartbeats with their paths, and the files of clients and MAC addresses.
 /// </summary>
-internal sealed class GuardHost : IDisposable, IHeartbeatLink
+internal sealed class GuardHost : IDaemonPart, IDisposable, IHeartbeatLink
 {
     private const int PathsMs = 1000, CalmPathsMs = 10_000, MaxPathsOfNode = 8;
     private readonly IClusterEngine _engine;
@@ -26,18 +26,18 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
     private (CibVersion? Version, HashSet<IPAddress> Addresses) _floating = (null, []);
     private long _pathsAt = long.MinValue, _heartbeatCount;
 
-    public GuardHost(
-        EventLoop loop, IClusterEngine engine, AddressNode context, ClusterController controller,
-        NodeMacTable table, string macs, Action<string> problem)
+    /// <param name="fileProblem">Gets what is wrong with the files of clients and MAC addresses.</param>
+    public GuardHost(DaemonContext daemon, NodeMacTable table, Action<string> fileProblem)
     {
-        _engine = engine;
-        _controller = controller;
-        _context = context;
+        _engine = daemon.Engine;
+        _controller = daemon.Controller;
+        _context = daemon.Addresses!;
         _table = table;
-        _link = new GuardLink(loop, engine, context, table, Path.GetFullPath(macs), problem);
-        context.Link = this;
-        context.Clients = _clients = new ClientFiles(
-            Path.GetFullPath(Path.Combine(macs, "..", "clients")), text => loop.Post(() => problem(text)));
+        _link = new GuardLink(daemon.Loop, _engine, _context, table, Path.Combine(daemon.StateDirectory, "stations"),
+            text => Log.Guard(daemon.Logger, text), fileProblem);
+        _context.Link = this;
+        _context.Clients = _clients = new ClientFiles(
+            Path.Combine(daemon.StateDirectory, "clients"), text => daemon.Loop.Post(() => fileProblem(text)));
     }
 
     /// <summary>The addresses that the other nodes reported last, also those of absent nodes.</summary>
@@ -58,7 +58,7 @@ internal sealed class GuardHost : IDisposable, IHeartbeatLink
         }
     }
 
-    public void OnView()
+    public void OnView(ClusterView view)
     {
         _pathsAt = long.MinValue;
         _floating.Version = null;

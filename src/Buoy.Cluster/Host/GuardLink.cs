@@ -27,7 +27,7 @@ internal sealed class GuardLink : IDisposable
     private readonly EventLoop _loop;
     private readonly AddressNode _context;
     private readonly IClusterEngine _engine;
-    private readonly Action<string> _problem;
+    private readonly Action<string> _problem, _fileProblem;
     private readonly string _file;
     private readonly NodeMacTable _table;
     private readonly HeartbeatSenders _senders;
@@ -43,7 +43,7 @@ internal sealed class GuardLink : IDisposable
     /// <param name="table">The known MAC addresses of the nodes.</param>
     public GuardLink(
         EventLoop loop, IClusterEngine engine, AddressNode context, NodeMacTable table, string file,
-        Action<string> problem)
+        Action<string> problem, Action<string> fileProblem)
     {
         _table = table;
         _loop = loop;
@@ -51,6 +51,7 @@ internal sealed class GuardLink : IDisposable
         _context = context;
         _file = file;
         _problem = problem;
+        _fileProblem = fileProblem;
         _senders = new HeartbeatSenders(() => RingAddresses().Select(static a => a.Address).Concat(table.Addresses()));
         Load();
         foreach (string any in (string[])["0.0.0.0", "::"])
@@ -129,7 +130,7 @@ internal sealed class GuardLink : IDisposable
     }
 
     public void Save(string text) =>
-        _ = _disk.Run(() => AtomicFile.Write(_file, text), why => _loop.Post(() => _problem($"{_file}: {why}")));
+        _ = _disk.Run(() => AtomicFile.Write(_file, text), why => _loop.Post(() => _fileProblem($"{_file}: {why}")));
 
     private IEnumerable<(uint Node, IPAddress Address)> RingAddresses() =>
         _engine.Status.Nodes.Where(n => n.NodeId != _engine.LocalNodeId).SelectMany(static n => n.Addresses
@@ -150,12 +151,12 @@ internal sealed class GuardLink : IDisposable
 
             foreach (string part in _table.Load(File.ReadAllText(_file)))
             {
-                _problem($"{_file}: '{part}' is no node with its stations");
+                _fileProblem($"{_file}: '{part}' is no node with its stations");
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _problem($"{_file}: {e.Message}");
+            _fileProblem($"{_file}: {e.Message}");
         }
     }
 

@@ -1,11 +1,9 @@
 using Buoy.Cluster.Controller;
-using Buoy.Control;
-using Buoy.Service.Verdicts;
 using Microsoft.Extensions.Logging;
 
 namespace Buoy.Cluster.Host;
 
-/// <summary>The daemon's log catalogue. Ids are stable: 100-199 the controller's, 200-299 the host's.</summary>
+/// <summary>The daemon's log catalogue. Ids are stable: 100-199 the controller's, 200-299 the parts'.</summary>
 internal static partial class Log
 {
     public static void Controller(ILogger log, LogTopic topic, string text)
@@ -107,18 +105,6 @@ internal static partial class Log
 
     [LoggerMessage(208, LogLevel.Warning, "address guard: {Text}")]
     public static partial void Guard(ILogger log, string text);
-
-    [LoggerMessage(240, LogLevel.Warning, "the probe {Url} of {Address} fails: it got {Got}")]
-    public static partial void ProbeFails(ILogger log, string url, string address, string got);
-
-    [LoggerMessage(241, LogLevel.Information, "the probe {Url} of {Address} passes again")]
-    public static partial void ProbePasses(ILogger log, string url, string address);
-
-    [LoggerMessage(242, LogLevel.Information, "{Recipient} has got an alert with the state {State}")]
-    public static partial void AlertSent(ILogger log, AlertRecipient recipient, ServiceState state);
-
-    [LoggerMessage(243, LogLevel.Warning, "an alert has not reached {Recipient}: {Error}")]
-    public static partial void AlertFails(ILogger log, AlertRecipient recipient, string error);
 
     [LoggerMessage(212, LogLevel.Warning, "fault in {Part}: {Text}")]
     public static partial void Fault(ILogger log, string part, string text);

@@ -25,7 +25,7 @@ internal sealed partial class ReloadJson : JsonSerializerContext;
 /// </summary>
 internal sealed class ReloadHost(
     EventLoop loop, IClusterEngine engine, IAgentExecutor executor, Action<byte[]> send,
-    Action<long, ControlResponse> reply)
+    Action<long, ControlResponse> reply) : IDaemonPart
 {
     private const byte KindByte = (byte)RingMessageKind.Reload;
 
@@ -40,11 +40,21 @@ internal sealed class ReloadHost(
         public SortedDictionary<string, List<ReloadResult>> Responses { get; } = new(StringComparer.Ordinal);
     }
 
-    /// <summary>Whether a message from the ring is a reload message.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == KindByte;
+    public RingMessageKind? Kind => RingMessageKind.Reload;
+
+    public bool Serve(long id, ControlRequest request)
+    {
+        if (request.Command != ControlCommand.ReloadResource)
+        {
+            return false;
+        }
+
+        Ask(id, request);
+        return true;
+    }
 
     /// <summary>Starts the reload that a tool has requested.</summary>
-    public void Ask(long id, ControlRequest r)
+    private void Ask(long id, ControlRequest r)
     {
         string? resource = r.Arguments.GetValueOrDefault("resource");
         bool local = r.Arguments.ContainsKey("local");

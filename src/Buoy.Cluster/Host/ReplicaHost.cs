@@ -5,7 +5,7 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Host;
 
 /// <summary>Carries the chunks of a <see cref="ReplicaHub"/> through the ring, one at a time.</summary>
-internal sealed class ReplicaHost
+internal sealed class ReplicaHost : IDaemonPart
 {
     private const byte KindByte = (byte)RingMessageKind.Replica;
 
@@ -34,8 +34,7 @@ internal sealed class ReplicaHost
         hub.HasOutput = () => ScheduleSend(0);
     }
 
-    /// <summary>Whether a message from the ring is a replication chunk.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
+    public RingMessageKind? Kind => RingMessageKind.Replica;
 
     public void OnView(ClusterView view)
     {

@@ -14,7 +14,7 @@ namespace Buoy.Cluster.Host;
 /// <see cref="SpliceService"/> when <see cref="ProtectionPlan"/> needs it, and exchanges reports with the members
 /// (<see cref="ProtectionLedger"/>).
 /// </summary>
-internal sealed class SpliceHost : IDisposable
+internal sealed class SpliceHost : IDaemonPart, IDisposable
 {
     internal const byte KindByte = (byte)RingMessageKind.Protection;
 
@@ -24,6 +24,7 @@ internal sealed class SpliceHost : IDisposable
     private const byte Figures = 3, Note = 4, Findings = 7;
 
     private const int PollMs = 1000, SettledMs = 10_000, FewAddresses = 16, GatherMs = 10;
+    private readonly DaemonContext _daemon;
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
@@ -49,30 +50,25 @@ internal sealed class SpliceHost : IDisposable
     private bool _isLeft, _stale;
 
     /// <param name="context">The object through which the resource agents report their floating IPs.</param>
-    /// <param name="nodes">The addresses that the other nodes reported.</param>
-    /// <param name="send">Sends a message to all members through the ring.</param>
-    /// <param name="log">Receives the messages for the operator, each only once.</param>
-    /// <param name="directory">The run directory, which holds the balancers' sockets.</param>
-    public SpliceHost(
-        EventLoop loop, IClusterEngine engine, SpliceContext context, ClusterController controller,
-        Func<IEnumerable<IPAddress>> nodes, Action<byte[]> send, Action<string> log, string directory)
+    public SpliceHost(DaemonContext daemon, SpliceContext context)
     {
-        _loop = loop;
-        _engine = engine;
-        _controller = controller;
-        _send = send;
-        _log = log;
-        _directory = directory;
+        _daemon = daemon;
+        _loop = daemon.Loop;
+        _engine = daemon.Engine;
+        _controller = daemon.Controller;
+        _send = daemon.Send;
+        _log = text => Log.Guard(daemon.Logger, text);
+        _directory = daemon.RunDirectory;
         _context = context;
         _plan = new ProtectionPlan([], context.IsOff);
-        _nodes = new NodeAddresses(engine, nodes);
+        _nodes = new NodeAddresses(_engine, daemon.ReportedAddresses);
         _isLeft = SpliceNetwork.IsLeft();
-        _replication = new SpliceReplication(loop, () => _service, send);
-        _protected = new ProtectedConnections(loop, context, _held, address => _plan.IsOff(address), OnCounted);
-        Disconnects = new ClientDisconnector(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
+        _replication = new SpliceReplication(_loop, () => _service, _send);
+        _protected = new ProtectedConnections(_loop, context, _held, address => _plan.IsOff(address), OnCounted);
+        Disconnects = new ClientDisconnector(_loop, _engine.LocalNodeId, () => _service, () => _floating, _send, _log);
         _drain = new SplicedDrain(() => _service);
         context.Drain = _drain;
-        context.Connect = () => SpliceNetwork.SocketForBalancer(_service, directory);
+        context.Connect = () => SpliceNetwork.SocketForBalancer(_service, _directory);
         context.Taken = address => Hold(address, true, Take);
         context.Given = address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
             : (_, a) => _drain.Begin(a));
@@ -81,13 +77,13 @@ internal sealed class SpliceHost : IDisposable
     }
 
     /// <summary>Whether this partition has quorum, taking the witness into account.</summary>
-    public bool IsQuorate { get; set; }
+    private bool IsQuorate { get; set; }
 
     /// <summary>
     /// The numbers of connections that the kernel forwards here, and of other nodes' connections that could continue
     /// here.
     /// </summary>
-    public IEnumerable<KeyValuePair<string, long>> Counters
+    private IEnumerable<KeyValuePair<string, long>> Counters
     {
         get
         {
@@ -98,14 +94,23 @@ internal sealed class SpliceHost : IDisposable
 
     private ProtectionMode Default => _controller.DefaultProtection;
 
-    /// <summary>Whether a message from the ring is about connection protection.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == KindByte;
+    public RingMessageKind? Kind => RingMessageKind.Protection;
+
+    public string? MessageFaultName => null;
+
+    public void OnQuorum(bool quorate) => IsQuorate = quorate;
+
+    public MembershipReport Report(MembershipReport report) => report.WithCounters(Counters) with
+    {
+        Protection = Protection(_daemon.NameOf),
+        ProtectionDetails = Details(_daemon.NameOf),
+    };
 
     /// <summary>
     /// Returns how many of the open connections would survive the loss of their node, or null if protection is not in
     /// use.
     /// </summary>
-    public IReadOnlyList<ProtectionReport>? Protection(Func<uint, string> name)
+    private IReadOnlyList<ProtectionReport>? Protection(Func<uint, string> name)
     {
         var shares = _ledger.Shares(name);
         if ((shares.Count > 0 || _ledger.AnyWants) && !_plan.IsQuiet(_ledger))
@@ -117,7 +122,7 @@ internal sealed class SpliceHost : IDisposable
     }
 
     /// <summary>Returns why the other open connections are not protected.</summary>
-    public ProtectionDetails Details(Func<uint, string> name)
+    private ProtectionDetails Details(Func<uint, string> name)
     {
         string mode = Default.ToString().ToLowerInvariant();
         var impairments = _ledger.AnyWants ? _ledger.Impairments(name, EventLoop.Now) : [];
@@ -175,9 +180,16 @@ internal sealed class SpliceHost : IDisposable
 
     public ClientDisconnector Disconnects { get; }
 
-    /// <inheritdoc cref="ClientDisconnector.Ask"/>
-    public void Disconnect(ControlRequest request, Func<uint, string> name, Action<ControlResponse> respond) =>
-        Disconnects.Ask(request, _ledger.Members, name, respond);
+    public bool Serve(long id, ControlRequest request)
+    {
+        if (request.Command != ControlCommand.Disconnect)
+        {
+            return false;
+        }
+
+        Disconnects.Ask(request, _ledger.Members, _daemon.NameOf, response => _daemon.Respond(id, response));
+        return true;
+    }
 
     /// <summary>Handles a member's report, connection records or disconnect message.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)

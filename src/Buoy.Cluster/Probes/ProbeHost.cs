@@ -1,3 +1,4 @@
+using Buoy.Membership;
 using System.Net;
 using System.Text.Json;
 using Buoy.Cib;
@@ -15,7 +16,8 @@ namespace Buoy.Cluster.Probes;
 /// the results, so a failed probe never moves a resource.
 /// </summary>
 internal sealed class ProbeHost(
-    EventLoop loop, uint self, ClusterController controller, Action<byte[]> send, ILogger log) : IDisposable
+    EventLoop loop, uint self, ClusterController controller, Action<byte[]> send, ILogger log)
+    : IDaemonPart, IDisposable
 {
     private const byte KindByte = (byte)RingMessageKind.ProbeResults;
     private const string Part = "probes";
@@ -49,12 +51,14 @@ internal sealed class ProbeHost(
     private NodeProbes Own => new(controller.NodeName,
         [.. _watches.Values.Select(static watch => watch.Report).OfType<ProbeReport>()], [.. _ownSources]);
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
+    public RingMessageKind? Kind => RingMessageKind.ProbeResults;
 
-    /// <param name="left">The nodes that left, including any that is already back with a new daemon.</param>
-    public void OnView(IEnumerable<uint> left)
+    public MembershipReport Report(MembershipReport report) => report with { Probes = [.. Reports] };
+
+    public void OnView(ClusterView view)
     {
-        left.ToList().ForEach(id => _others.Remove(id));
+        // These include a node that is already back with a new daemon.
+        view.Left.ToList().ForEach(id => _others.Remove(id));
         _isSent = false;
         _timer ??= loop.ScheduleAligned(TickMs, Tick);
     }
@@ -222,11 +226,11 @@ internal sealed class ProbeHost(
     {
         if (report.Result.Passed)
         {
-            Log.ProbePasses(log, report.Probe.Name, report.Probe.Address);
+            ProbeLog.ProbePasses(log, report.Probe.Name, report.Probe.Address);
             return;
         }
 
-        Log.ProbeFails(log, report.Probe.Name, report.Probe.Address, report.Result.Got);
+        ProbeLog.ProbeFails(log, report.Probe.Name, report.Probe.Address, report.Result.Got);
     }
 
     private void AddSource(IPAddress source)

@@ -1,3 +1,4 @@
+using Buoy.Cluster.Host;
 using System.Net;
 using Buoy.Agents.Quic;
 using Buoy.Control;
@@ -12,7 +13,7 @@ namespace Buoy.Cluster.Quic;
 /// Reports this node's QUIC clients to the other nodes, and resets the clients whose node or balancer has died. A
 /// client that waits for a response sends nothing for 15 s, so none of its own packets would trigger a reset.
 /// </summary>
-internal sealed class QuicHost : IDisposable
+internal sealed class QuicHost : IDaemonPart, IDisposable
 {
     private const byte KindByte = (byte)RingMessageKind.Quic;
     private const int PollMs = AddressTimes.HeartbeatMs, InOneMessage = 1000;
@@ -33,25 +34,28 @@ internal sealed class QuicHost : IDisposable
     /// </summary>
     private bool _replaces = true;
 
-    /// <param name="send">Sends a message to all members through the ring.</param>
-    public QuicHost(EventLoop loop, AddressNode node, string directory, Action<byte[]> send, Action<string> problem)
+    public QuicHost(DaemonContext daemon)
     {
-        _loop = loop;
-        _node = node;
-        _send = send;
-        _problem = problem;
+        _loop = daemon.Loop;
+        _node = daemon.Addresses!;
+        _send = daemon.Send;
+        _problem = text => Log.Guard(daemon.Logger, text);
         _ledger = new QuicLedger(WaitMs);
-        Links = new QuicLinks(loop, directory)
+        Links = new QuicLinks(_loop, daemon.RunDirectory)
         {
-            Changed = changes => loop.Contain(FaultReport.Quic, () => SendChanges(changes)),
-            Lost = clients => loop.Contain(FaultReport.Quic, () => _ledger.Receive(null, Opened(clients))),
+            Changed = changes => _loop.Contain(FaultReport.Quic, () => SendChanges(changes)),
+            Lost = clients => _loop.Contain(FaultReport.Quic, () => _ledger.Receive(null, Opened(clients))),
         };
         Listen();
     }
 
     public QuicLinks Links { get; }
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, _, ..];
+    public RingMessageKind? Kind => RingMessageKind.Quic;
+
+    public string FaultName => FaultReport.Quic;
+
+    public string MessageFaultName => FaultReport.Quic;
 
     /// <inheritdoc cref="QuicLinks.Listen"/>
     public void Listen()

@@ -16,7 +16,7 @@ internal sealed class SharedHistory
     private readonly List<FailoverRecord> _authored = [];
     private FailoverRecord? _last;
     private int _lastSteps;
-    private string? _json;
+    private List<FailoverRecord>? _all;
 
     public SharedHistory(ClusterJournal journal, uint self)
     {
@@ -26,14 +26,13 @@ internal sealed class SharedHistory
         {
             if (kind == ClusterJournal.History)
             {
-                _json = null;
+                _all = null;
             }
         };
     }
 
-    /// <summary>The failovers as JSON, oldest first.</summary>
-    public string Json => _json ??= JsonSerializer.Serialize(
-        Newest(_journal.All(ClusterJournal.History).SelectMany(Records)), ControlJson.Default.ListFailoverRecord);
+    /// <summary>The failovers, oldest first.</summary>
+    public List<FailoverRecord> All => _all ??= Newest(_journal.All(ClusterJournal.History).SelectMany(Records));
 
     /// <param name="last">This node's latest record. Steps may still be added to it.</param>
     public void Note(FailoverRecord? last, Func<bool> isAuthor)

@@ -16,14 +16,16 @@ namespace Buoy.Cluster.Sharing;
 /// The daemon's part in making the nodes one load balancer (design/pair.md): it compares their files, routes the
 /// requests of <c>buoy apply</c>, and keeps the history of failovers.
 /// </summary>
-internal sealed class SharingHost : IDisposable
+internal sealed class SharingHost : IDaemonPart, IDisposable
 {
     private const int PollMs = 1000, PruneMs = 60_000;
 
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
-    private readonly ClusterDaemonOptions _options;
+    private readonly DaemonContext _daemon;
+    private readonly IApplyTrial _trial;
+    private readonly SharedHistory _history;
     private readonly BalancerContext _context;
     private readonly ReplicaHub _hub;
     private readonly Func<uint, string> _nameOf;
@@ -39,62 +41,64 @@ internal sealed class SharingHost : IDisposable
     private readonly Dictionary<string, ApplyHost> _applies = [];
     private IReadOnlyList<ViewMember> _members = [];
 
+    /// <param name="writable">The files and directories in which an apply may write, besides the balancers'.</param>
     public SharingHost(
-        EventLoop loop, IClusterEngine engine, IAgentExecutor executor, ClusterController controller,
-        ClusterDaemonOptions options, Func<uint, string> nameOf)
+        DaemonContext daemon, BalancerContext balancers, IApplyTrial trial, IReadOnlyList<string> writable)
     {
-        _loop = loop;
-        _engine = engine;
-        _controller = controller;
-        _options = options;
-        _nameOf = nameOf;
-        _context = options.Balancers!;
+        _daemon = daemon;
+        _loop = daemon.Loop;
+        _engine = daemon.Engine;
+        _controller = daemon.Controller;
+        _nameOf = daemon.NameOf;
+        _trial = trial;
+        _context = balancers;
         _hub = _context.Hub;
-        string directory = Path.GetFullPath(Path.Combine(options.StateDirectory, ".."));
+        string directory = daemon.StateDirectory;
         _context.StoredCopies = new StoredCopies(Path.Combine(directory, "files", "stored"));
-        _worker = new FileWorker(loop);
+        _worker = new FileWorker(_loop);
         var store = new FileStore(Path.Combine(directory, "files"));
-        var tools = new FileTools(options.RunDirectory);
+        var tools = new FileTools(daemon.RunDirectory);
         _journal = new ClusterJournal(_hub, _worker, Path.Combine(directory, "journal"), text =>
         {
             Warn(text);
-            loop.Faults?.Note(FaultReport.StoredFile, text);
+            _loop.Faults?.Note(FaultReport.StoredFile, text);
         });
-        var exchange = new FileExchange(loop, _hub, _worker, store, nameOf)
+        var exchange = new FileExchange(_loop, _hub, _worker, store, _nameOf)
         {
             Serve = (command, request, respond) => _steps!.Serve(command, request, respond),
         };
         _comparison = new FileComparison(_context, _journal, _worker, tools, Warn);
-        _services = new ApplyServices(loop, _context, _journal, _worker, store, exchange)
+        _services = new ApplyServices(_loop, _context, _journal, _worker, store, exchange)
         {
-            NameOf = nameOf,
+            NameOf = _nameOf,
             LocalFilesOf = LocalFilesOf,
             Warn = Warn,
             Prune = () => _keeper!.Prune(),
-            IsRingEncrypted = () => engine.IsEncrypted,
+            IsRingEncrypted = () => _engine.IsEncrypted,
         };
         _keeper = new StoreKeeper(_services, name => HostOf(name).Revisions);
-        _rollout = new FileRollout(_services, executor)
+        _rollout = new FileRollout(_services, daemon.Executor)
         {
             Open = (request, setup) => _steps!.Open(request, setup),
             HostOf = HostOf,
             LacksAddress = setup => _steps!.AddressCheck(setup),
         };
-        _steps = new FileSteps(_services, _rollout, tools, _comparison, options)
+        _steps = new FileSteps(_services, _rollout, tools, _comparison, daemon, trial, writable)
         {
             Setups = () => Setups,
             HostOf = HostOf,
             Probes = () => ClientEvidence().Probes,
         };
-        History = new SharedHistory(_journal, engine.LocalNodeId);
+        _history = new SharedHistory(_journal, _engine.LocalNodeId);
         _journal.Changed += kind => _worker.Contain(() => OnJournalChanged(kind));
         _hub.Changed += PostTicks;
         _context.Loaded = _ => _worker.Contain(() => Setups.ForEach(s => HostOf(s.Name).Revisions.Observe(s)));
         Poll();
         PruneRegularly();
+        daemon.LacksFiles = IsApplyPending;
     }
 
-    public SharedHistory History { get; }
+    public string FaultName => FaultReport.Files;
 
     /// <summary>What the probes and the real clients of all nodes get.</summary>
     public Func<(IEnumerable<NodeProbes> Probes, IEnumerable<TrafficReport> Traffic)> ClientEvidence { get; set; } =
@@ -106,6 +110,9 @@ internal sealed class SharingHost : IDisposable
             .Any(p => (string?)p.Attribute("id") == s.Name) == true)];
 
     private IEnumerable<uint> Nodes => _services.Online;
+
+    /// <summary>Null after a fault of the shared history. The controller then gives this node's own.</summary>
+    private List<FailoverRecord>? Failovers => _loop.Try(FaultReport.History, () => _history.All);
 
     private string Self => _engine.LocalNodeName;
 
@@ -119,14 +126,35 @@ internal sealed class SharingHost : IDisposable
     }
 
     /// <summary>The last apply was meant for this node too, and has no result here yet.</summary>
-    public bool IsApplyPending(string balancer) => !IsOff
+    private bool IsApplyPending(string balancer) => !IsOff
         && _rollout.HasMissed(balancer, _hub.Self) && _rollout.ResultOf(balancer, _hub.Self) is null;
 
-    /// <summary>After each turn of the controller.</summary>
-    public void OnTurn() => History.Note(_controller.LastFailover, IsOldest);
+    public void OnTurn() => _loop.Contain(FaultReport.History, () => _history.Note(_controller.LastFailover, IsOldest));
+
+    public MembershipReport Report(MembershipReport report) => report with { Sharing = Report() };
+
+    public FactsReport Report(FactsReport facts) => facts with { Failovers = Failovers ?? facts.Failovers };
+
+    public bool Serve(long id, ControlRequest request)
+    {
+        switch (request.Command)
+        {
+            case ControlCommand.History when Failovers is { } all:
+                Reply(new(ControlStatus.Ok, JsonSerializer.Serialize(all, ControlJson.Default.ListFailoverRecord)));
+                return true;
+            case ControlCommand.HoldServers when request.Body is [_, ..] servers
+                && request.Arguments.GetValueOrDefault("state") is { } state && state is "ready" or "drain" or "maint":
+                HoldServers(servers.Split('\n'), state, () => Reply(new(ControlStatus.Ok)));
+                return true;
+            default:
+                return Handle(request, Reply);
+        }
+
+        void Reply(ControlResponse response) => _daemon.Respond(id, response);
+    }
 
     /// <summary>Null: no built-in balancer is configured.</summary>
-    public SharingReport? Report()
+    private SharingReport? Report()
     {
         var compared = Setups.Select(s => (s.Name, Files: _comparison.Results.GetValueOrDefault(s.Name))).ToList();
         if (compared.Count == 0)
@@ -153,7 +181,7 @@ internal sealed class SharingHost : IDisposable
     }
 
     /// <summary>Calls back when the other nodes have it.</summary>
-    public void HoldServers(string[] servers, string state, Action done)
+    private void HoldServers(string[] servers, string state, Action done)
     {
         foreach (string server in servers)
         {
@@ -164,7 +192,7 @@ internal sealed class SharingHost : IDisposable
     }
 
     /// <summary>False: it is no request about files.</summary>
-    public bool Handle(ControlRequest r, Action<ControlResponse> reply)
+    private bool Handle(ControlRequest r, Action<ControlResponse> reply)
     {
         if (r.Command == ControlCommand.ReloadResource)
         {
@@ -272,7 +300,7 @@ internal sealed class SharingHost : IDisposable
             Cluster = Cluster,
             IsOtherOpen = () => Setups.Exists(other => other.Name != name && HostOf(other.Name).IsOpen),
             Failures = _failures,
-            Trial = _options.Trials,
+            Trial = _trial,
             RunStep = (command, request, done) =>
             {
                 if (RunStep(command, request, done) is { } refusal)
@@ -334,7 +362,7 @@ internal sealed class SharingHost : IDisposable
         }
     }
 
-    private void Warn(string text) => Log.Sharing(_options.Logger, text);
+    private void Warn(string text) => Log.Sharing(_daemon.Logger, text);
 
     private bool IsOldest() => _members.Where(m => Nodes.Contains(m.NodeId))
         .OrderBy(static m => (m.Joined, m.NodeId)).FirstOrDefault()?.NodeId == _hub.Self;

@@ -1,3 +1,5 @@
+using Buoy.Membership;
+using Buoy.Cluster.Host;
 using System.Text;
 using Buoy.Control;
 using Buoy.Linux;
@@ -14,7 +16,7 @@ namespace Buoy.Cluster.Traffic;
 /// <param name="serve">Serves a request from another node. It is called on the loop, and must not block it.</param>
 internal sealed class ProbeRelay(
     EventLoop loop, uint self, Func<string, Task<string>> serve, Action<byte[]> send,
-    Action<long, ControlResponse> reply)
+    Action<long, ControlResponse> reply) : IDaemonPart
 {
     private const byte KindByte = (byte)RingMessageKind.Probe;
     private const int TimeoutMs = 15_000;
@@ -23,9 +25,20 @@ internal sealed class ProbeRelay(
     private const int MaxBytes = 1_000_000;
     private readonly Dictionary<long, string?> _open = [];
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
+    public RingMessageKind? Kind => RingMessageKind.Probe;
 
-    public void Ask(long id, ControlRequest r)
+    public bool Serve(long id, ControlRequest request)
+    {
+        if (request.Command != ControlCommand.Probe)
+        {
+            return false;
+        }
+
+        Ask(id, request);
+        return true;
+    }
+
+    private void Ask(long id, ControlRequest r)
     {
         _open[id] = r.Arguments.GetValueOrDefault("node");
         Send($"ask {r.Arguments.GetValueOrDefault("node")} {id} {r.Body}");
@@ -40,9 +53,9 @@ internal sealed class ProbeRelay(
             () => End(id, new(ControlStatus.Timeout, "", "that node does not respond")));
     }
 
-    public void OnView(IEnumerable<uint> left)
+    public void OnView(ClusterView view)
     {
-        foreach (var (id, _) in _open.Where(request => left.Any(node => $"{node}" == request.Value)).ToList())
+        foreach (var (id, _) in _open.Where(request => view.Left.Any(node => $"{node}" == request.Value)).ToList())
         {
             End(id, new(ControlStatus.Timeout, "", "that node does not respond"));
         }

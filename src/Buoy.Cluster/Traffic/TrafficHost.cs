@@ -1,3 +1,5 @@
+using Buoy.Membership;
+using Buoy.Cluster.Host;
 using System.Collections.ObjectModel;
 using System.Net;
 using System.Net.Sockets;
@@ -21,7 +23,7 @@ namespace Buoy.Cluster.Traffic;
 /// </summary>
 internal sealed class TrafficHost(
     EventLoop loop, AddressNode node, BalancerContext balancers, ClusterController controller, Action<byte[]> send,
-    Action<string> problem) : IDisposable
+    Action<string> problem) : IDaemonPart, IDisposable
 {
     private const byte KindByte = (byte)RingMessageKind.Traffic;
 
@@ -63,12 +65,14 @@ internal sealed class TrafficHost(
             Ports = r.Ports?.Select(static p => p with { Regulars = null, Usual = null, Responds = null }).ToList(),
         });
 
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [KindByte, ..];
+    public RingMessageKind? Kind => RingMessageKind.Traffic;
 
-    /// <param name="left">The nodes that left, including any that is already back with a new daemon.</param>
-    public void OnView(IEnumerable<uint> left)
+    public MembershipReport Report(MembershipReport report) => report with { Traffic = [.. Reports] };
+
+    public void OnView(ClusterView view)
     {
-        left.ToList().ForEach(id => _reports.Remove(id));
+        // These include a node that is already back with a new daemon.
+        view.Left.ToList().ForEach(id => _reports.Remove(id));
         if (_sent.States != "")
         {
             _sent.States = null;

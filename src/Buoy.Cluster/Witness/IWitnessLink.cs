@@ -1,9 +1,15 @@
+using Buoy.Linux;
 using Buoy.Membership.Witness;
 
 namespace Buoy.Cluster.Witness;
 
+/// <summary>Opens a link to the witness. Throws <see cref="FormatException"/> if the name is invalid.</summary>
+public delegate IWitnessLink WitnessConnector(
+    EventLoop loop, string name, string key, string? authority, Action<WitnessResponse> answered,
+    Action<string> problem);
+
 /// <summary>The link to one kind of witness. Responses arrive later on the daemon's loop, or never.</summary>
-internal interface IWitnessLink : IDisposable
+public interface IWitnessLink : IDisposable
 {
     /// <summary>Sends a request to the witness.</summary>
     void Ask(in WitnessRequest query);

@@ -1,3 +1,4 @@
+using Buoy.Control;
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Service.Alerts;
@@ -11,11 +12,11 @@ namespace Buoy.Alerts;
 internal static class StatusSampler
 {
     /// <summary>Returns null if the daemon does not respond.</summary>
-    public static StatusSample? Sample()
+    public static StatusSample? Sample(DaemonCall call)
     {
         try
         {
-            var (facts, summary) = StatusCommand.AskWithFacts();
+            var (facts, summary) = StatusCommand.AskWithFacts(call);
             return Of(facts, summary, DateTimeOffset.Now.Offset);
         }
         catch (CibException)

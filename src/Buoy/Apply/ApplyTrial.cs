@@ -7,20 +7,20 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Apply;
 
-/// <summary>Gives the daemon its trials. They ask the cluster through the control socket, as a command does.</summary>
-internal sealed class DaemonTrials : IApplyTrial
+/// <summary>Gives the daemon its trials. They run on a thread that may wait for its loop.</summary>
+internal sealed class DaemonTrials(DaemonCall call) : IApplyTrial
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     public TrialBaseline? Measure(string resource)
     {
-        using var daemon = new ControlConnection(null, Timeout);
+        using var daemon = new ControlConnection(null, Timeout) { InProcess = call };
         return new ApplyTrial(daemon, resource).Measure();
     }
 
     public TrialResult Judge(string resource, TrialBaseline baseline)
     {
-        using var daemon = new ControlConnection(null, Timeout);
+        using var daemon = new ControlConnection(null, Timeout) { InProcess = call };
         return new ApplyTrial(daemon, resource).Judge(baseline);
     }
 
@@ -92,11 +92,11 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
         + string.Join(' ', o.Owners.SelectMany(static ip => ip, static (ip, node) => $"{ip.Key}={node}"));
 
     /// <summary>It begins with one request each, to spare the site's rate limits.</summary>
-    private static List<ProbeOutcome> Passing(ClusterOverview o)
+    private List<ProbeOutcome> Passing(ClusterOverview o)
     {
-        var first = ProbeRound.Run(o, o.Probes.All, requests: 1, static (_, _) => true);
+        var first = ProbeRound.Run(daemon, o, o.Probes.All, requests: 1, static (_, _) => true);
         var unlucky = first.Where(static outcome => !outcome.Result.Passed).Select(static outcome => outcome.Probe);
-        var second = ProbeRound.Run(o, unlucky.Distinct(), ProbeRequest.Tries, static (_, _) => true);
+        var second = ProbeRound.Run(daemon, o, unlucky.Distinct(), ProbeRequest.Tries, static (_, _) => true);
         return [.. first.Concat(second).Where(static outcome => outcome.Result.Passed)];
     }
 
@@ -159,9 +159,9 @@ internal sealed class ApplyTrial(ControlConnection daemon, string resource)
         return _backends.Exists(b => b is { Up: 0, Pending: 0, Down: > 0 } && inDoubt.Contains(b.Name));
     }
 
-    private List<ProbeOutcome> RunProbes() =>
-        ProbeRound.Run(
-            _cluster!, _cluster!.Probes.All, ProbeRequest.Tries, (node, probe) => !_baseline!.HasPassed(node, probe));
+    private List<ProbeOutcome> RunProbes() => ProbeRound.Run(
+        daemon, _cluster!, _cluster!.Probes.All, ProbeRequest.Tries,
+        (node, probe) => !_baseline!.HasPassed(node, probe));
 
     private bool IsBroken(ProbeOutcome outcome) => _baseline!.IsBroken(outcome.Node, outcome.Probe, outcome.Result);
 

@@ -1,3 +1,4 @@
+using Buoy.Cluster.Witness;
 using System.CommandLine;
 using System.Security.Cryptography;
 using System.Text;
@@ -128,6 +129,11 @@ internal static class ClusterCommand
         using var network = new Network.NetworkStack();
         var splice = new SpliceContext { IsOff = IsSpliceOff(logger) };
         var balancers = new BalancerContext { QuicKey = QuicKey(config, authkey) };
+        var features = new DaemonFeatures(splice, balancers,
+            Writable: [Path.GetFullPath(path), .. ApplyDirectories.Split(':').Where(Path.IsPathRooted)],
+            InspectMachine: ControlPaths.IsPod
+                ? static () => null
+                : new Status.MachineInspector(BuiltInRingConfigPath(), authkey).Inspect);
         Web.OverviewPublisher? overview = null;
         try
         {
@@ -145,21 +151,13 @@ internal static class ClusterCommand
                         overview.Open();
                     },
                     Addresses = addresses,
-                    Splice = splice,
-                    Balancers = balancers,
-                    Trials = new Apply.DaemonTrials(),
-                    SampleStatus = Alerts.StatusSampler.Sample,
-                    Writable = [Path.GetFullPath(path), .. ApplyDirectories.Split(':').Where(Path.IsPathRooted)],
+                    Parts = features.Create,
+                    LinkToWitness = WitnessLinks.Open,
                     RunDirectoryMade = () =>
                     {
                         _ = ToolLinks.Install(logger);
                         overview?.Open();
                     },
-                    Probe = Daily.NodeRequests.Serve,
-                    ReadScript = Shell.Cluster.ScriptFiles.TryText,
-                    InspectMachine = ControlPaths.IsPod
-                        ? static () => null
-                        : new Status.MachineInspector(BuiltInRingConfigPath(), authkey).Inspect,
                     Priority = config.Scheduling,
                     Watchdog = NamedWatchdog(),
                     Panic = static () => File.WriteAllText("/proc/sysrq-trigger", "b"),

@@ -144,7 +144,7 @@ internal static class ProbeCommand
             o = task.ReadOverview();
         }
 
-        var outcomes = Try(o, probe);
+        var outcomes = Try(task, o, probe);
         probe = probe with { Status = outcomes[0].Result.Status };
         var draft = new CibDraft(task.ReadOverview());
         draft.Edit(cib => ProbeSettings.Put(cib, probe));
@@ -157,14 +157,14 @@ internal static class ProbeCommand
         }
 
         // Run the probe once more, so that the status has its first results.
-        _ = ProbeRound.Run(o, [probe], requests: 1);
+        _ = ProbeRound.Run(task.Daemon, o, [probe], requests: 1);
         task.Finish(settles: false);
     }
 
-    private static List<ProbeOutcome> Try(ClusterOverview o, Probe probe)
+    private static List<ProbeOutcome> Try(DailyTask task, ClusterOverview o, Probe probe)
     {
-        _ = ProbeRound.Run(o, [probe], requests: 0);
-        var outcomes = ProbeRound.Run(o, [probe], requests: 1);
+        _ = ProbeRound.Run(task.Daemon, o, [probe], requests: 0);
+        var outcomes = ProbeRound.Run(task.Daemon, o, [probe], requests: 1);
         if (outcomes.Count == 0)
         {
             throw Refusal("no node can run it now, so it was not added");

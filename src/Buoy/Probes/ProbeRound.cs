@@ -19,7 +19,8 @@ internal static class ProbeRound
     /// Returns whether a probe is optional on a node; see <see cref="ProbeRequest.Optional"/>.
     /// </param>
     public static List<ProbeOutcome> Run(
-        ClusterOverview o, IEnumerable<Probe> probes, int requests, Func<string, Probe, bool>? isOptional = null)
+        ControlConnection daemon, ClusterOverview o, IEnumerable<Probe> probes, int requests,
+        Func<string, Probe, bool>? isOptional = null)
     {
         var asked = from node in o.Facts.Membership.Members
                     let own = probes.Where(probe => o.Probes.RunnersOf(probe).Contains(node.Name)).ToList()
@@ -28,7 +29,7 @@ internal static class ProbeRound
                     {
                         Optional = own.FindAll(probe => isOptional?.Invoke(node.Name, probe) == true),
                     }
-                    select Threads.Run("probes", () => Ask(node, request));
+                    select Threads.Run("probes", () => Ask(daemon, node, request));
         return [.. asked.ToList().SelectMany(static task => task.Result)];
     }
 
@@ -36,7 +37,7 @@ internal static class ProbeRound
     public static string? Confirm(ControlConnection daemon, Action<string> report)
     {
         var o = new ClusterOverview(LocalFacts.Ask(daemon), DateTimeOffset.Now);
-        var outcomes = Run(o, o.Probes.All, ProbeRequest.Tries);
+        var outcomes = Run(daemon, o, o.Probes.All, ProbeRequest.Tries);
         if (Failures(outcomes) is [_, ..] failures)
         {
             return string.Join("; ", failures);
@@ -61,10 +62,10 @@ internal static class ProbeRound
     public static string Nodes(IEnumerable<ProbeOutcome> outcomes) =>
         string.Join(" and ", outcomes.Select(static outcome => outcome.Node).Distinct());
 
-    private static IEnumerable<ProbeOutcome> Ask(MemberReport node, ProbeRequest request)
+    private static IEnumerable<ProbeOutcome> Ask(ControlConnection shared, MemberReport node, ProbeRequest request)
     {
         int seconds = request.Probes.Max(static probe => probe.Timeout) + SpareSeconds;
-        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(seconds + SpareSeconds));
+        using var daemon = shared.Another(TimeSpan.FromSeconds(seconds + SpareSeconds));
         List<ProbeResult> results;
         try
         {

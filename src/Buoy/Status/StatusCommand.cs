@@ -185,9 +185,9 @@ internal static class StatusCommand
     }
 
     /// <summary>Throws <see cref="CibException"/> if the daemon cannot be asked.</summary>
-    public static (ClusterFacts Facts, ServiceSummary Summary) AskWithFacts()
+    public static (ClusterFacts Facts, ServiceSummary Summary) AskWithFacts(Control.DaemonCall? inProcess = null)
     {
-        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(5));
+        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(5)) { InProcess = inProcess };
         var facts = LocalFacts.Ask(daemon);
         return (facts, FaultFindings.Summarize(facts, DateTimeOffset.Now, BalancerState.AskAll(facts.Cib)));
     }

@@ -165,7 +165,7 @@ public sealed partial class DaemonTests
         });
         using var traffic = new TrafficHost(
             loop, node, new() { Processes = { ["lb"] = null! } }, controller, static _ => { }, Assert.Fail);
-        traffic.OnView([]);
+        traffic.OnView(new(new(4, 1), [], [], [], true, 0));
         Assert.True(SpinWait.SpinUntil(() =>
         {
             loop.RunOnce(100);
@@ -231,6 +231,7 @@ public sealed partial class DaemonTests
     {
         using var reader = ControlClient.TryConnect(Path.Combine(_folder, "run", "read.sock"))!;
         Assert.Equal(0, reader.Call(ControlCommand.CibQuery).Status);
+        Assert.Equal(0, reader.Call(ControlCommand.Facts).Status);
         Assert.All(
             [ControlCommand.CibApply, ControlCommand.Cleanup, AttributeCommand.Update, ControlCommand.Drain],
             command => Assert.Equal(ControlStatus.NoPermission, reader.Call(command, null, ("limit", "0")).Status));

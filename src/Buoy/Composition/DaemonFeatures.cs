@@ -1,0 +1,75 @@
+using Buoy.Agents;
+using Buoy.Alerts;
+using Buoy.Apply;
+using Buoy.Cluster.Alerts;
+using Buoy.Cluster.Evidence;
+using Buoy.Cluster.Host;
+using Buoy.Cluster.Probes;
+using Buoy.Cluster.Quic;
+using Buoy.Cluster.Sharing;
+using Buoy.Cluster.Traffic;
+using Buoy.Control;
+using Buoy.Daily;
+using Buoy.Linux;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Composition;
+
+/// <summary>The features that run inside the cluster daemon, and what they get from each other.</summary>
+/// <param name="Splice">What the executor's agents report about protected connections.</param>
+/// <param name="Balancers">The state that the executor's balancers share with the other nodes.</param>
+/// <param name="Writable">The files and directories in which an apply may write, besides the balancers' own.</param>
+/// <param name="InspectMachine">Finds what the next boot would run into. It may wait for the disk.</param>
+internal sealed record DaemonFeatures(
+    SpliceContext Splice, BalancerContext Balancers, IReadOnlyList<string> Writable,
+    Func<MachineDiagnostics?> InspectMachine)
+{
+    /// <summary>Returns the parts in the order in which they get events. One that fails to start is null.</summary>
+    public IEnumerable<IDaemonPart?> Create(DaemonContext daemon)
+    {
+        var loop = daemon.Loop;
+        var protection = new SpliceHost(daemon, Splice);
+        var acme = loop.Try(FaultReport.Acme, () => new AcmeHost(daemon));
+        var quic = loop.Try(FaultReport.Quic, () => new QuicHost(daemon));
+        Balancers.Quic = quic?.Links;
+        var replica = new ReplicaHost(loop, daemon.Engine, Balancers.Hub, daemon.Send);
+        var sharing = loop.Try(FaultReport.Files,
+            () => new SharingHost(daemon, Balancers, new DaemonTrials(daemon.Call), Writable));
+        var probes = new ProbeHost(loop, daemon.Engine.LocalNodeId, daemon.Controller, daemon.Send, daemon.Logger)
+        {
+            NodeAddresses = new NodeAddresses(daemon.Engine, daemon.ReportedAddresses).All,
+        };
+        var traffic = new TrafficHost(
+            loop, daemon.Addresses!, Balancers, daemon.Controller, daemon.Send, text => Log.Guard(daemon.Logger, text))
+        {
+            Probed = () => probes.Targets, ProbeSources = () => probes.Sources,
+        };
+        var evidence = new EvidenceHost(daemon, Balancers, InspectMachine, ScriptFiles.TryText);
+        var alerts = new AlertHost(daemon, () => StatusSampler.Sample(daemon.Call));
+        var relay = new ProbeRelay(loop, daemon.Engine.LocalNodeId, ServeRelayed, daemon.Send, daemon.Respond);
+        var reload = new ReloadHost(loop, daemon.Engine, daemon.Executor, daemon.Send, daemon.Respond);
+        probes.TargetsChanged += Balancers.ShareProbes;
+        sharing?.ClientEvidence = () => (probes.Reports, traffic.Reports);
+        protection.Disconnects.Requested += traffic.OnDisconnected;
+
+        // The sharing must see a request to reload before it is taken. The protection comes last, because the other
+        // parts' messages after a change of membership must not wait behind its records.
+        return
+        [
+            acme, quic, replica, sharing, reload, traffic, evidence, probes, alerts, relay, new DrainHost(daemon),
+            protection,
+        ];
+
+        Task<string> ServeRelayed(string text)
+        {
+            // The commands that send such a request print the status last, which must show an apply's certificates.
+            evidence.Refresh();
+            if (text.StartsWith(ProbeRequest.Prefix, StringComparison.Ordinal))
+            {
+                return probes.Serve(text[ProbeRequest.Prefix.Length..]);
+            }
+
+            return text == AlertRequest.Test ? alerts.Test() : Threads.Run("request", () => NodeRequests.Serve(text));
+        }
+    }
+}
