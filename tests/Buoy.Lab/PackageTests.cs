@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using Buoy.Lab;
 
 namespace Buoy.LabTests;
@@ -110,7 +111,7 @@ public sealed class PackageTests
         string[] states = Directory.GetFiles(
             Path.Combine(SharedData.Repository, "tests", "released"), "cib-0.raw", SearchOption.AllDirectories);
         Assert.NotEmpty(states);
-        Assert.All(states, file => Assert.True(Version.Parse(Composition.Commands.VersionText)
+        Assert.All(states, file => Assert.True(Version.Parse(ThisProgram.Version)
             > Version.Parse(Cib.CibDocument.Parse(File.ReadAllText(file)).Property("dc-version")!.Split('-')[0])));
     }
 

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib.Persistence;
@@ -28,7 +29,7 @@ internal sealed class Backup(IReadOnlyCollection<BackupItem> items, IReadOnlyDic
     /// The daemon's CIB file. Its usual path is tried first, because an operator may keep an export with the same name
     /// elsewhere.
     /// </summary>
-    public BackupItem CibFile => Find($"{Composition.ClusterCommand.StateDirectory}/cib/{CibStore.FileName}")
+    public BackupItem CibFile => Find($"{ThisProgram.StateDirectory}/cib/{CibStore.FileName}")
         ?? items.LastOrDefault(static i => Path.GetFileName(i.Path) == CibStore.FileName)
         ?? throw MissingFile(CibStore.FileName);
 

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using Buoy.Composition;
 using Buoy.Control;
@@ -41,7 +42,7 @@ internal static class BackupCommand
         CheckTarget(path);
         bool isPiped = path == StandardStream;
         var target = isPiped ? FileIdentity.Of(OutputDescriptor) : FileIdentity.Of(path);
-        var survey = new BackupSurvey(ClusterCommand.StateDirectory, cib);
+        var survey = new BackupSurvey(ThisProgram.StateDirectory, cib);
 
         // A new archive has no identity yet, and neither has a link whose target is missing.
         var items = survey.Files.Items.Where(i => target is null || FileIdentity.Of(i.Path) != target);

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.Security.Cryptography;
 using System.Text;
 using System.Xml.Linq;
@@ -26,7 +27,7 @@ internal static class NodeDescription
 
     public static XElement? StoredCib()
     {
-        string directory = $"{ClusterCommand.StateDirectory}/cib";
+        string directory = $"{ThisProgram.StateDirectory}/cib";
         if (Directory.Exists(directory))
         {
             return new CibStore(directory, DirectorySync.Sync).Load().Document?.Root;

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using System.Text;
 using System.Xml.Linq;
@@ -198,7 +199,7 @@ internal static class RestoreCommand
 
     /// <summary>State and logs change as soon as the node runs, and BIRD's file is made for each node.</summary>
     private static bool IsSameAfterRestore(string path) => path != BirdFile.Path && !LinkPath.IsWithin(path, "/var")
-        && !LinkPath.IsWithin(path, LinkPath.Resolve(ClusterCommand.StateDirectory));
+        && !LinkPath.IsWithin(path, LinkPath.Resolve(ThisProgram.StateDirectory));
 
     private static void Unpack(Backup backup, RestorePlan plan, XElement cib)
     {
@@ -221,7 +222,7 @@ internal static class RestoreCommand
             }
         }
 
-        string aside = $"{ClusterCommand.StateDirectory}/before-restore-{DateTime.Now:yyyyMMdd-HHmmss}";
+        string aside = $"{ThisProgram.StateDirectory}/before-restore-{DateTime.Now:yyyyMMdd-HHmmss}";
         plan.Run(aside, Warn);
         if (wasNode)
         {

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Cib;
@@ -77,7 +78,7 @@ internal static class RingUpgrade
     {
         // The running ring may split if a reload repeats a key that only some members had at the last one.
         return $"""
-            After a restart with Buoy {Composition.Commands.VersionText}, this node would not be in the cluster:
+            After a restart with Buoy {ThisProgram.Version}, this node would not be in the cluster:
             {cause}
             Give the running ring a new key first. Clients do not notice that. If you must try again, begin with 1.
               1. On one node: buoy corosync-keygen -k {key}

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Net;
@@ -80,7 +81,7 @@ internal static class UpgradeCheck
                 yield return RingUpgrade.Obstacle(daemon);
             }
         }
-        else if (Directory.Exists(Path.Combine(Composition.ClusterCommand.StateDirectory, "cib")))
+        else if (Directory.Exists(Path.Combine(ThisProgram.StateDirectory, "cib")))
         {
             daemon = StoppedDaemon();
             yield return RingUpgrade.ObstacleWhileStopped();
@@ -118,7 +119,7 @@ internal static class UpgradeCheck
     private static RunningService StoppedDaemon()
     {
         var variables = UnitVariables.Read(["/etc/default/buoy"]);
-        variables["BUOY_STATE"] = Composition.ClusterCommand.StateDirectory;
+        variables["BUOY_STATE"] = ThisProgram.StateDirectory;
         return new(0, CurrentProgram.Path, [], "/", variables);
     }
 
@@ -260,7 +261,7 @@ internal static class UpgradeCheck
     {
         if (RunToEnd(start) is (not 0, _, var errors))
         {
-            return $"Buoy {Composition.Commands.VersionText} refuses the configuration of {owner}:\n{errors.TrimEnd()}";
+            return $"Buoy {ThisProgram.Version} refuses the configuration of {owner}:\n{errors.TrimEnd()}";
         }
 
         return null;

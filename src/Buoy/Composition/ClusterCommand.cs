@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using Buoy.Cluster.Witness;
 using System.CommandLine;
 using System.Security.Cryptography;
@@ -17,13 +18,6 @@ namespace Buoy.Composition;
 /// <summary><c>buoy cluster</c>: puts ring, scheduler, executor and controller together and runs them.</summary>
 internal static class ClusterCommand
 {
-    /// <summary>
-    /// The directory for all durable state, if the environment sets one in place of /var/lib/corosync and
-    /// /var/lib/buoy.
-    /// </summary>
-    private static readonly string? State = Environment.GetEnvironmentVariable("BUOY_STATE") is { Length: > 0 } s ? s
-        : null;
-
     /// <summary>Directories that are searched for fence agents before /usr/sbin, separated by colons.</summary>
     private static readonly string FenceDirectories = Environment.GetEnvironmentVariable("BUOY_FENCE_AGENTS") ?? "";
 
@@ -31,8 +25,6 @@ internal static class ClusterCommand
     /// Directories where <c>buoy apply</c> may write besides that of haproxy.cfg, separated by colons.
     /// </summary>
     private static readonly string ApplyDirectories = Environment.GetEnvironmentVariable("BUOY_APPLY_DIRS") ?? "";
-
-    public static string StateDirectory => State ?? "/var/lib/buoy";
 
     /// <summary>
     /// The command runs the daemon. It exits with 0 after an orderly stop, and with 1 if it cannot start.
@@ -69,8 +61,12 @@ internal static class ClusterCommand
         }
     }
 
+    /// <summary>Runs the daemon on the files that a pod has written.</summary>
     /// <param name="ready">Called on the daemon's thread, once it accepts commands.</param>
-    public static int Start(string path, string? authkey, bool test, bool onCorosync, Action? ready = null)
+    public static int StartInPod(Action ready) =>
+        Start(Setup.NodeFiles.Corosync, null, test: false, onCorosync: false, ready);
+
+    private static int Start(string path, string? authkey, bool test, bool onCorosync, Action? ready = null)
     {
         CorosyncConfig config;
         try
@@ -141,7 +137,7 @@ internal static class ClusterCommand
                 new ClusterDaemonOptions
                 {
                     Logger = logger,
-                    StateDirectory = Path.Combine(StateDirectory, "cib"),
+                    StateDirectory = Path.Combine(ThisProgram.StateDirectory, "cib"),
                     Reloaded = log.Open,
                     Ready = (() => Notify(logger)) + ready,
                     Starting = loop =>
@@ -169,7 +165,7 @@ internal static class ClusterCommand
                     ConfigPath = path,
                     Config = config,
                     AuthkeyPath = authkey,
-                    StateDirectory = State ?? "/var/lib/corosync",
+                    StateDirectory = ThisProgram.OwnStateDirectory ?? "/var/lib/corosync",
                     Device = (ring, device) => new Witness.QdeviceHost(loop, ring, device, LogRing),
                     Describe = () => Encoding.UTF8.GetBytes(Backups.NodeDescription.OfThisNode(path)),
                     HeartbeatCommand = [CurrentProgram.Path, "heartbeat"],

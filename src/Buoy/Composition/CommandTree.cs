@@ -1,6 +1,5 @@
+using Buoy.Invocation;
 using System.CommandLine;
-using System.CommandLine.Invocation;
-using System.CommandLine.Parsing;
 using Buoy.Control;
 using Buoy.Install;
 using Buoy.Service.Verdicts;
@@ -86,7 +85,7 @@ internal static class CommandTree
         new("migrate FILE [--apply]", "convert a configuration of keepalived or kube-vip, or apply its changes",
             Migrate.MigrateCommand.Create),
         new("kubernetes manifest", "print a static pod or DaemonSet for the control-plane nodes",
-            Kubernetes.KubernetesCommand.Create),
+            static () => Kubernetes.KubernetesCommand.Create(ClusterCommand.StartInPod)),
         new("cloud-init NODE", "print user-data that makes a fresh machine a node", CloudInitCommand.Create),
         new("install --prefix DIR", "install the program, its services, and links such as haproxy and crm",
             InstallCommand.Create),
@@ -104,98 +103,9 @@ internal static class CommandTree
 
     public static bool Has(string name) => All.Any(e => e.Name == name && e.Create is not null);
 
-    public static Command Root()
-    {
-        var root = new Command("buoy") { new System.CommandLine.Help.HelpOption() };
-        foreach (var command in All.Select(static e => e.Create?.Invoke()).OfType<Command>())
-        {
-            root.Add(command);
-        }
-
-        return root;
-    }
+    public static Command Root() => CommandRunner.RootOf(All.Select(static e => e.Create?.Invoke()).OfType<Command>());
 
     /// <summary>Runs a command for which <see cref="Has"/> is true, and returns its exit status.</summary>
-    public static int Run(string[] args, TextWriter output, TextWriter error)
-    {
-        var parsed = Root().Parse(args);
-        var problems = UsageProblems(parsed);
-        if (problems.Count == 0)
-        {
-            return Invoke(parsed, args, output, error);
-        }
-
-        if (MistypedCommand(parsed) is { } mistyped)
-        {
-            problems = [mistyped];
-        }
-
-        string path = string.Join(' ', parsed.Tokens.Where(static t => t.Type == TokenType.Command));
-        problems.ForEach(problem => error.WriteLine($"buoy {path}: {problem}"));
-        error.WriteLine($"'buoy help {path}' lists its arguments and options.");
-        return All.First(e => e.Name == args[0]).UsageStatus;
-    }
-
-    private static List<string> UsageProblems(ParseResult parsed)
-    {
-        bool isHelp = parsed.Action is not ParseErrorAction && parsed.Action != parsed.CommandResult.Command.Action;
-        if (isHelp)
-        {
-            return [];
-        }
-
-        if (UnknownOption(parsed) is { } unknown)
-        {
-            return [$"unknown option '{unknown}'"];
-        }
-
-        return [.. parsed.Errors.Select(static e => e.Message)];
-    }
-
-    private static int Invoke(ParseResult parsed, string[] args, TextWriter output, TextWriter error)
-    {
-        bool isHelp = parsed.Action != parsed.CommandResult.Command.Action;
-        if (!isHelp && Kubernetes.Pod.RefusalOf(args[0]) is { } refusal)
-        {
-            error.WriteLine($"buoy {args[0]}: {refusal}");
-            return 1;
-        }
-
-        try
-        {
-            return parsed.Invoke(new() { Output = output, Error = error, EnableDefaultExceptionHandler = false });
-        }
-        catch (Exception e) when (CommandFailure.Describe(e, args) is { } problem)
-        {
-            error.WriteLine($"buoy {args[0]}: {problem}");
-            return All.First(entry => entry.Name == args[0]).UsageStatus;
-        }
-        catch (Exception e)
-        {
-            // A bug keeps its stack trace, for the report.
-            error.WriteLine($"Unhandled exception: {e}");
-            return 1;
-        }
-    }
-
-    private static string? MistypedCommand(ParseResult parsed)
-    {
-        string[] known = [.. parsed.CommandResult.Command.Subcommands.Where(static c => !c.Hidden).Select(c => c.Name)];
-        if (known is [] || parsed.UnmatchedTokens is not [var word, ..] || word is ['-', ..])
-        {
-            return null;
-        }
-
-        string hint = NameSuggestions.DidYouMean(word, known) ?? $"expected {string.Join(", ", known)}";
-        return $"unknown command '{word}'; {hint}";
-    }
-
-    /// <summary>
-    /// Returns the first unknown option, or null. System.CommandLine would take it for an argument if the command
-    /// accepts one more.
-    /// </summary>
-    private static string? UnknownOption(ParseResult parsed) => parsed.CommandResult.Children.OfType<ArgumentResult>()
-        .SelectMany(static a => a.Tokens).Select(static t => t.Value).Concat(parsed.UnmatchedTokens)
-        .Intersect(parsed.Tokens.TakeWhile(static t => t.Type != TokenType.DoubleDash).Select(static t => t.Value))
-        .FirstOrDefault(static word => word is ['-', _, ..]);
+    public static int Run(string[] args, TextWriter output, TextWriter error) =>
+        CommandRunner.Run(Root(), args, output, error, All.First(e => e.Name == args[0]).UsageStatus);
 }

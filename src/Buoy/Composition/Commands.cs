@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using Buoy.Balancer.Host;
 using Buoy.Install;
 using Buoy.Lab;
@@ -66,7 +67,7 @@ internal static class Commands
     /// <summary>
     /// The names of the programs that Buoy can act as, for the links that <c>buoy install</c> creates.
     /// </summary>
-    public static IReadOnlyList<string> Names { get; } = ["haproxy", .. Tools().Keys.Order(StringComparer.Ordinal)];
+    public static IReadOnlyList<string> Names { get; } = ["haproxy", .. ToolSet.All().Keys.Order(StringComparer.Ordinal)];
 
     /// <summary>Runs a subcommand or a tool with its arguments.</summary>
     /// <param name="prefix">The arguments that selected it, for a program that starts itself again.</param>
@@ -111,7 +112,7 @@ internal static class Commands
                     return CommandTree.Run([name, .. args], Console.Out, Console.Error);
                 }
 
-                if (Tools().TryGetValue(name, out var tool))
+                if (ToolSet.All().TryGetValue(name, out var tool))
                 {
                     return tool(args, Console.In, Console.Out, Console.Error);
                 }
@@ -137,67 +138,9 @@ internal static class Commands
         return Control.ControlStatus.Usage;
     }
 
-    private static IReadOnlyDictionary<string, ToolMain> Tools() => ToolTable.Create(new ShellServices
-    {
-        Simulate = Simulate, EnrolAtWitness = Witness.WitnessEnrolment.Ask, CheckCorosyncConf = CheckCorosyncConf,
-        SetUp = static (word, args) => RunNamed(word, args, []), ReserveLease = Witness.LeaseEnrolment.Reserve,
-    });
-
-    private static string? CheckCorosyncConf(string text, string path)
-    {
-        try
-        {
-            Membership.Configuration.CorosyncConfig.Parse(text, path);
-            return null;
-        }
-        catch (Membership.Configuration.CorosyncConfigException e)
-        {
-            return e.Message;
-        }
-    }
-
-    /// <summary>crm_simulate: files from disk, the live CIB (-L) from the daemon, or from what CIB_file or CIB_shadow
-    /// names instead.</summary>
-    private static int Simulate(string[] args, TextReader input, TextWriter output, TextWriter error)
-    {
-        CollectLate();
-        return CrmSimulate.Run(args, DateTimeOffset.Now, PosixRegex.Match, OpenCib, File.WriteAllText, output.Write);
-    }
-
-    /// <summary>Postpones garbage collection, for a short-lived command that keeps most of what it allocates.</summary>
-    public static void CollectLate()
-    {
-        // Only the memory that is really used costs anything. The budget is enough for 10 000 resources, if the machine
-        // has that much to spare.
-        long budget = Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4, 200 << 20, 512 << 20);
-        if (System.Runtime.GCSettings.LatencyMode != System.Runtime.GCLatencyMode.NoGCRegion
-            && GC.TryStartNoGCRegion(budget))
-        {
-            Linux.ProcessMemory.GrowInHugePages((nuint)budget);
-        }
-    }
-
-    public static TextReader OpenCib(string file) => file switch
-    {
-        "" => new StringReader(new ShellServices().CibFile is { } path
-            ? Cib.CibFile.ReadText(path, InputFile.OpenRead) : LiveCib()),
-        "-" => Console.In,
-        _ => Cib.CibFile.OpenText(file, InputFile.OpenRead),
-    };
-
-    private static string LiveCib()
-    {
-        using var client = Control.ControlClient.TryConnect()
-            ?? throw new IOException("not connected to the cluster. " + Control.ControlClient.Absence());
-        return client.Call(Control.ControlCommand.CibQuery).Output;
-    }
-
-    /// <summary>The program's version, as 1.2.3.</summary>
-    public static string VersionText => typeof(Commands).Assembly.GetName().Version?.ToString(3) ?? "";
-
     private static int Version()
     {
-        Console.WriteLine($"buoy {VersionText}");
+        Console.WriteLine($"buoy {ThisProgram.Version}");
         return 0;
     }
 }

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using System.Xml.Linq;
 using Buoy.Control;
@@ -90,7 +91,7 @@ internal static class ViewCommands
                 return url.Run(p.GetValue(resource)!, p, p.GetValue(json));
             }
 
-            Commands.CollectLate();
+            ToolSet.CollectLate();
             var request =
                 new ExplainRequest(p.GetValue(resource)!, p.GetValue(node), p.GetValue(file), p.GetValue(json));
             string text = "";
@@ -103,7 +104,7 @@ internal static class ViewCommands
                 return new PlacementExplainer(facts, PosixRegex.Match).Of(id);
             }
 
-            int status = ExplainCommand.Run(request, Of, Commands.OpenCib, t => text += t, NameSuggestions.DidYouMean);
+            int status = ExplainCommand.Run(request, Of, ToolSet.OpenCib, t => text += t, NameSuggestions.DidYouMean);
             (status == 0 ? Console.Out : Console.Error).Write(text);
             return status;
         });

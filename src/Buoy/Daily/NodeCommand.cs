@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
@@ -206,7 +207,7 @@ internal static class NodeCommand
         }
 
         task.HasBegun = true;
-        int status = Composition.Commands.RunNamed("crm", ["cluster", "remove", "-F", name!], []);
+        int status = ToolSet.Run("crm", "cluster", "remove", "-F", name!);
         if (status != 0 && node is not null)
         {
             throw Refusal($"{name} is still configured");

@@ -9,6 +9,13 @@ internal static class ExampleFiles
     public static LabFiles Load(string corosync = "corosync.conf") =>
         new(Text("haproxy.cfg"), Text(corosync), Text("cluster.crm"));
 
+    /// <summary>Returns all examples that the program carries, by name.</summary>
+    public static IEnumerable<(string Name, string Text)> All() =>
+        from resource in typeof(ExampleFiles).Assembly.GetManifestResourceNames().Order(StringComparer.Ordinal)
+        where resource.StartsWith("seed/", StringComparison.Ordinal)
+        let name = resource["seed/".Length..]
+        select (name, Text(name));
+
     private static string Text(string name)
     {
         using var stream = typeof(ExampleFiles).Assembly.GetManifestResourceStream("seed/" + name)

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.Diagnostics;
 using System.Globalization;
 using System.Xml.Linq;
@@ -53,8 +54,7 @@ internal sealed class DrillConstraint(ControlConnection daemon, string resource,
             return 0;
         }
 
-        return Composition.Commands.RunNamed(
-            "cibadmin", ["--delete", "--scope", "constraints", "--xml-text", Reference], []);
+        return ToolSet.Run("cibadmin", "--delete", "--scope", "constraints", "--xml-text", Reference);
     }
 
     /// <param name="expected">

@@ -1,3 +1,4 @@
+using Buoy.Demo;
 using Buoy.Composition;
 using Buoy.Lab;
 
@@ -34,7 +35,7 @@ internal static class InstallList
         new($"{prefix}/lib/tmpfiles.d/buoy.conf", ItemKind.File, SystemPrerequisites.TmpfilesText(part)),
         .. Completions.All(prefix, part),
         .. ManPages.All($"{prefix}/share/man", part),
-        .. ExampleFiles().Select(f =>
+        .. ExampleFiles.All().Select(f =>
             new InstallItem($"{prefix}/share/doc/buoy/examples/{f.Name}", ItemKind.File, f.Text)),
         .. ErrorPages($"{prefix}/share/buoy/errors", ItemKind.File),
         .. part.HasFlag(InstallPart.Balancer) ? ErrorPages("/etc/haproxy/errors", ItemKind.Configuration) : [],
@@ -59,15 +60,4 @@ internal static class InstallList
 
     private static IEnumerable<InstallItem> ErrorPages(string directory, ItemKind kind) =>
         LabErrorPages.All.Select(p => new InstallItem($"{directory}/{p.Code}.http", kind, p.Text));
-
-    private static IEnumerable<(string Name, string Text)> ExampleFiles()
-    {
-        var program = typeof(InstallList).Assembly;
-        foreach (string name in program.GetManifestResourceNames().Order(StringComparer.Ordinal)
-            .Where(static n => n.StartsWith("seed/", StringComparison.Ordinal)))
-        {
-            using var reader = new StreamReader(program.GetManifestResourceStream(name)!);
-            yield return (name["seed/".Length..], reader.ReadToEnd());
-        }
-    }
 }

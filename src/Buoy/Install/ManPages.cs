@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using System.Text;
 using Buoy.Composition;
@@ -93,7 +94,7 @@ internal static class ManPages
     }
 
     private static StringBuilder Begin(string name, string summary) => new StringBuilder()
-        .Append($".TH {name.ToUpperInvariant()} 8 \"\" \"Buoy {Commands.VersionText}\"\n")
+        .Append($".TH {name.ToUpperInvariant()} 8 \"\" \"Buoy {ThisProgram.Version}\"\n")
         .Append($".SH NAME\n{Escape(name)} \\- {Escape(summary)}\n");
 
     private static void Verbatim(StringBuilder page, string text)

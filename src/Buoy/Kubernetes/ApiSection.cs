@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.Net;
 using Buoy.Composition;
 using Buoy.Linux;
@@ -82,6 +83,6 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
 
         File.AppendAllText(Target, Text);
         Console.WriteLine($"added the section 'listen {ApiListener.Name}' to {Target}");
-        return !IsRunning || CommandTree.Run(["apply", "--yes"], Console.Out, Console.Error) == 0;
+        return !IsRunning || CommandRunner.Run(Apply.ApplyCommand.Apply(), "--yes") == 0;
     }
 }

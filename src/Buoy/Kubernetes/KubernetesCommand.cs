@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using Buoy.Composition;
 
@@ -9,11 +10,11 @@ internal static class KubernetesCommand
 {
     private const string Rke2JoinPort = "9345";
 
-    public static Command Create()
+    public static Command Create(Func<Action, int> startDaemon)
     {
         var distribution = Text("--distribution", "kubeadm|k3s|rke2",
             "kubeadm, the default, gets a static pod; the others, which are experimental, get a DaemonSet");
-        string local = $"localhost/buoy:{Commands.VersionText}";
+        string local = $"localhost/buoy:{ThisProgram.Version}";
         var image = Text("--image", "NAME", $"the container image (default: {local})");
         var key = Text("--key", "FILE", "a secret file that all nodes have (default: the service-account key)");
         var mounted = Text("--key", "FILE", $"a secret file that all nodes have (default: {Manifest.KeyPath})");
@@ -46,10 +47,10 @@ internal static class KubernetesCommand
                     mounted, served,
                 },
                 (plane, p) => Pod.Run(plane, p.GetValue(mounted) ?? Manifest.KeyPath,
-                    PodMetrics.Read(p.GetValue(served) ?? PodMetrics.Off, plane))),
+                    PodMetrics.Read(p.GetValue(served) ?? PodMetrics.Off, plane), startDaemon)),
             WithAction(new("key", "Runs in the pod's init container: derives the cluster's key."), static _ =>
             {
-                new RingKey(ClusterCommand.StateDirectory).Derive(Manifest.KeyPath);
+                new RingKey(ThisProgram.StateDirectory).Derive(Manifest.KeyPath);
                 return 0;
             }),
             WithAction(

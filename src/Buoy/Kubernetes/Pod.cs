@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
@@ -43,7 +44,8 @@ internal static class Pod
     };
 
     /// <summary>Returns the daemon's exit status.</summary>
-    public static int Run(ControlPlane plane, string secretPath, IPEndPoint? metrics)
+    /// <param name="startDaemon">Runs the daemon, which calls the action once it accepts commands.</param>
+    public static int Run(ControlPlane plane, string secretPath, IPEndPoint? metrics, Func<Action, int> startDaemon)
     {
         if (!UdpInterfaces.List().Any(i => plane.NodeAddresses.Any(a => UdpAddress.Parse($"{a}") == i.Address)))
         {
@@ -58,7 +60,7 @@ internal static class Pod
             throw new IOException($"{users} exists and would be replaced; with files of your own, run 'buoy cluster'");
         }
 
-        var key = new RingKey(ClusterCommand.StateDirectory);
+        var key = new RingKey(ThisProgram.StateDirectory);
         key.Derive(secretPath);
         NodeFiles.Write(NodeFiles.Key, key.Current, NodeFiles.Secret);
         Array.ForEach(files, static f => NodeFiles.Write(f.Path, Encoding.UTF8.GetBytes(f.Text)));
@@ -68,7 +70,7 @@ internal static class Pod
                 + "pods of all nodes have started with the new file");
         }
 
-        return ClusterCommand.Start(NodeFiles.Corosync, null, test: false, onCorosync: false, ready: () =>
+        return startDaemon(() =>
         {
             // The pod configures the resources itself: kubeadm init waits for the floating IP, and no operator may be
             // present.
@@ -154,7 +156,7 @@ internal static class Pod
     private static bool Configure(string lines)
     {
         const string second = "address-2";
-        string path = Path.Combine(ClusterCommand.StateDirectory, "kubernetes.crm");
+        string path = Path.Combine(ThisProgram.StateDirectory, "kubernetes.crm");
         string? before = File.Exists(path) ? File.ReadAllText(path) : null;
         if (before is null)
         {

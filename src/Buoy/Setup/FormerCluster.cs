@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using Buoy.Cluster.Migrations;
 using Buoy.Composition;
 using Buoy.Control;
@@ -16,7 +17,7 @@ internal static class FormerCluster
     /// </summary>
     public static string? SetAside(string word)
     {
-        string state = ClusterCommand.StateDirectory;
+        string state = ThisProgram.StateDirectory;
         string aside = Path.Combine(state, $"before-{word}-{DateTime.Now:yyyyMMdd-HHmmss}");
         string byHand = $"Stop the daemon and move {state} away before you start it, or the other cluster's "
             + "resources can replace this one's";

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using System.Net;
 using System.Text;
@@ -397,7 +398,7 @@ internal static class InitCommand
             return 0;
         }
 
-        return Composition.CommandTree.Run(["invite"], Console.Out, Console.Error);
+        return CommandRunner.Run(InviteCommand.Create());
     }
 
     /// <summary>Returns the address of an IP[/LENGTH], or null if the text does not have that form.</summary>

@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
@@ -272,7 +273,7 @@ internal static class InviteCommand
             Write();
             if (daemon.IsUp)
             {
-                _ = Commands.RunNamed("corosync-cfgtool", ["-R"], []);
+                _ = ToolSet.Run("corosync-cfgtool", "-R");
             }
 
             return;
@@ -306,7 +307,7 @@ internal static class InviteCommand
                 return [.. from resource in new CibResources(new LiveCibSource(daemon).Query().Root).Primitives
                            where resource.IsBalancer
                            let packed = files.Pack(FileCommand.Pack, new(resource.Id) { WithKeys = true }).Packed
-                           select new JoinFiles(ClusterCommand.StateDirectory).Read(packed.Version!)];
+                           select new JoinFiles(ThisProgram.StateDirectory).Read(packed.Version!)];
             }
         }
         catch (Exception e) when (e is CibException or IOException)

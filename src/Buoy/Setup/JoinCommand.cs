@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -129,7 +130,7 @@ internal static class JoinCommand
     {
         try
         {
-            new Cluster.Sharing.JoinFiles(Composition.ClusterCommand.StateDirectory)
+            new Cluster.Sharing.JoinFiles(ThisProgram.StateDirectory)
                 .Install(version, Path.GetDirectoryName(NodeFiles.Balancer)!, Console.WriteLine);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)

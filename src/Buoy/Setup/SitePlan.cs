@@ -1,3 +1,5 @@
+using Buoy.Invocation;
+using Buoy.Apply;
 using System.Net;
 using System.Text;
 using Buoy.Balancer.Loading;
@@ -60,7 +62,7 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
     public static bool Activate(bool needsApply)
     {
         // The operator has asked for another site, so its differences need no question.
-        if (needsApply && Composition.CommandTree.Run(["apply", "--yes"], Console.Out, Console.Error) != 0)
+        if (needsApply && CommandRunner.Run(ApplyCommand.Apply(), "--yes") != 0)
         {
             Console.Error.WriteLine("buoy init: the cluster has not loaded the site. Correct that, remove any probe of "
                 + "the previous site, and repeat this");

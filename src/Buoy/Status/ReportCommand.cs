@@ -1,3 +1,4 @@
+using Buoy.Invocation;
 using System.CommandLine;
 using System.Xml.Linq;
 using Buoy.Cib;
@@ -15,7 +16,7 @@ internal static class ReportCommand
 {
     private const int TimeoutMs = 10_000;
 
-    private static string StoredCib => Path.Combine(ClusterCommand.StateDirectory, "cib", "cib.xml");
+    private static string StoredCib => Path.Combine(ThisProgram.StateDirectory, "cib", "cib.xml");
 
     public static Command Create()
     {
