@@ -266,7 +266,7 @@ internal static partial class AddressParser
         }
 
         return (isName ? Lookup(bare, family) : null)
-            ?? throw new ConfigurationException($"invalid address: '{host}' in '{text}'");
+            ?? throw new ConfigurationException($"invalid address: '{host}' in '{text}'") { IsInvalidAddress = true };
     }
 
     private static bool IsV4(ReadOnlySpan<char> text)

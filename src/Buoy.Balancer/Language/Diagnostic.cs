@@ -28,4 +28,9 @@ internal sealed class ConfigurationException(string message) : Exception(message
 {
     /// <summary>A second message that HAProxy prints for this error, or null.</summary>
     public string? Also { get; init; }
+
+    /// <summary>
+    /// Whether a host is neither an IP address nor a name that resolves. HAProxy lays that error out differently.
+    /// </summary>
+    public bool IsInvalidAddress { get; init; }
 }

@@ -27,8 +27,10 @@ internal static unsafe class ListenerSocket
     /// Whether to set SO_REUSEPORT, so that the next process can bind while this one still listens.
     /// </param>
     /// <param name="tune">Sets the section's options before the socket listens.</param>
+    /// <param name="scheme">What an error message puts before the address, such as <c>udp@</c>.</param>
     public static int Open(
-        ListenerConfig bind, int? backlog, out string error, bool sharesPort = true, Action<int>? tune = null)
+        ListenerConfig bind, int? backlog, out string error, bool sharesPort = true, Action<int>? tune = null,
+        string scheme = "")
     {
         error = "";
         if (bind.Fd is int inherited)
@@ -36,7 +38,7 @@ internal static unsafe class ListenerSocket
             int flags = fcntl(inherited, F_GETFL, 0);
             if (flags < 0 || fcntl(inherited, F_SETFL, flags | SOCK_NONBLOCK) < 0)
             {
-                return Fail(-1, "cannot use inherited socket", $"fd@{inherited}", out error);
+                return Fail(-1, "cannot use inherited socket", $"{scheme}fd@{inherited}", out error);
             }
 
             tune?.Invoke(inherited);
@@ -57,7 +59,7 @@ internal static unsafe class ListenerSocket
         }
 
         var address = DatagramAddress.Of(end);
-        string name = $"{end.Address}:{end.Port}";
+        string name = $"{scheme}{end.Address}:{end.Port}";
         int kind = (backlog is null ? SOCK_DGRAM : SOCK_STREAM) | SOCK_NONBLOCK | SOCK_CLOEXEC;
         int family = address.IsV6 ? AF_INET6 : AF_INET;
         int fd = bind.Namespace is { } space ? space.Socket(family, kind) : socket(family, kind, 0);

@@ -592,7 +592,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         try
         {
             _sockets.AddRange(context.Lines
-                .Bind(LineKind.StatsSocket, "GLOBAL", context[2], context.Words.Skip(3), head: "")
+                .Bind(LineKind.StatsSocket, "GLOBAL", context[2], context.Words.Skip(3), subject: "")
                 .Select(static b => b with { Text = Resolved(b) }));
         }
         catch (ConfigurationException e)

@@ -97,7 +97,7 @@ internal sealed class LogForwardParser(
             var listeners = stream ? _streams : _datagrams;
             var kind = stream ? LineKind.ForwardBind : LineKind.Datagrams;
             listeners.AddRange(context.Lines.Bind(
-                kind, name, text, context.Words.Skip(2), $"'{context.Keyword} {text}' in section 'log-forward'"));
+                kind, name, text, context.Words.Skip(2), $"'{context.Keyword} {text}'", "log-forward"));
         }
         catch (ConfigurationException e)
         {

@@ -49,7 +49,9 @@ internal sealed class PeersParser(LoadingContext context, string name)
         }
     }
 
-    private string Head => $"'{context.Keyword} {context[1]}' in section 'peers'";
+    private string Subject => $"'{context.Keyword} {context[1]}'";
+
+    private string Head => $"{Subject} in section 'peers'";
 
     private void ParseLine()
     {
@@ -115,7 +117,8 @@ internal sealed class PeersParser(LoadingContext context, string name)
 
     private List<ListenerConfig> Listeners(string address, IEnumerable<string> options)
     {
-        var binds = context.Lines.Bind(LineKind.PeersBind, name, address, _bindDefaults.Concat(options), Head);
+        var binds = context.Lines.Bind(
+            LineKind.PeersBind, name, address, _bindDefaults.Concat(options), Subject, "peers");
         if (binds.Count > 1)
         {
             context.Mistake($"a peers section listens on one address and one port, but got '{address}'.");

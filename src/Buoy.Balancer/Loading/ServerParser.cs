@@ -576,9 +576,8 @@ internal static class ServerParser
         }
         catch (ConfigurationException e)
         {
-            bool address = e.Message.StartsWith("invalid address", StringComparison.Ordinal);
             throw new ConfigurationException(
-                address ? $"\n  'socks4 {a}' : {e.Message}\n  \n." : $"'socks4 {a}' : {e.Message}.");
+                e.IsInvalidAddress ? $"\n  'socks4 {a}' : {e.Message}\n  \n." : $"'socks4 {a}' : {e.Message}.");
         }
     }
 

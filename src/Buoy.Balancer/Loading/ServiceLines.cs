@@ -21,9 +21,13 @@ internal sealed class ServiceLines(LoadingContext context)
 
     private delegate T OptionParser<T>(T line, ref int i);
 
-    /// <param name="head">The prefix of error messages.</param>
-    public List<BindConfig> Bind(LineKind kind, string section, string text, IEnumerable<string> options, string head)
+    /// <param name="subject">The prefix of error messages.</param>
+    /// <param name="sectionKind">The section's keyword, if errors in the options name it too.</param>
+    public List<BindConfig> Bind(
+        LineKind kind, string section, string text, IEnumerable<string> options, string subject,
+        string? sectionKind = null)
     {
+        string head = sectionKind is null ? subject : $"{subject} in section '{sectionKind}'";
         string[] words = ["bind", text, .. options];
         bool isUdp = kind == LineKind.Datagrams;
         var owner = NewOwner(section);
@@ -60,7 +64,7 @@ internal sealed class ServiceLines(LoadingContext context)
             }
             catch (ConfigurationException e)
             {
-                throw new ConfigurationException($"{head.Split(" in section")[0]} : {e.Message}");
+                throw new ConfigurationException($"{subject} : {e.Message}");
             }
         }
     }

@@ -33,27 +33,26 @@ internal static class SourceParser
         }
         catch (ConfigurationException e)
         {
-            bool address = e.Message.StartsWith("invalid address", StringComparison.Ordinal);
             throw new ConfigurationException(
-                address ? $"\n  'source {text}' : {e.Message}\n  \n." : $"'source {text}' : {e.Message}.");
+                e.IsInvalidAddress ? $"\n  'source {text}' : {e.Message}\n  \n." : $"'source {text}' : {e.Message}.");
         }
 
-        try
+        while (context[i + 1] is "usesrc" or "interface")
         {
-            while (context[i + 1] is "usesrc" or "interface")
+            string option = context[i + 1];
+            try
             {
                 source = More(context, source, ref i, "', 'clientip', or 'hdr_ip(name,#)' as argument.",
                     "'server' : missing interface name.");
             }
+            catch (ConfigurationException e)
+            {
+                throw new ConfigurationException(
+                    e.Message) { Also = $"config : error encountered while processing '{option}'." };
+            }
+        }
 
-            return source;
-        }
-        catch (ConfigurationException e)
-        {
-            string which = e.Message.Contains("interface", StringComparison.Ordinal) ? "interface" : "usesrc";
-            throw new ConfigurationException(
-                e.Message) { Also = $"config : error encountered while processing '{which}'." };
-        }
+        return source;
     }
 
     /// <summary>Parses the current line of <paramref name="context"/>. Returns null after reporting an alert.</summary>

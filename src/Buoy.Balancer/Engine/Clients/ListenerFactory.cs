@@ -135,13 +135,11 @@ internal static unsafe class ListenerFactory
         const int ForceBuffer = 33, UsualBuffer = 2 << 20;
         int configured = config.Global.Tuning.ClientReceive;
         int buffer = configured > 0 ? configured : UsualBuffer;
-        int opened = ListenerSocket.Open(bind, backlog: null, out error, SharesPorts(config), fd =>
+        return ListenerSocket.Open(bind, backlog: null, out error, SharesPorts(config), scheme: "udp@", tune: fd =>
         {
             _ = DatagramIo.ReportDestinations(fd, bind.EndPoint!.AddressFamily == AddressFamily.InterNetworkV6);
             Buffers(fd, Set(fd, SOL_SOCKET, ForceBuffer, buffer) == 0 ? 0 : buffer, config.Global.Tuning.ClientSend);
         });
-        error = error.Replace("for [", "for [udp@", StringComparison.Ordinal);
-        return opened;
     }
 
     private static int Set(int fd, int level, int name, int value) => setsockopt(fd, level, name, &value, sizeof(int));

@@ -2,6 +2,17 @@ using System.Text;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
+/// <summary>What is wrong with the fetch of an invalid expression.</summary>
+internal enum FetchFault
+{
+    /// <summary>The fetch was found and its arguments were read, so the error lies behind that.</summary>
+    None,
+    Missing,
+    Unknown,
+    Unsupported,
+    UnreadableArguments,
+}
+
 /// <summary>
 /// Parses sample expressions (manual 7.3): a fetch with arguments, then converters, each after a comma or as the next
 /// word. Errors lack the location and the full stop, which callers add.
@@ -16,9 +27,15 @@ internal static class SampleParser
     /// (<see cref="CheckPlace"/>), because HAProxy's messages about that differ.
     /// </summary>
     public static SampleExpression? Parse(
-        IReadOnlyList<string> words, ref int index, SampleContext context, out string error)
+        IReadOnlyList<string> words, ref int index, SampleContext context, out string error) =>
+        Parse(words, ref index, context, out error, out _);
+
+    /// <summary>Also tells what is wrong with the fetch, for callers whose message depends on that.</summary>
+    public static SampleExpression? Parse(
+        IReadOnlyList<string> words, ref int index, SampleContext context, out string error, out FetchFault fault)
     {
         error = "";
+        fault = FetchFault.None;
         int first = index;
         string word = index < words.Count ? words[index] : "";
         int at = 0;
@@ -26,12 +43,14 @@ internal static class SampleParser
         if (name.Length == 0)
         {
             error = "missing fetch method";
+            fault = FetchFault.Missing;
             return null;
         }
 
         if (context.FindFetch(name) is not { } fetch)
         {
             error = UnsupportedSamples.OfFetch(name);
+            fault = UnsupportedSamples.HasFetch(name) ? FetchFault.Unsupported : FetchFault.Unknown;
             return null;
         }
 
@@ -44,6 +63,7 @@ internal static class SampleParser
         if (arguments is null)
         {
             error = $"fetch method '{name}' : {error}";
+            fault = FetchFault.UnreadableArguments;
             return null;
         }
 

@@ -8,10 +8,14 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// </summary>
 internal static partial class UnsupportedSamples
 {
+    public static bool HasFetch(string name) => Fetches().IsMatch(name);
+
+    public static bool HasConverter(string name) => Converters().IsMatch(name);
+
     /// <summary>The error for a fetch that is not in the registry.</summary>
     public static string OfFetch(string name)
     {
-        if (Fetches().IsMatch(name))
+        if (HasFetch(name))
         {
             return $"fetch method '{name}' is not supported yet";
         }
@@ -22,7 +26,7 @@ internal static partial class UnsupportedSamples
     /// <summary>The error for a converter that is not in the registry.</summary>
     public static string OfConverter(string name)
     {
-        if (Converters().IsMatch(name))
+        if (HasConverter(name))
         {
             return $"converter '{name}' is not supported yet";
         }

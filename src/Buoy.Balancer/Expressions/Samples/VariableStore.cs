@@ -28,8 +28,9 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
     /// Limits the known names, which are kept forever. Beyond it, a new name returns null without an error.
     /// </param>
     /// <param name="onlyReads">True if the variable is only read, which allows the scopes of a parent stream.</param>
+    /// <param name="following">What follows the name on its line. A syntax error quotes it too, as in HAProxy.</param>
     public static VariableName? Parse(
-        string text, out string error, int maxNames = int.MaxValue, bool onlyReads = false)
+        string text, out string error, int maxNames = int.MaxValue, bool onlyReads = false, string following = "")
     {
         int dot = text.IndexOf('.');
         VariableScope? scope = dot < 0 ? null : text[..dot] switch
@@ -65,7 +66,7 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
         {
             if (!char.IsAsciiLetterOrDigit(c) && c is not ('_' or '.'))
             {
-                error = $"invalid syntax at char '{text[text.IndexOf(c, dot + 1)..]}'";
+                error = $"invalid syntax at char '{text[text.IndexOf(c, dot + 1)..]}{following}'";
                 return null;
             }
         }

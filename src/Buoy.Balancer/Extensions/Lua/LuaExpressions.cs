@@ -35,7 +35,7 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
     /// Whether the Lua method name refers to a fetch or converter that HAProxy has and Buoy does not.
     /// </summary>
     public static bool IsMissing(string method, bool isConverter) => Spellings(method).Any(name =>
-        IsBuoyLimitation(isConverter ? UnsupportedSamples.OfConverter(name) : UnsupportedSamples.OfFetch(name)));
+        isConverter ? UnsupportedSamples.HasConverter(name) : UnsupportedSamples.HasFetch(name));
 
     private static IEnumerable<string> Spellings(string method) =>
         Enumerable.Range(1, 3).Select(parts => string.Join('.', method.Split('_', parts)))

@@ -78,10 +78,9 @@ internal sealed class CheckFormats(LoadingContext context, string proxy)
             throw new ConfigurationException($"{head}the name of the variable is missing.");
         }
 
-        if (VariableName.Parse(inside[0], out string error) is not { } name)
+        if (VariableName.Parse(inside[0], out string error, following: ")") is not { } name)
         {
-            bool syntax = error.StartsWith("invalid syntax", StringComparison.Ordinal);
-            throw new ConfigurationException(head + (syntax ? error[..^1] + ")'" : error.TrimEnd('.')) + ".");
+            throw new ConfigurationException($"{head}{error.TrimEnd('.')}.");
         }
 
         if (verb == "unset-var")

@@ -252,8 +252,7 @@ internal static class CheckRuleParser
         }
         catch (ConfigurationException e)
         {
-            bool address = e.Message.StartsWith("invalid address", StringComparison.Ordinal);
-            throw new ConfigurationException($"'addr' : {e.Message}{(address ? afterAddress : "")}{end}");
+            throw new ConfigurationException($"'addr' : {e.Message}{(e.IsInvalidAddress ? afterAddress : "")}{end}");
         }
     }
 

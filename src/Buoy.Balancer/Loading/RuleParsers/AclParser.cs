@@ -47,25 +47,19 @@ internal static class AclParser
         string[] text = criterion is { } c ? [c.Fetch + word[keyword.Length..]] : [word, .. converters];
         int at = 0;
         var context = section.Samples(SamplePlaces.None, What);
-        var expression = SampleParser.Parse(text, ref at, context, out error);
+        var expression = SampleParser.Parse(text, ref at, context, out error, out var fault);
         if (expression is null)
         {
-            if (criterion is null && error.StartsWith("fetch method ", StringComparison.Ordinal))
+            error = fault switch
             {
-                // The word names a fetch that is not an ACL keyword itself.
-                error = $"{error} in ACL expression '{word}'";
-            }
-            else if (error == "missing fetch method"
-                || error.StartsWith("unknown fetch method", StringComparison.Ordinal))
-            {
-                error = $"{(error.Length > 20 ? $"unknown fetch method '{keyword}'" : error)} in ACL expression "
-                    + $"'{word}'";
-            }
-            else
-            {
-                error = $"ACL keyword '{keyword}' : {error}.";
-            }
+                FetchFault.Missing => $"{error} in ACL expression '{word}'",
+                FetchFault.Unknown => $"unknown fetch method '{keyword}' in ACL expression '{word}'",
 
+                // The word names a fetch that is not an ACL keyword itself.
+                FetchFault.Unsupported or FetchFault.UnreadableArguments when criterion is null =>
+                    $"{error} in ACL expression '{word}'",
+                _ => $"ACL keyword '{keyword}' : {error}.",
+            };
             return null;
         }
 

@@ -27,6 +27,9 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
 
     public string Error { get; private set; } = "";
 
+    /// <summary>True if <see cref="Error"/> is about a file that cannot be opened.</summary>
+    public bool HasUnreadableFile { get; set; }
+
     /// <summary>True if the action's parser has already reported the error, with its own prefix.</summary>
     public bool Reported { get; set; }
 

@@ -334,11 +334,10 @@ internal static class ActionTable
             return null;
         }
 
-        var variable = VariableName.Parse(parts[0], out string error);
+        var variable = VariableName.Parse(parts[0], out string error, following: ")");
         if (variable is null)
         {
-            r.Fail(error.StartsWith("invalid syntax", StringComparison.Ordinal) ? error[..^1] + ")'"
-                : error.TrimEnd('.'));
+            r.Fail(error.TrimEnd('.'));
         }
 
         if (parts.Length > 1)

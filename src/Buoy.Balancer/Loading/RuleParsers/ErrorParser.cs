@@ -88,8 +88,7 @@ internal sealed class ErrorParser(RuleSection section)
         var reader = new ActionReader(section, _context.Words, 0, "http-error") { Places = SamplePlaces.None };
         if (!ReplyParser.Error(reader, out int status, out var reply, out string? group))
         {
-            _context.Alert(
-                $"http-error : {reader.Error.TrimEnd('.')}{(reader.Error.Contains("error opening") ? "." : "")}");
+            _context.Alert($"http-error : {reader.Error.TrimEnd('.')}{(reader.HasUnreadableFile ? "." : "")}");
             return;
         }
 

@@ -187,6 +187,7 @@ internal static class ReplyParser
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
+            r.HasUnreadableFile = true;
             return Wrong(r, $"error opening file '{path}'{(kind == "errorfile" ? "." : "")}");
         }
 
