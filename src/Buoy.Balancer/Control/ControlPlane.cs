@@ -445,29 +445,22 @@ public sealed partial class ControlPlane : IDisposable
     internal void Report(int proxy, int level, string text)
     {
         _logs.Message(proxy, level, text);
-        string name = State.Config.Proxies[proxy].Name;
-        if (level == 0)
-        {
-            State.Console?.Invoke(
-                Severity.Alert, text.Replace($" {name} has ", $" '{name}' has ", StringComparison.Ordinal));
-        }
-        else
-        {
-            State.Console?.Invoke(Severity.Warning, text);
-        }
+        State.Console?.Invoke(Severity.Warning, text);
     }
 
     /// <summary>
-    /// Like <see cref="Report"/>, for a message about a server. It is also mailed if the proxy has <c>email-alert</c>.
+    /// Like <see cref="Report"/>, for a message about a server. It may be mailed if the proxy has <c>email-alert</c>.
     /// </summary>
-    private void ReportServer(int proxy, int level, string text)
+    private void ReportServer(ServerNotice notice)
     {
-        Report(proxy, level, text);
+        _logs.Message(notice.Proxy, notice.Level, notice.Text);
+        var severity = notice.ConsoleAlert is null ? Severity.Warning : Severity.Alert;
+        State.Console?.Invoke(severity, notice.ConsoleAlert ?? notice.Text);
 
         // A waiting balancer checks the same servers, so each mail would come twice.
-        if (_cli?.Replica?.IsPassive != true)
+        if (notice.MailLevel is { } level && _cli?.Replica?.IsPassive != true)
         {
-            _mails.Notify(proxy, level, text);
+            _mails.Notify(notice.Proxy, level, notice.Text);
         }
     }
 

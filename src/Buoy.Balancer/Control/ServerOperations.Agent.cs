@@ -38,7 +38,7 @@ public sealed partial class ServerOperations
             UpdateBackend(s, now);
             if (s.Health.Draining)
             {
-                Log(s, Notice, $"{Server(s)} remains in forced drain mode.");
+                LogAndMail(s, Notice, $"{Server(s)} remains in forced drain mode.");
             }
         }
 

@@ -40,8 +40,15 @@ public sealed partial class ServerOperations
     {
         s.Health.BeginFailed(failed);
         Publish(s, now);
-        string word = failed == OperationalState.Stopped ? "DOWN" : "stopping";
-        Log(s, Notice, $"{Server(s)} is {word}, as in the previous process.");
+        if (failed == OperationalState.Stopped)
+        {
+            LogAndMail(s, Notice, $"{Server(s)} is DOWN, as in the previous process.");
+        }
+        else
+        {
+            Log(s, Notice, $"{Server(s)} is stopping, as in the previous process.");
+        }
+
         UpdateBackend(s, now);
         foreach (var tracker in s.Trackers.Where(static tracker => tracker.Health.Usable))
         {

@@ -87,7 +87,7 @@ public sealed partial class ServerOperations
             Publish(t, now);
             if (!was && !t.Health.InMaintenance)
             {
-                Log(t, Notice, $"{Server(t)} enters drain state via {s.FullName}.{Online(t)}");
+                LogAndMail(t, Notice, $"{Server(t)} enters drain state via {s.FullName}.{Online(t)}");
             }
 
             UpdateBackend(t, now);
@@ -108,7 +108,7 @@ public sealed partial class ServerOperations
             Publish(t, now);
             if (log && !t.Health.Draining)
             {
-                Log(t, Notice, $"{Server(t)} is {Up(t)} (leaving forced drain).");
+                LogAndMail(t, Notice, $"{Server(t)} is {Up(t)} (leaving forced drain).");
             }
 
             UpdateBackend(t, now);

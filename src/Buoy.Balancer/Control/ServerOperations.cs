@@ -11,10 +11,10 @@ namespace Buoy.Balancer.Control;
 /// writes the line that HAProxy would write. Control thread only.
 /// </summary>
 public sealed partial class ServerOperations(
-    BalancerState state, IReadOnlyList<ServerRuntime> servers, Action<int, int, string> log,
+    BalancerState state, IReadOnlyList<ServerRuntime> servers, Action<ServerNotice> log,
         Action<int> shutdownSessions, Action changed)
 {
-    private const int Emergency = 0, Alert = 1, Notice = 5;
+    private const int Emergency = 0, Alert = 1, Notice = 5, Info = 6;
 
     /// <summary>Raised when a server whose name had no address has got one.</summary>
     internal event Action<ServerRuntime>? Resolved;
@@ -77,9 +77,8 @@ public sealed partial class ServerOperations(
                 CheckResult.ConditionallyPassed => "conditionally succeeded",
                 _ => "succeeded",
             };
-            log(
-                s.Backend.Config.Index, Notice,
-                    $"Health check for {Kind(s, false)}server {s.FullName} {how}{reason}, status: {Progress(s)}.");
+            string text = $"Health check for {Kind(s, false)}server {s.FullName} {how}{reason}, status: {Progress(s)}.";
+            log(new(s.Backend.Config.Index, Notice, text) { MailLevel = Info });
             reason = "";
         }
 
@@ -137,12 +136,12 @@ public sealed partial class ServerOperations(
         LeaveMaintenanceOfTrackers(s, now);
         if (effect == HealthEffect.WentUp)
         {
-            Log(s, Notice, $"{Server(s)} is UP/DRAIN (leaving forced maintenance).");
-            Log(s, Notice, $"{Server(s)} remains in forced drain mode.");
+            LogAndMail(s, Notice, $"{Server(s)} is UP/DRAIN (leaving forced maintenance).");
+            LogAndMail(s, Notice, $"{Server(s)} remains in forced drain mode.");
         }
         else if (!drained && !maintained)
         {
-            Log(s, Notice,
+            LogAndMail(s, Notice,
                 $"{Server(s)} enters drain state.{(s.Health.State == OperationalState.Stopped ? Left(s) : Online(s))}");
         }
 
@@ -162,7 +161,7 @@ public sealed partial class ServerOperations(
         {
             Publish(s, now);
             string up = s.Health.State == OperationalState.Stopped ? "DOWN" : "UP";
-            Log(s, Notice, $"{Server(s)} is {up} (leaving forced drain).");
+            LogAndMail(s, Notice, $"{Server(s)} is {up} (leaving forced drain).");
             UpdateBackend(s, now);
         }
 
@@ -261,8 +260,11 @@ public sealed partial class ServerOperations(
         else
         {
             b.Downs++;
-            Log(s, Emergency, $"{(b.Config.Kind == ProxyKind.Listen ? "proxy" : "backend")} {b.Config.Name} has no "
-                + "server available!");
+            string kind = b.Config.Kind == ProxyKind.Listen ? "proxy" : "backend";
+            log(new(b.Config.Index, Emergency, $"{kind} {b.Config.Name} has no server available!")
+            {
+                ConsoleAlert = $"{kind} '{b.Config.Name}' has no server available!",
+            });
         }
 
         b.HadServer = has;
@@ -331,8 +333,8 @@ public sealed partial class ServerOperations(
         FollowAgain(s, now);
         Publish(s, now);
         ShutdownBackupSessions(s);
-        string name = s.Fqdn is { } f && why == "resolves again" ? $" ('{f}')" : "";
-        Log(s, Notice, $"{Server(s)}{name} is {Up(s)}/{(s.Health.Draining ? "DRAIN" : "READY")} ({why}).");
+        string name = s.Fqdn is { } f && flags == AdminFlags.ResolutionMaintenance ? $" ('{f}')" : "";
+        LogAndMail(s, Notice, $"{Server(s)}{name} is {Up(s)}/{(s.Health.Draining ? "DRAIN" : "READY")} ({why}).");
         UpdateBackend(s, now);
         LeaveMaintenanceOfTrackers(s, now);
         return true;
@@ -349,17 +351,17 @@ public sealed partial class ServerOperations(
         switch (effect)
         {
             case HealthEffect.WentDown:
-                Log(s, stopping ? Notice : Alert, $"{Server(s)} is DOWN{reason}.{Left(s)}");
+                LogAndMail(s, stopping ? Notice : Alert, $"{Server(s)} is DOWN{reason}.{Left(s)}");
                 break;
             case HealthEffect.WentUp:
                 ShutdownBackupSessions(s);
-                Log(s, Notice, $"{Server(s)} is UP{reason}.{Online(s)}");
+                LogAndMail(s, Notice, $"{Server(s)} is UP{reason}.{Online(s)}");
                 break;
             case HealthEffect.WentStopping:
                 Log(s, Notice, $"{Server(s)} is stopping{reason}.{Online(s)}");
                 break;
             case HealthEffect.WarmedUp:
-                Log(s, Notice, $"{Server(s)} is UP{reason}.{Online(s)}");
+                LogAndMail(s, Notice, $"{Server(s)} is UP{reason}.{Online(s)}");
                 break;
         }
 
@@ -457,5 +459,8 @@ public sealed partial class ServerOperations(
 
     private static string Server(ServerRuntime s) => $"{Kind(s, true)}Server {s.FullName}";
 
-    private void Log(ServerRuntime s, int level, string text) => log(s.Backend.Config.Index, level, text);
+    private void Log(ServerRuntime s, int level, string text) => log(new(s.Backend.Config.Index, level, text));
+
+    private void LogAndMail(ServerRuntime s, int level, string text) =>
+        log(new(s.Backend.Config.Index, level, text) { MailLevel = level });
 }

@@ -17,7 +17,6 @@ internal sealed class MailService(
 {
     /// <summary>The maximum number of queued messages per mailer. Further messages are dropped.</summary>
     private const int MaxWaiting = 256;
-    private const int Info = 6;
     private readonly Dictionary<IPEndPoint, Mailer> _mailers = [];
 
     /// <summary>
@@ -30,14 +29,7 @@ internal sealed class MailService(
             return;
         }
 
-        bool check = text.StartsWith("Health check for ", StringComparison.Ordinal);
-        bool server = text.StartsWith("Server ", StringComparison.Ordinal)
-            || text.StartsWith("Backup Server ", StringComparison.Ordinal);
-        bool state = server
-            && (text.Contains(" is DOWN", StringComparison.Ordinal) || text.Contains(" is UP", StringComparison.Ordinal)
-            || text.Contains("drain", StringComparison.Ordinal));
-        if (!(check || state) || (check ? Info : level) > alert.Level
-            || sections.FirstOrDefault(m => m.Name == alert.Mailers) is not { } section)
+        if (level > alert.Level || sections.FirstOrDefault(m => m.Name == alert.Mailers) is not { } section)
         {
             return;
         }
