@@ -8,4 +8,9 @@ public sealed class CibException(int status, string message) : Exception(message
 {
     /// <summary>78 invalid, 105 no such object, 108 exists, 103 too old …</summary>
     public int Status { get; } = status;
+
+    public CibFault Fault { get; init; }
 }
+
+/// <summary>The errors that Pacemaker's tools word differently from others with the same exit status.</summary>
+public enum CibFault { Other, UnknownNode, UnreadableInput }

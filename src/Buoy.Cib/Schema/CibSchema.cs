@@ -120,14 +120,15 @@ public static class CibSchema
 
             // If each form misses different attributes, all alternatives are reported, since the intended form is
             // unknown.
-            List<string> lacks = [.. forms.Select(f => string.Join(", ", f.Attributes
-                .Where(a => a.Required && e.Attribute(a.Name) is null).Select(a => a.Name))).Distinct()];
-            bool open = lacks.Count > 1 && forms.TrueForAll(f =>
-                Faults(e, f).TrueForAll(t => t.EndsWith(" is missing", StringComparison.Ordinal)));
+            List<string> lacks = [.. forms.Select(f => string.Join(", ", MissingAttributes(e, f))).Distinct()];
+            bool open = lacks.Count > 1 && forms.TrueForAll(f => Faults(e, f).Count == MissingAttributes(e, f).Count);
             Problems.AddRange(open ? [Problem(e, $"missing: {string.Join("; or ", lacks)}")]
                 : least!.Select(f => Problem(e, f)));
             return best;
         }
+
+        private static List<string> MissingAttributes(XElement e, SchemaForm form) =>
+            [.. form.Attributes.Where(a => a.Required && e.Attribute(a.Name) is null).Select(static a => a.Name)];
 
         private List<string> Faults(XElement e, SchemaForm form)
         {

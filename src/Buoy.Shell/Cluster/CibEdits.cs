@@ -21,8 +21,6 @@ public enum MemberRule
 /// Pacemaker's ids.</summary>
 public sealed class CibEdits(ICibSource source, string client)
 {
-    public const string NoSuchNode = "the cluster has no node";
-
     /// <summary>The set element of each kind of attribute.</summary>
     public static string SetName(string kind) => kind switch
     {
@@ -331,7 +329,7 @@ public sealed class CibEdits(ICibSource source, string client)
             || n.Id == name)
             ?? cib.Section("nodes")?.Elements("node").FirstOrDefault(n =>
                 name.Equals(n.NodeName, StringComparison.OrdinalIgnoreCase))
-            ?? throw new CibException(105, $"{NoSuchNode} '{name}'");
+            ?? throw new CibException(105, $"the cluster has no node '{name}'") { Fault = CibFault.UnknownNode };
 
     /// <summary>
     /// Adds an ISO 8601 duration (P1DT2H, PT5M) to a time. Returns null if the text is not a duration.

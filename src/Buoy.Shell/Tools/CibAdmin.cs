@@ -142,7 +142,10 @@ internal sealed class CibAdmin(ShellServices services)
         }
         catch (Exception e) when (e is XmlException or IOException or UnauthorizedAccessException)
         {
-            throw new CibException(ExitCode.Invalid, $"Couldn't parse input from {from}.\n{e.Message}");
+            throw new CibException(ExitCode.Invalid, $"Couldn't parse input from {from}.\n{e.Message}")
+            {
+                Fault = CibFault.UnreadableInput,
+            };
         }
     }
 
@@ -167,7 +170,7 @@ internal sealed class CibAdmin(ShellServices services)
             case ControlStatus.OldData:
                 error.Write($"Call failed: {PacemakerTexts.OlderUpdate}\n");
                 break;
-            case ControlStatus.Invalid when !e.Message.StartsWith("Couldn't parse", StringComparison.Ordinal):
+            case ControlStatus.Invalid when e.Fault != CibFault.UnreadableInput:
                 error.Write($"Call failed: {PacemakerTexts.AgainstSchema}\n{e.Message}\n");
                 break;
             case ControlStatus.Invalid or ExitCode.Usage:

@@ -30,8 +30,7 @@ internal static class ToolFrame
     public static string ErrorText(string tool, CibException e) => e.Status switch
     {
         ControlStatus.NotConnected => NotConnected(tool, ControlClient.ConnectError()),
-        ControlStatus.NoSuchObject when e.Message.StartsWith(CibEdits.NoSuchNode, StringComparison.Ordinal) =>
-            $"{tool}: {e.Message}\n",
+        ControlStatus.NoSuchObject when e.Fault == CibFault.UnknownNode => $"{tool}: {e.Message}\n",
         ControlStatus.Invalid when tool == "crm_resource" =>
             $"{tool}: Error performing operation: Invalid configuration\n{e.Message}\n",
         _ when tool == "crm_resource" => $"{tool}: {e.Message}\nError performing operation: "
