@@ -319,18 +319,8 @@ public sealed record TakeoverReport(string Resource, string Node, int Ms, string
     /// <summary>The prefix of the obstacle of a node on which the cluster would not start the floating IP.</summary>
     public const string NoTarget = "it is not the failover target";
 
-    /// <summary>Classifies the obstacle. The passive node sends it as text, and only this property parses it.</summary>
     [JsonIgnore]
-    public TakeoverObstacle Kind => Obstacle?.Split(' ') switch
-    {
-        null => TakeoverObstacle.None,
-        _ when Obstacle.StartsWith(NoTarget, StringComparison.Ordinal) => TakeoverObstacle.NoTarget,
-        ["no", "heartbeats", ..] => TakeoverObstacle.NoHeartbeats,
-        ["no", "other", "host", ..] => TakeoverObstacle.NoNeighbour,
-        ["its", "balancer", _, "fails:", ..] or ["its", "balancer", _, "is", "not", "ready"] when !IsConfigured =>
-            TakeoverObstacle.NoBalancer,
-        _ => TakeoverObstacle.Other,
-    };
+    public TakeoverObstacle Kind => PeerTexts.ObstacleOf(Obstacle, IsConfigured);
 }
 
 public enum TakeoverObstacle
@@ -431,11 +421,23 @@ public sealed record FailoverRecord
     /// <summary>The longest time in which no node served a floating IP, or null if there was no outage.</summary>
     [JsonIgnore]
     public long? OutageMs => Steps.Max(static s => s.OutageMs);
+
+    /// <summary>Whether a failure has caused it. A node that stops in order does not count.</summary>
+    [JsonIgnore]
+    public bool IsUnplanned => PeerTexts.IsUnplanned(Cause);
+
+    [JsonIgnore]
+    public IEnumerable<ResourceStart> Starts =>
+        Steps.Select(static s => PeerTexts.StartOf(s.What)).OfType<ResourceStart>();
 }
 
 /// <summary>A step of a failover: what was done, and how long after the first sign of the failure.</summary>
 /// <param name="OutageMs">How long no node had served a floating IP, up to this step.</param>
-public sealed record FailoverStep(string What, double Milliseconds, long? OutageMs = null);
+public sealed record FailoverStep(string What, double Milliseconds, long? OutageMs = null)
+{
+    [JsonIgnore]
+    public FailoverStepKind Kind => PeerTexts.StepKindOf(What);
+}
 
 /// <summary>Source-generated JSON of the control protocol.</summary>
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

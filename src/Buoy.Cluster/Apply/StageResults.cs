@@ -5,8 +5,6 @@ namespace Buoy.Cluster.Apply;
 /// <summary>Draws the conclusions from the nodes' responses to a stage. Pure.</summary>
 internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
 {
-    private const string UndoAdvice = "; to go back: buoy apply --undo";
-
     private readonly List<FileResponse> _staged = pending.Staged;
     private readonly ServedFiles _served = new(pending.Staged);
     private readonly ApplyRequest _request = pending.Request;
@@ -27,7 +25,7 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
     public bool NeedsNoCommit => IsIdle && IsRepeated && facts.Offline.Count == 0 && facts.OpenRun is null;
 
     public IEnumerable<string> Warnings => _staged.SelectMany(static r => r.Warnings ?? [])
-        .Select(warning => HasUndo ? warning : warning.Replace(UndoAdvice, ""))
+        .Select(warning => HasUndo ? warning : PeerTexts.WithoutUndoAdvice(warning))
         .Concat(WarningsOfUndo());
 
     /// <summary>After a refused apply the operator means the edit, and not the good change before it.</summary>

@@ -78,10 +78,10 @@ internal sealed class FailoverHistory(ControllerContext context)
         {
             var node = StatusWriter.FindNode(context.Cib.Status, ControllerContext.NodeKey(id));
             bool told = (string?)node?.Attribute("expected") == "down";
-            return $"{node?.NodeName ?? ControllerContext.NodeKey(id)} {(told ? "left" : "was lost")}";
+            return $"{node?.NodeName ?? ControllerContext.NodeKey(id)} {(told ? "left" : PeerTexts.WasLost)}";
         });
         Open(string.Join(", ", causes), view.FirstSign, tentative: false);
-        Step("view installed");
+        Step(PeerTexts.ViewInstalled);
     }
 
     /// <summary>
@@ -99,18 +99,19 @@ internal sealed class FailoverHistory(ControllerContext context)
             Open(cause, atMs, tentative: true);
         }
 
-        Step("scheduled");
+        if (_open is { Scheduled: false } open)
+        {
+            open.Scheduled = true;
+            Add(open, PeerTexts.Scheduled);
+        }
     }
 
     public void Step(string what)
     {
-        if (_open is null || (what == "scheduled" && _open.Scheduled))
+        if (_open is not null)
         {
-            return;
+            Add(_open, what);
         }
-
-        _open.Scheduled |= what == "scheduled";
-        Add(_open, what);
     }
 
     /// <summary>Adds a step that a member reported, unless the record already has it.</summary>
@@ -136,7 +137,7 @@ internal sealed class FailoverHistory(ControllerContext context)
     {
         if (_open is { } o && (!o.Tentative || o.Scheduled))
         {
-            Step("idle");
+            Step(PeerTexts.Idle);
             Keep(o, LateStepMs);
             foreach (var outage in _outages.Values.Where(each => each.EndedMs > o.FirstSignMs - LateStepMs))
             {

@@ -29,18 +29,9 @@ public sealed record Incident(string Key, DateTimeOffset At, string Text)
         return [.. crashes.Concat(applies).Concat(refusals).OrderBy(static incident => incident.At)];
     }
 
-    /// <summary>
-    /// A record has its cause only as text. A node that stops in order has "left". The loss
-    /// of a passive node has a record too, but nothing starts in it.
-    /// </summary>
-    private static bool IsAfterCrash(FailoverRecord record)
-    {
-        bool isFailedCheck = record.Cause.Split(' ') is ["the", "check", _, "fails", ..];
-        bool isUnplanned = isFailedCheck || record.Cause.Contains(" was lost", StringComparison.Ordinal)
-            || record.Cause.Contains(" monitor on ", StringComparison.Ordinal);
-        bool hasStarted = record.Steps.Any(static s => s.What.Contains(" start done on ", StringComparison.Ordinal));
-        return isUnplanned && (hasStarted || record.OutageMs is not null);
-    }
+    /// <summary>The loss of a passive node has a record too, but nothing starts in it.</summary>
+    private static bool IsAfterCrash(FailoverRecord record) =>
+        record.IsUnplanned && (record.Starts.Any() || record.OutageMs is not null);
 
     private static Incident OfFailover(FailoverRecord record, TimeSpan offset) =>
         new($"failover {record.At.ToUnixTimeMilliseconds()}", record.At,

@@ -48,8 +48,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
     /// adds only at failover.
     /// </summary>
     public bool IsExpected(string error) => Managed.Where(static a => !a.Any(static r => r.IsBuiltInFloatingIp))
-        .Any(a => error.Contains($"[{a.Key}:", StringComparison.Ordinal)
-            || error.Contains($"[{a.Key}]", StringComparison.Ordinal));
+        .Any(a => PeerTexts.IsBindErrorOf(error, $"{a.Key}"));
 
     private static bool Covers(IPAddress bound, IPAddress address) => bound.Equals(address)
         || bound.Equals(IPAddress.IPv6Any) || (bound.Equals(IPAddress.Any) && !$"{address}".Contains(':'));

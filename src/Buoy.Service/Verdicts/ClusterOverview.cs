@@ -135,7 +135,7 @@ public sealed class ClusterOverview
 
     /// <summary>Returns the milliseconds from the first sign of a failover until the cluster was idle.</summary>
     public static double Duration(FailoverRecord record) =>
-        record.Steps.LastOrDefault(static s => s.What == "idle")?.Milliseconds
+        record.Steps.LastOrDefault(static s => s.Kind == FailoverStepKind.Idle)?.Milliseconds
         ?? record.Steps.Select(static s => s.Milliseconds).DefaultIfEmpty().Max();
 
     public static string Milliseconds(double ms) => ms < 1000 ? $"{ms:0}\u00a0ms" : $"{ms / 1000:0.00}\u00a0s";
@@ -175,10 +175,9 @@ public sealed class ClusterOverview
     /// <summary>
     /// Describes which nodes got the addresses in a failover. The recorded cause does not include that.
     /// </summary>
-    public string Outcome(FailoverRecord record) => string.Join(' ', record.Steps
-        .Select(static s => s.What.Split(" start done on "))
-        .Where(w => w.Length == 2 && Resources.Any(r => r.Id == w[0] && IsAddress(r)))
-        .GroupBy(static w => w[0]).Select(g => $"{AddressOf(g.Key)} went to {g.Last()[1]}.")
+    public string Outcome(FailoverRecord record) => string.Join(' ', record.Starts
+        .Where(start => Resources.Any(r => r.Id == start.Resource && IsAddress(r)))
+        .GroupBy(static start => start.Resource).Select(g => $"{AddressOf(g.Key)} went to {g.Last().Node}.")
         .Concat(record.OutageMs is { } outage ? [$"Clients were without service for {Milliseconds(outage)}."] : []));
 
     internal static bool IsAddress(ResourceView r) => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal);

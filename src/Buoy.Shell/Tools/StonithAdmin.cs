@@ -291,17 +291,12 @@ internal sealed class StonithAdmin(ShellServices services)
             return (status, "Transport endpoint is not connected");
         }
 
-        if (why.Contains("no device can fence", StringComparison.Ordinal))
+        return PeerTexts.FenceFailureOf(why) switch
         {
-            return (ControlStatus.NoSuchObject, "No such device");
-        }
-
-        if (why.Contains("did not complete within", StringComparison.Ordinal) || why.Contains("no response in time"))
-        {
-            return (ControlStatus.Timeout, "Timer expired");
-        }
-
-        return (1, "No data available");
+            FenceFailure.NoDevice => (ControlStatus.NoSuchObject, "No such device"),
+            FenceFailure.Timeout => (ControlStatus.Timeout, "Timer expired"),
+            _ => (1, "No data available"),
+        };
     }
 
     private static List<FencingReport> Reports(Func<string, (string, string)[], ControlResponse> ask) =>

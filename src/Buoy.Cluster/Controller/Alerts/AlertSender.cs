@@ -1,6 +1,7 @@
 using System.Globalization;
 using Buoy.Agents;
 using Buoy.Cluster.Controller.Fencing;
+using Buoy.Control;
 
 namespace Buoy.Cluster.Controller.Alerts;
 
@@ -71,7 +72,7 @@ internal sealed class AlertSender(ControllerContext context)
 
     public void Fencing(FenceDoneMessage d)
     {
-        bool nobody = !d.Ok && d.Reason.Contains("no device can fence", StringComparison.Ordinal);
+        bool nobody = !d.Ok && PeerTexts.FenceFailureOf(d.Reason) == FenceFailure.NoDevice;
         string result = "OK";
         int rc = 0;
         if (!d.Ok)

@@ -1,4 +1,5 @@
 using Buoy.Agents;
+using Buoy.Control;
 
 namespace Buoy.Cluster.Controller.Fencing;
 
@@ -134,7 +135,7 @@ internal sealed class FencingRun
         if (Current is { } order)
         {
             Current = null;
-            Note(order, "no response in time");
+            Note(order, PeerTexts.NoFenceResponse);
             NextNode(nowMs);
         }
     }
@@ -219,7 +220,7 @@ internal sealed class FencingRun
         {
             if (_last is null)
             {
-                _reasons.Add($"no device can fence {_target}");
+                _reasons.Add($"{PeerTexts.NoFenceDevice} {_target}");
             }
 
             // A single failure is reported as it is. Several are each prefixed with their device and node.
