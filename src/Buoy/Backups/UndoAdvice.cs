@@ -1,3 +1,5 @@
+using Buoy.Linux;
+
 namespace Buoy.Backups;
 
 /// <summary>The commands that bring a backup's configuration back on a cluster that keeps running.</summary>
@@ -20,7 +22,7 @@ internal static class UndoAdvice
             .Where(static file => !LinkPath.IsWithin(file, "/etc/corosync")).Select(Member).ToList();
 
         // In an archive that was packed again, the names begin with "./".
-        string archive = path == BackupCommand.StandardStream ? "FILE" : Quote(path);
+        string archive = path == BackupCommand.StandardStream ? "FILE" : ShellWord.Quote(path);
         string unpack = $"tar -xzf {archive} -C / --no-anchored --no-overwrite-dir";
         string first = outside is [] ? "" : $" run this on every node:\n    {unpack} {string.Join(' ', outside)}\nThen";
         string excluded = string.Concat(local.Where(static file => LinkPath.IsWithin(file, BalancerDirectory))
@@ -43,15 +45,5 @@ internal static class UndoAdvice
             """;
     }
 
-    private static string Member(string path) => Quote(path.TrimStart('/'));
-
-    private static string Quote(string word)
-    {
-        if (word.All(static c => char.IsAsciiLetterOrDigit(c) || "/._-".Contains(c)))
-        {
-            return word;
-        }
-
-        return $"'{word.Replace("'", @"'\''")}'";
-    }
+    private static string Member(string path) => ShellWord.Quote(path.TrimStart('/'));
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Linux;
 
 namespace Buoy.Install;
 
@@ -75,19 +76,9 @@ internal static class SystemPrerequisites
             compress
             delaycompress
             postrotate
-                {{ShellQuote(prefix)}}/bin/buoy corosync-cfgtool -L >/dev/null 2>&1 || true
+                {{ShellWord.Quote(prefix)}}/bin/buoy corosync-cfgtool -L >/dev/null 2>&1 || true
             endscript
         }
 
         """;
-
-    private static string ShellQuote(string path)
-    {
-        if (path.All(static c => char.IsLetterOrDigit(c) || "/._-".Contains(c)))
-        {
-            return path;
-        }
-
-        return $"'{path}'";
-    }
 }

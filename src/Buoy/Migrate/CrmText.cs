@@ -53,15 +53,4 @@ internal sealed class CrmText
         return $" {name}=\"{value.Replace("\\", "\\\\", StringComparison.Ordinal)
             .Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
     }
-
-    /// <summary>Quotes text as one word for /bin/sh.</summary>
-    public static string ShellQuote(string word)
-    {
-        if (word.Length > 0 && word.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or '/'))
-        {
-            return word;
-        }
-
-        return $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
-    }
 }

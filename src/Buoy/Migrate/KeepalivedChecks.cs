@@ -174,7 +174,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
             weight = 0;
         }
 
-        string script = $"! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' {CrmText.ShellQuote(path.Value)}";
+        string script = $"! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' {ShellWord.Quote(path.Value)}";
         return new TrackedCheck(
             Declare(entry.Name, "track_file", weight == 0 ? "" : Dampen(tracker), 1000, CrmText.Pair("script", script)),
             weight, isReversed) { Entry = entry };
@@ -238,7 +238,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     public static string Time(int ms) => ms % 1000 == 0 ? $"{ms / 1000}s" : $"{ms}ms";
 
     private string Link(string nic, string dampen) => Declare($"link-{nic}", "track_interface", dampen, 1000,
-        CrmText.Pair("script", $"grep -qx 1 /sys/class/net/{CrmText.ShellQuote(nic)}/carrier"));
+        CrmText.Pair("script", $"grep -qx 1 /sys/class/net/{ShellWord.Quote(nic)}/carrier"));
 
     private string Declare(string name, string kind, string dampen, int intervalMs, string parameters)
     {

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Service;
 using Buoy.Service.Guessing;
 using Buoy.Shell.Cluster;
@@ -488,7 +489,7 @@ internal sealed class KeepalivedResources
             ("notify_fault", "FAULT", "on_fault"), ("notify_stop", "STOP", "on_stop"),
         ];
         bool isGroup = tracker.Name == "vrrp_sync_group";
-        string arguments = $"{(isGroup ? "GROUP" : "INSTANCE")} {CrmText.ShellQuote(tracker.Value)}";
+        string arguments = $"{(isGroup ? "GROUP" : "INSTANCE")} {ShellWord.Quote(tracker.Value)}";
         string priority = isGroup ? "0" : $"{Priority(tracker)}";
 
         // Of two lines with one keyword, keepalived takes the first.

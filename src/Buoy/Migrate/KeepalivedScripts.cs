@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Migrate;
@@ -37,7 +38,7 @@ internal static partial class KeepalivedScripts
             return $"\\{token}";
         }
 
-        return token[0] == '"' ? CrmText.ShellQuote(token[1..^1]) : token;
+        return token[0] == '"' ? ShellWord.Quote(token[1..^1]) : token;
     }
 
     /// <summary>

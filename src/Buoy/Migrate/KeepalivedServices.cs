@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Linux;
 using Buoy.Setup;
 
 namespace Buoy.Migrate;
@@ -175,7 +176,7 @@ internal static class KeepalivedServices
         checks.FindAll(static c => c.Name == "TCP_CHECK")
             .ForEach(static c => c.Refuse("this server gets the HTTP check of the others"));
         string path = Common(urls, "path")?.Value ?? "/";
-        text += $"  option httpchk GET {CrmText.ShellQuote(path)}\n";
+        text += $"  option httpchk GET {ShellWord.Quote(path)}\n";
         servers = servers.FindAll(r => r.Find(kinds) is not null);
         var hosts = servers.ConvertAll(r => new[] { r.Find(kinds)?.Find("url"), r.Find(kinds), r, service }
             .Select(static s => s?.Take("virtualhost")).ToList().Find(static h => h is not null));
@@ -188,7 +189,7 @@ internal static class KeepalivedServices
         string hostHeader;
         if (host is not null)
         {
-            hostHeader = CrmText.ShellQuote(host.Value.Replace("%", "%%"));
+            hostHeader = ShellWord.Quote(host.Value.Replace("%", "%%"));
         }
         else
         {
@@ -201,7 +202,7 @@ internal static class KeepalivedServices
             return text + "  http-check expect status 200-299\n";
         }
 
-        return text + $"  http-check expect status {CrmText.ShellQuote(string.Join(',', code.Words.Skip(1)))}\n";
+        return text + $"  http-check expect status {ShellWord.Quote(string.Join(',', code.Words.Skip(1)))}\n";
     }
 
     private static string Check(KeepalivedStatement service, KeepalivedStatement server, KeepalivedStatement? check)

@@ -119,7 +119,7 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
         string url = $"{(Site.HasTls ? "https" : "http")}://{Site.Names[0]}/";
         string insecure = IsSelfSigned ? " --insecure" : "";
         string target = address is null ? "" : $" --address {address}";
-        return $"buoy probe add {url} --text {Migrate.CrmText.ShellQuote(text)}{insecure}{target}";
+        return $"buoy probe add {url} --text {ShellWord.Quote(text)}{insecure}{target}";
     }
 
     private static string KeptName(int number) =>
