@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Host;
@@ -51,8 +50,7 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
     {
         // The text may quote a damaged file, and is shown on terminals.
         _own[part] = new(engine.LocalNodeName, part, count + (_own.GetValueOrDefault(part)?.Count ?? 0),
-            DateTimeOffset.UtcNow.ToUnixTimeSeconds(),
-            string.Concat(text.EnumerateRunes().Where(static r => !Rune.IsControl(r)).Take(MaxText)))
+            DateTimeOffset.UtcNow.ToUnixTimeSeconds(), TerminalText.Of(text, MaxText))
         {
             IsOff = IsOff(part),
         };

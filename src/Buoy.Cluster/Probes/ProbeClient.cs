@@ -207,6 +207,5 @@ public static class ProbeClient
     /// <summary>
     /// Shortens a message and removes control characters, because it can quote the server and is shown on terminals.
     /// </summary>
-    internal static string Printable(string text) =>
-        string.Concat(text.EnumerateRunes().Where(static rune => !Rune.IsControl(rune)).Take(MaxMessage)).TrimEnd('.');
+    internal static string Printable(string text) => TerminalText.Of(text, MaxMessage).TrimEnd('.');
 }
