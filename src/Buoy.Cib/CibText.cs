@@ -141,26 +141,8 @@ public static class CibText
         b.Append('"');
     }
 
-    /// <summary>Escapes an element's text, where only markup characters need it.</summary>
-    private static void EscapeText(StringBuilder b, string text) =>
-        b.Append(text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;"));
+    private static void EscapeText(StringBuilder b, string text) => b.Append(XmlEscape.Text(text));
 
-    private static void Escape(StringBuilder b, string text)
-    {
-        foreach (char c in text)
-        {
-            _ = c switch
-            {
-                '&' => b.Append("&amp;"),
-                '<' => b.Append("&lt;"),
-                '>' => b.Append("&gt;"),
-                '"' => b.Append("&quot;"),
-                '\'' => b.Append("&apos;"),
-                '\n' => b.Append("&#10;"),
-                '\r' => b.Append("&#13;"),
-                '\t' => b.Append("&#9;"),
-                _ => b.Append(c),
-            };
-        }
-    }
+    private static void Escape(StringBuilder b, string text) =>
+        b.Append(XmlEscape.Attribute(text).Replace("'", "&apos;"));
 }

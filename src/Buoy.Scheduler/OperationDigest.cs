@@ -109,7 +109,7 @@ public static class OperationDigest
         var text = new StringBuilder(" <parameters", UsualLength);
         foreach ((string name, string value) in sorted)
         {
-            text.Append(' ').Append(name).Append("=\"").Append(XmlText.Escape(value)).Append('"');
+            text.Append(' ').Append(name).Append("=\"").Append(XmlEscape.Attribute(value)).Append('"');
         }
 
         text.Append("/>\n");

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -11,8 +12,9 @@ public static class GraphXml
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture,
-            $"<transition_graph cluster-delay=\"{XmlText.Escape(transition.ClusterDelay)}\"");
-        text.Append(CultureInfo.InvariantCulture, $" fencing-timeout=\"{XmlText.Escape(transition.FencingTimeout)}\"");
+            $"<transition_graph cluster-delay=\"{XmlEscape.Attribute(transition.ClusterDelay)}\"");
+        text.Append(CultureInfo.InvariantCulture,
+            $" fencing-timeout=\"{XmlEscape.Attribute(transition.FencingTimeout)}\"");
         text.Append(" failed-stop-offset=\"INFINITY\" failed-start-offset=\"");
         text.Append(transition.StartFailureIsFatal ? "INFINITY" : "1").Append('"');
         text.Append(CultureInfo.InvariantCulture, $" batch-limit=\"{transition.BatchLimit}\"");
@@ -112,7 +114,7 @@ public static class GraphXml
             text.Append(indent).Append("  <downed>\n");
             foreach (string id in action.Downed)
             {
-                text.Append(CultureInfo.InvariantCulture, $"{indent}    <node id=\"{XmlText.Escape(id)}\"/>\n");
+                text.Append(CultureInfo.InvariantCulture, $"{indent}    <node id=\"{XmlEscape.Attribute(id)}\"/>\n");
             }
 
             text.Append(indent).Append("  </downed>\n");
@@ -123,9 +125,10 @@ public static class GraphXml
             text.Append(indent).Append("  <maintenance>\n");
             foreach ((string id, bool begins) in action.Maintenance)
             {
+                int flag = begins ? 1 : 0;
                 text.Append(
                     CultureInfo.InvariantCulture,
-                    $"{indent}    <node id=\"{XmlText.Escape(id)}\" node_in_maintenance=\"{(begins ? 1 : 0)}\"/>\n");
+                    $"{indent}    <node id=\"{XmlEscape.Attribute(id)}\" node_in_maintenance=\"{flag}\"/>\n");
             }
 
             text.Append(indent).Append("  </maintenance>\n");
@@ -138,7 +141,7 @@ public static class GraphXml
     {
         if (value is not null)
         {
-            text.Append(' ').Append(name).Append("=\"").Append(XmlText.Escape(value)).Append('"');
+            text.Append(' ').Append(name).Append("=\"").Append(XmlEscape.Attribute(value)).Append('"');
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Service;
 
 namespace Buoy.Shell.Status;
@@ -231,12 +232,10 @@ public static class StatusHtml
             }
             else
             {
-                b.Append(name == "style" ? ((XText)nodes[i]).Value : Escape(((XText)nodes[i]).Value));
+                b.Append(name == "style" ? ((XText)nodes[i]).Value : XmlEscape.Text(((XText)nodes[i]).Value));
             }
         }
 
         b.Append(open ? "\n" : "").Append("</").Append(name).Append('>');
     }
-
-    private static string Escape(string text) => text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
 }
