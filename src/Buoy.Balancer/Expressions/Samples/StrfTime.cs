@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
@@ -44,7 +45,7 @@ internal static class StrfTime
                 c = format[++i];
             }
 
-            if (One(c, time, zone) is { } text)
+            if (TimeConversions.Of(c, time, zone) is { } text)
             {
                 s.Append(Flagged(text, flag));
             }
@@ -74,47 +75,4 @@ internal static class StrfTime
 
         return text;
     }
-
-    private static string? One(char c, DateTimeOffset t, string zone) => c switch
-    {
-        'a' => t.ToString("ddd", C),
-        'A' => t.ToString("dddd", C),
-        'b' or 'h' => t.ToString("MMM", C),
-        'B' => t.ToString("MMMM", C),
-        'c' => Format("%a %b %e %H:%M:%S %Y", t, zone),
-        'C' => (t.Year / 100).ToString("00", C),
-        'd' => t.ToString("dd", C),
-        'D' or 'x' => Format("%m/%d/%y", t, zone),
-        'e' => t.Day.ToString(C).PadLeft(2),
-        'F' => Format("%Y-%m-%d", t, zone),
-        'g' => (ISOWeek.GetYear(t.DateTime) % 100).ToString("00", C),
-        'G' => ISOWeek.GetYear(t.DateTime).ToString(C),
-        'H' => t.ToString("HH", C),
-        'I' => t.ToString("hh", C),
-        'j' => t.DayOfYear.ToString("000", C),
-        'k' => t.Hour.ToString(C).PadLeft(2),
-        'l' => (((t.Hour + 11) % 12) + 1).ToString(C).PadLeft(2),
-        'm' => t.ToString("MM", C),
-        'M' => t.ToString("mm", C),
-        'n' => "\n",
-        'p' => t.Hour < 12 ? "AM" : "PM",
-        'P' => t.Hour < 12 ? "am" : "pm",
-        'r' => Format("%I:%M:%S %p", t, zone),
-        'R' => Format("%H:%M", t, zone),
-        's' => t.ToUnixTimeSeconds().ToString(C),
-        'S' => t.ToString("ss", C),
-        't' => "\t",
-        'T' or 'X' => Format("%H:%M:%S", t, zone),
-        'u' => (((int)t.DayOfWeek + 6) % 7 + 1).ToString(C),
-        'U' => ((t.DayOfYear + 6 - (int)t.DayOfWeek) / 7).ToString("00", C),
-        'V' => ISOWeek.GetWeekOfYear(t.DateTime).ToString("00", C),
-        'w' => ((int)t.DayOfWeek).ToString(C),
-        'W' => ((t.DayOfYear + 6 - (((int)t.DayOfWeek + 6) % 7)) / 7).ToString("00", C),
-        'y' => (t.Year % 100).ToString("00", C),
-        'Y' => t.Year.ToString(C),
-        'z' => (t.Offset < TimeSpan.Zero ? "-" : "+") + t.Offset.ToString("hhmm", C),
-        'Z' => zone,
-        '%' => "%",
-        _ => null,
-    };
 }
