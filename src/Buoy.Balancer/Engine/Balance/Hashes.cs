@@ -9,8 +9,6 @@ namespace Buoy.Balancer.Engine.Balance;
 /// </summary>
 internal static class Hashes
 {
-    private static readonly uint[] CrcTable = BuildCrcTable();
-
     /// <summary>Hash of a key's bytes.</summary>
     public static uint Of(HashTypeConfig type, ReadOnlySpan<byte> key)
     {
@@ -62,16 +60,7 @@ internal static class Hashes
     }
 
     /// <summary>CRC-32 of IEEE 802.3.</summary>
-    public static uint Crc32(ReadOnlySpan<byte> key)
-    {
-        uint h = uint.MaxValue;
-        foreach (byte b in key)
-        {
-            h = CrcTable[(byte)(h ^ b)] ^ (h >> 8);
-        }
-
-        return ~h;
-    }
+    public static uint Crc32(ReadOnlySpan<byte> key) => System.IO.Hashing.Crc32.HashToUInt32(key);
 
     /// <summary>
     /// Jenkins' six-shift integer hash with full avalanche, followed by the multiplication that HAProxy's results show.
@@ -85,22 +74,5 @@ internal static class Hashes
         a = a + 0xfd7046c5 + (a << 3);
         a = a ^ 0xb55a4f09 ^ (a >> 16);
         return a * 0xC0000001;
-    }
-
-    private static uint[] BuildCrcTable()
-    {
-        var table = new uint[256];
-        for (uint i = 0; i < 256; i++)
-        {
-            uint c = i;
-            for (int k = 0; k < 8; k++)
-            {
-                c = (c >> 1) ^ (0xEDB88320 & (0 - (c & 1)));
-            }
-
-            table[i] = c;
-        }
-
-        return table;
     }
 }

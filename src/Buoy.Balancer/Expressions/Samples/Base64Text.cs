@@ -1,3 +1,5 @@
+using System.Buffers.Text;
+
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>Base64 and base64url (RFC 4648) as HAProxy reads and writes them.</summary>
@@ -8,27 +10,13 @@ internal static class Base64Text
 
     public static int Encode(ReadOnlySpan<byte> data, Span<byte> into, bool url)
     {
-        var alphabet = url ? "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"u8
-            : "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"u8;
-        int n = 0;
-        for (int i = 0; i < data.Length; i += 3)
+        if (url)
         {
-            int left = Math.Min(3, data.Length - i);
-            int second = left > 1 ? data[i + 1] : 0;
-            int third = left > 2 ? data[i + 2] : 0;
-            int bits = (data[i] << 16) | (second << 8) | third;
-            for (int k = 0; k <= left; k++)
-            {
-                into[n++] = alphabet[(bits >> (18 - (6 * k))) & 63];
-            }
-
-            for (int k = left; k < 3 && !url; k++)
-            {
-                into[n++] = (byte)'=';
-            }
+            return Base64Url.EncodeToUtf8(data, into);
         }
 
-        return n;
+        _ = Base64.EncodeToUtf8(data, into, out _, out int written);
+        return written;
     }
 
     /// <summary>Returns the number of bytes decoded, or -1 if the text is not base64.</summary>

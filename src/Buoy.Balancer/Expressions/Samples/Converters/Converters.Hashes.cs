@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Security.Cryptography;
 using Buoy.Balancer.Engine.Balance;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Expressions.Samples;
@@ -18,7 +19,7 @@ internal static class HashConverters
     public static IEnumerable<ConverterEntry> Entries() =>
     [
         Short("crc32", Hashes.Crc32),
-        Short("crc32c", Crc32C),
+        Short("crc32c", Crc32C.Of),
         Short("djb2", Hashes.Djb2),
         Short("sdbm", Hashes.Sdbm),
         new("xxh32", "[integer]", SampleType.Bin, SampleType.Sint, Xx32),
@@ -44,17 +45,6 @@ internal static class HashConverters
             sample.SetInteger(arguments.Integer(0, 0) != 0 ? Hashes.Avalanche(h) : h);
             return true;
         });
-
-    private static uint Crc32C(ReadOnlySpan<byte> data)
-    {
-        uint crc = uint.MaxValue;
-        foreach (byte b in data)
-        {
-            crc = System.Numerics.BitOperations.Crc32C(crc, b);
-        }
-
-        return ~crc;
-    }
 
     private static bool Xx32(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
