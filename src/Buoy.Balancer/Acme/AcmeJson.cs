@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Json;
 
@@ -6,8 +7,33 @@ namespace Buoy.Balancer.Acme;
 /// <summary>The JSON helpers that the ACME protocol needs.</summary>
 internal static class AcmeJson
 {
-    /// <summary>Encodes a text as a JSON string, including the quotes.</summary>
-    public static string Text(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
+    /// <summary>Returns a JSON object without white space. Its members keep their order.</summary>
+    public static string Object(Action<Utf8JsonWriter> writeMembers)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using var json = new Utf8JsonWriter(bytes);
+        json.WriteStartObject();
+        writeMembers(json);
+        json.WriteEndObject();
+        json.Flush();
+        return Encoding.UTF8.GetString(bytes.WrittenSpan);
+    }
+
+    /// <summary>Returns a JSON object whose members are all strings.</summary>
+    public static string Strings(params (string Name, string Value)[] members) => Object(json =>
+    {
+        foreach (var (name, value) in members)
+        {
+            json.WriteString(name, value);
+        }
+    });
+
+    /// <summary>Writes a member whose value is JSON already.</summary>
+    public static void WriteJson(this Utf8JsonWriter json, string name, string value)
+    {
+        json.WritePropertyName(name);
+        json.WriteRawValue(value);
+    }
 
     /// <summary>
     /// Parses a response's JSON object. Returns an empty object if the body is not one. The bytes need not be valid

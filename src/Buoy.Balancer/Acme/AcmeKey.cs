@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 
 namespace Buoy.Balancer.Acme;
 
@@ -82,13 +83,25 @@ internal sealed class AcmeKey : IDisposable
     /// <param name="payload">The JSON payload, or an empty string for a POST-as-GET.</param>
     public string Sign(string url, string nonce, string? account, string payload)
     {
-        string who = account is null ? $"\"jwk\":{Public}" : $"\"kid\":{AcmeJson.Text(account)}";
-        return Jws(_algorithm, $"\"nonce\":{AcmeJson.Text(nonce)},{who}", url, payload, SignData);
+        return Jws(_algorithm, WriteSender, url, payload, SignData);
+
+        void WriteSender(Utf8JsonWriter json)
+        {
+            json.WriteString("nonce", nonce);
+            if (account is null)
+            {
+                json.WriteJson("jwk", Public);
+            }
+            else
+            {
+                json.WriteString("kid", account);
+            }
+        }
     }
 
     /// <summary>This key, signed with the credentials of an external account (RFC 8555, 7.3.4).</summary>
     public string Bind(ExternalAccount external, string url) => Jws(
-        external.Algorithm, $"\"kid\":{AcmeJson.Text(external.KeyId)}", url, Public,
+        external.Algorithm, json => json.WriteString("kid", external.KeyId), url, Public,
         signed => CryptographicOperations.HmacData(new("SHA" + external.Algorithm[2..]), external.MacKey, signed));
 
     public void Dispose() => _key.Dispose();
@@ -103,13 +116,19 @@ internal sealed class AcmeKey : IDisposable
         return ((RSA)_key).SignData(data, _hash, RSASignaturePadding.Pkcs1);
     }
 
-    private static string Jws(string algorithm, string members, string url, string payload, Func<byte[], byte[]> sign)
+    private static string Jws(
+        string algorithm, Action<Utf8JsonWriter> writeSender, string url, string payload, Func<byte[], byte[]> sign)
     {
-        string header = Encode(Encoding.UTF8.GetBytes(
-            $"{{\"alg\":\"{algorithm}\",\"url\":{AcmeJson.Text(url)},{members}}}"));
+        string members = AcmeJson.Object(json =>
+        {
+            json.WriteString("alg", algorithm);
+            json.WriteString("url", url);
+            writeSender(json);
+        });
+        string header = Encode(Encoding.UTF8.GetBytes(members));
         string body = Encode(Encoding.UTF8.GetBytes(payload));
         string signature = Encode(sign(Encoding.ASCII.GetBytes($"{header}.{body}")));
-        return $"{{\"protected\":\"{header}\",\"payload\":\"{body}\",\"signature\":\"{signature}\"}}";
+        return AcmeJson.Strings(("protected", header), ("payload", body), ("signature", signature));
     }
 
     private static ECCurve CurveOf(AcmeConfig section) => section.Curve switch
@@ -127,12 +146,12 @@ internal sealed class AcmeKey : IDisposable
         };
         var point = key.ExportParameters(false).Q;
         return (algorithm, hash,
-            $"{{\"crv\":\"{name}\",\"kty\":\"EC\",\"x\":\"{Encode(point.X)}\",\"y\":\"{Encode(point.Y)}\"}}");
+            AcmeJson.Strings(("crv", name), ("kty", "EC"), ("x", Encode(point.X)), ("y", Encode(point.Y))));
     }
 
     private static string OfRsa(RSA key)
     {
         var half = key.ExportParameters(false);
-        return $"{{\"e\":\"{Encode(half.Exponent)}\",\"kty\":\"RSA\",\"n\":\"{Encode(half.Modulus)}\"}}";
+        return AcmeJson.Strings(("e", Encode(half.Exponent)), ("kty", "RSA"), ("n", Encode(half.Modulus)));
     }
 }

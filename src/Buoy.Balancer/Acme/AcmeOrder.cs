@@ -51,7 +51,7 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
         if (order.State is not ("processing" or "valid"))
         {
             using var key = AcmeKey.Import(placed.Key);
-            string csr = $"{{\"csr\":\"{AcmeKey.Encode(CertificateOrders.Request(hosts, key))}\"}}";
+            string csr = AcmeJson.Strings(("csr", AcmeKey.Encode(CertificateOrders.Request(hosts, key))));
             await Advance(order.Link(order.Json.Member("finalize"), "finalize"), csr, placed.Url, What);
         }
 
@@ -67,18 +67,31 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
     {
         const string What = "an account";
         var url = await client.Resource("newAccount");
-        string contact = section.Contact is { } mail ? $",\"contact\":[{AcmeJson.Text($"mailto:{mail}")}]" : "";
-        string binding = "";
         AcmeResponse? response = null;
-        if (section.External is { } external)
+        if (section.External is not null)
         {
-            binding = $",\"externalAccountBinding\":{account.Bind(external, url.OriginalString)}";
-            response = await TryPost(url, "{\"onlyReturnExisting\":true}", What);
+            response = await TryPost(url, """{"onlyReturnExisting":true}""", What);
         }
 
-        response ??= await Post(url, $"{{\"termsOfServiceAgreed\":true{contact}{binding}}}", What);
+        response ??= await Post(url, NewAccount(url), What);
         return response.Link(response.Location?.OriginalString, What).OriginalString;
     }
+
+    private string NewAccount(Uri url) => AcmeJson.Object(json =>
+    {
+        json.WriteBoolean("termsOfServiceAgreed", true);
+        if (section.Contact is { } mail)
+        {
+            json.WriteStartArray("contact");
+            json.WriteStringValue($"mailto:{mail}");
+            json.WriteEndArray();
+        }
+
+        if (section.External is { } external)
+        {
+            json.WriteJson("externalAccountBinding", account.Bind(external, url.OriginalString));
+        }
+    });
 
     /// <summary>
     /// Returns null if there is no earlier order, or if it has failed, has expired or belongs to another account.
@@ -99,27 +112,46 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
         var url = await client.Resource("newOrder");
         var directory = await client.Directory();
         string key = Key ?? AcmeKey.Make(section);
-        string names = string.Join(',', hosts.Select(static n => $"{{\"type\":\"dns\",\"value\":{AcmeJson.Text(n)}}}"));
-        string members = $"\"identifiers\":[{names}]{Profile(directory)}";
+        string? profile = Profile(directory);
 
         // A CA refuses "replaces" for another account's certificate, and for one that an order has replaced already.
         AcmeResponse? order = null;
         if (Replaces is not null && directory.Member("renewalInfo").Length > 0)
         {
-            order = await TryPost(url, $"{{{members},\"replaces\":{AcmeJson.Text(Replaces)}}}", What);
+            order = await TryPost(url, NewOrder(profile, Replaces), What);
         }
 
-        order ??= await Post(url, $"{{{members}}}", What);
+        order ??= await Post(url, NewOrder(profile, replaces: null), What);
         var placed = new PlacedOrder(order.Link(order.Location?.OriginalString, What), key);
         await Placed(placed);
         return (placed, order);
     }
 
+    private string NewOrder(string? profile, string? replaces) => AcmeJson.Object(json =>
+    {
+        json.WriteStartArray("identifiers");
+        foreach (string host in hosts)
+        {
+            json.WriteRawValue(AcmeJson.Strings(("type", "dns"), ("value", host)));
+        }
+
+        json.WriteEndArray();
+        if (profile is not null)
+        {
+            json.WriteString("profile", profile);
+        }
+
+        if (replaces is not null)
+        {
+            json.WriteString("replaces", replaces);
+        }
+    });
+
     /// <summary>
-    /// Returns the order's JSON member for the profile. Throws if the CA does not offer it, because a CA without
+    /// Returns the section's profile, or null if it has none. Throws if the CA does not offer it, because a CA without
     /// profiles would ignore the member and issue another kind of certificate.
     /// </summary>
-    private string Profile(JsonElement directory)
+    private string? Profile(JsonElement directory)
     {
         string[] offered = [];
         if (directory.Child("meta").Child("profiles") is { ValueKind: JsonValueKind.Object } profiles)
@@ -129,12 +161,12 @@ internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey a
 
         if (section.Profile is not { } profile)
         {
-            return "";
+            return null;
         }
 
         if (offered.Contains(profile))
         {
-            return $",\"profile\":{AcmeJson.Text(profile)}";
+            return profile;
         }
 
         throw new AcmeException(
