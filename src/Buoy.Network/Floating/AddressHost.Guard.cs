@@ -60,6 +60,9 @@ public sealed partial class AddressHost
             case AcquireCompleted answered:
                 _events.Enqueue(new AcquireEnded(answered.Refused));
                 break;
+            case GuardAssertionFailed failed:
+                Log(AddressNotice.AssertionFailed, failed.Text);
+                break;
             case GuardReport report:
                 _node.Count(report.Notice);
                 p.Agent.Log(Resource, "guard", true, report.Text + Fields(p, report.Notice));

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Buoy.Network.Guard;
 using static Buoy.Network.Floating.AddressState;
@@ -21,17 +20,8 @@ public sealed partial class AddressMachine
     private long _aloneAt;
     private bool _isUnproven, _wasCutOff;
 
-    /// <summary>
-    /// Whether a failed assertion throws. Only tests set this, because a daemon that exited would cause the outage that
-    /// it exists to prevent.
-    /// </summary>
-    private static readonly bool AssertionsThrow = AppContext.TryGetSwitch("Buoy.AssertionsThrow", out bool on) && on;
-
-    /// <summary>
-    /// The assertions that have failed. Each is logged only once, because a log line is an effect, and the
-    /// <see cref="AddressHost"/> repeats a step for as long as the step has effects.
-    /// </summary>
-    private readonly HashSet<string> _failedAssertions = [];
+    private Assertions Assertions =>
+        field ??= new(() => $"{address} in state {State}", text => Note(AddressNotice.AssertionFailed, text));
 
     public AddressState State { get; private set; }
 
@@ -201,12 +191,6 @@ public sealed partial class AddressMachine
         Assert(Role is AddressRole.Passive or AddressRole.Requesting || _released == default);
     }
 
-    private void Assert(bool holds, [CallerArgumentExpression(nameof(holds))] string condition = "")
-    {
-        if (!holds && _failedAssertions.Add(condition))
-        {
-            string text = $"assertion failed for {address} in state {State}, which is a bug in Buoy: {condition}";
-            Note(AddressNotice.AssertionFailed, AssertionsThrow ? throw new UnreachableException(text) : text);
-        }
-    }
+    private void Assert(bool holds, [CallerArgumentExpression(nameof(holds))] string condition = "") =>
+        Assertions.That(holds, condition);
 }

@@ -94,6 +94,9 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     public bool IsWanted => State == GuardState.Held || MayRetake
         || (State == GuardState.Probing && _purpose != Purpose.Watch);
 
+    private Assertions Assertions =>
+        field ??= new(() => $"the guard of {address} in state {State}", text => Do(new GuardAssertionFailed(text)));
+
     private bool MayRetake => State == GuardState.Muted && _retakeable;
 
     private bool IsRetaking => State == GuardState.Probing && _purpose == Purpose.Retake;
@@ -187,7 +190,20 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
                 break;
         }
 
+        AssertInvariants();
         return _effects.ToArray();
+    }
+
+    /// <summary>Asserts what must hold after each event.</summary>
+    private void AssertInvariants()
+    {
+        // Only an owner renews (rule 2), and only a node that has probed or got a handover activates (rules 3 and 6).
+        bool renews = _effects.Exists(static e => e is RenewLease);
+        bool activates = _effects.Exists(static e => e is Activate);
+        Assertions.That(!renews || (IsOwner(_now) && _denied is null && PermittedUntil > _now));
+        Assertions.That(!activates || (State == GuardState.Probing && _purpose != Purpose.Watch));
+        Assertions.That(!activates || (_phase == Phase.Deciding && PermittedUntil > _now));
+        Assertions.That(State != GuardState.Held || _servesUntil is null);
     }
 
     private void OnPacket(AddressPacket packet, long now)

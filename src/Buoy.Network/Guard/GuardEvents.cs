@@ -218,6 +218,9 @@ public sealed record AddressLost(string Reason) : GuardEffect;
 /// <summary>Write a line to the log and increment the notice's counter.</summary>
 public sealed record GuardReport(GuardNotice Notice, string Text) : GuardEffect;
 
+/// <summary>Log that an assertion of the guard has failed.</summary>
+public sealed record GuardAssertionFailed(string Text) : GuardEffect;
+
 /// <summary>The log events of an <see cref="AddressGuard"/>. Each has a counter.</summary>
 public enum GuardNotice
 {
