@@ -69,7 +69,8 @@ internal sealed class DaemonCore : IDisposable
             })
             {
                 ForeignListeners = () => _executor.ForeignListeners,
-                Returns = new FailbackReadiness(Controller, node, _executor, _host.IsApplyPending),
+                Returns = new FailbackReadiness(
+                    Controller, node, _executor, _host.IsApplyPending, text => Log.Guard(log, text)),
                 Inform = text => Log.Decision(log, text),
             };
             _executor.ReadinessChanged += _impairments.OnReadiness;

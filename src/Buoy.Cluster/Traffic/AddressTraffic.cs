@@ -11,7 +11,8 @@ namespace Buoy.Cluster.Traffic;
 /// <param name="isImpaired">
 /// Whether a node fails a check. A move away from a healthy node is taken to be the operator's wish.
 /// </param>
-internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
+/// <param name="warn">Logs a failed assertion.</param>
+internal sealed class AddressTraffic(Func<uint, bool> isImpaired, Action<string> warn)
 {
     /// <summary>Limits the ports that are tracked, because a scanner can try every port of a range.</summary>
     private const int MaxPorts = 256;
@@ -30,7 +31,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
 
     public MoveProbation Probation { get; } = new();
 
-    public RefusalWatch Refusals { get; private set; } = new();
+    public RefusalWatch Refusals { get; private set; } = new(warn);
 
     /// <inheritdoc cref="TrafficReport.ClientRate"/>
     public double ClientRate => Math.Round(_accepted.DefaultIfEmpty().Average(), 3);
@@ -76,7 +77,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
             _ports.Clear();
             _known.Clear();
             _responding.Clear();
-            Refusals = new();
+            Refusals = new(warn);
         }
 
         _address = address;

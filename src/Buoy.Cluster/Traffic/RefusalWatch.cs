@@ -15,7 +15,8 @@ internal sealed record ListenerFacts(
 /// <summary>
 /// Finds the <see cref="PortRefusal"/>s of one floating IP. Only the status uses them. This class does no I/O.
 /// </summary>
-internal sealed class RefusalWatch
+/// <param name="warn">Logs a failed assertion.</param>
+internal sealed class RefusalWatch(Action<string> warn)
 {
     /// <summary>A port that stays closed for this long while another one is served was closed on purpose.</summary>
     private const int IntendedMs = 3_600_000;
@@ -24,7 +25,7 @@ internal sealed class RefusalWatch
     private readonly Dictionary<int, (IReadOnlyList<uint> Regulars, long At)> _known = [];
     private readonly SortedDictionary<int, PortTraffic> _closed = [];
     private readonly SortedDictionary<int, RejectionWatch> _rejections = [];
-    private readonly UnboundPorts _unbound = new();
+    private readonly UnboundPorts _unbound = new(warn);
 
     public bool HasHadClients => _known.Count > 0;
 

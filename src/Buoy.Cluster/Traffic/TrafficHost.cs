@@ -135,7 +135,7 @@ internal sealed class TrafficHost(
     {
         if (!_addresses.TryGetValue(resource, out var traffic))
         {
-            traffic = new AddressTraffic(IsImpaired);
+            traffic = new AddressTraffic(IsImpaired, problem);
             _addresses[resource] = traffic;
         }
 

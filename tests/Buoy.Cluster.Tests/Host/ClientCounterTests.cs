@@ -70,7 +70,7 @@ public sealed class ClientCounterTests
         List<PortReport> ports = [new(80, PortState.Served, 1, 1, earlierResponses)];
         for (uint node = 1; node <= 2; node++)
         {
-            var traffic = new AddressTraffic(static _ => false);
+            var traffic = new AddressTraffic(static _ => false, Assert.Fail);
             traffic.Learn(node, new("vip", "", "", ports, new Dictionary<string, bool>()), 0);
             for (int now = 1000; now <= 3000; now += 1000)
             {
@@ -131,7 +131,7 @@ public sealed class ClientCounterTests
     [InlineData(false, 500, false)]
     public void Move_IsTakenBack_IfItWasForALackAndCostsMore(bool wasImpaired, int lost, bool isMarked)
     {
-        var traffic = new AddressTraffic(_ => wasImpaired);
+        var traffic = new AddressTraffic(_ => wasImpaired, Assert.Fail);
         traffic.Learn(1, Report(PortState.NotAccepted, PortState.Served), 0);
         traffic.Poll(static _ => true, [], [], 1000);
         traffic.Probation.Poll(Report(PortState.Served, PortState.NotAccepted), static _ => (null, []), 5000);

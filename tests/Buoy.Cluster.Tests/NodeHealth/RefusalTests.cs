@@ -15,7 +15,7 @@ public sealed class RefusalTests
     [InlineData(1, true, false)]
     public void ClosedPort_CountsForUsualClients_UnlessAnotherProgramHasIt(uint client, bool isOpen, bool isFound)
     {
-        var watch = new RefusalWatch();
+        var watch = new RefusalWatch(Assert.Fail);
         watch.Learn([new(443, PortState.Served, 1, 1, 1) { Regulars = [1] }], 0);
         Assert.Equal(isFound ? [new(443, RefusalKind.Closed)] : [],
             Arrive(watch, new(static _ => false, _ => isOpen, true, 0), client, [443]));
@@ -29,7 +29,7 @@ public sealed class RefusalTests
     [InlineData(new[] { 23, 80 }, false, false)]
     public void AddressWithoutClients_TellsThemFromScanners(int[] ports, bool hasHadClients, bool isFound) =>
         Assert.Equal(isFound ? [new(ports[0], RefusalKind.NeverOpen)] : [],
-            Arrive(new(), new(static port => port == 80, static _ => false, hasHadClients, 0), 2, ports));
+            Arrive(new(Assert.Fail), new(static port => port == 80, static _ => false, hasHadClients, 0), 2, ports));
 
     [Theory]
     [InlineData(1, 500, true)]

@@ -1,5 +1,6 @@
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Network;
 using Buoy.Network.Floating;
 using Buoy.Network.NodeHealth;
 using Buoy.Service;
@@ -7,7 +8,10 @@ using Buoy.Service;
 namespace Buoy.Cluster.Controller.NodeHealth;
 
 /// <summary>
-/// Publishes this node's failed health checks as node attributes. The daemon and the simulator run the same code.
+/// Tells the DC how fit this node is to serve, in node attributes: its failed checks, the nodes that pass them, the
+/// resources for which it waits after a return, and other programs on its ports. Whenever one of these changes, and
+/// once a second, it computes all wanted attributes and sends those that differ. The daemon and the simulator run the
+/// same code.
 /// </summary>
 internal sealed class ImpairmentPublisher
 {
@@ -15,33 +19,60 @@ internal sealed class ImpairmentPublisher
     private readonly ClusterController _controller;
     private readonly AddressNode _node;
     private readonly Action<ControllerEvent> _feed;
-    private readonly Action<string> _log;
+    private readonly Action<string> _warn;
     private readonly Action _check;
-    private readonly HashSet<string> _unstartable = [];
-    private Dictionary<string, string> _sent = [];
-    private HashSet<string> _reasons = [];
-    private (CibVersion Version, bool IsIdle)? _seen;
+    private readonly Assertions _assertions;
 
+    /// <summary>The balancers that this node could not start at present.</summary>
+    private readonly HashSet<string> _unstartable = [];
+
+    /// <summary>The attributes that the cluster has, or will have when the requests under way have arrived.</summary>
+    private Dictionary<string, string> _sent = [];
+    private HashSet<string> _loggedReasons = [];
+
+    /// <summary>The controller's state and the CIB's version after the last event.</summary>
+    private (ControllerState State, CibVersion? Version) _seen;
+
+    /// <param name="feed">Passes a request to the controller.</param>
     /// <param name="check">Runs the checks that concern the whole node.</param>
     public ImpairmentPublisher(
-        ClusterController controller, AddressNode node, Action<ControllerEvent> feed, Action<string> log, Action check)
+        ClusterController controller, AddressNode node, Action<ControllerEvent> feed, Action<string> warn, Action check)
     {
         _controller = controller;
         _node = node;
         _feed = feed;
-        _log = log;
+        _warn = warn;
         _check = check;
+        _assertions = new(() => $"the attributes of {controller.NodeName}", warn);
         node.Health.Changed += Publish;
         node.Health.IsActive = (balancer, member) => Returns!.IsActive(balancer, member);
         node.Clock.After(PollMs, Poll);
     }
 
+    private enum ControllerState
+    {
+        /// <summary>The members exchange their state. The CIB may be outdated, so nothing is published.</summary>
+        Syncing,
+
+        /// <summary>A transition is under way or due.</summary>
+        Busy,
+        Idle,
+    }
+
+    /// <summary>Returns the other programs that listen on a resource's ports.</summary>
     public Func<IEnumerable<(string Resource, string Text)>> ForeignListeners { get; init; } = static () => [];
 
     public required FailbackReadiness Returns { get; init; }
 
     /// <summary>Logs an informational message.</summary>
     public required Action<string> Inform { get; init; }
+
+    private ControllerState State => _controller switch
+    {
+        { Syncing: true } => ControllerState.Syncing,
+        { Idle: true } => ControllerState.Idle,
+        _ => ControllerState.Busy,
+    };
 
     /// <summary>Sets an attribute of this node; null removes it.</summary>
     public static ControlRequested Update(string name, string? value)
@@ -61,7 +92,15 @@ internal sealed class ImpairmentPublisher
     public void OnReadiness(string resource, string? problem)
     {
         string name = ResourceIds.WithoutInstance(resource);
-        _ = problem is null ? _unstartable.Remove(name) : _unstartable.Add(name);
+        if (problem is null)
+        {
+            _unstartable.Remove(name);
+        }
+        else
+        {
+            _unstartable.Add(name);
+        }
+
         Publish();
     }
 
@@ -70,20 +109,22 @@ internal sealed class ImpairmentPublisher
     /// </summary>
     public void OnTurn()
     {
-        if (_controller.Syncing)
+        var state = State;
+        if (state == ControllerState.Syncing)
         {
-            _seen = null;
+            _seen = (state, null);
         }
-        else if (_seen != (_controller.Version, _controller.Idle))
+        else if (_seen != (state, _controller.Version))
         {
-            _seen = (_controller.Version, _controller.Idle);
+            _seen = (state, _controller.Version);
             UpdateReturns();
         }
     }
 
+    /// <summary>Lets <see cref="Returns"/> decide again which resources wait, and publishes what has changed.</summary>
     private void UpdateReturns()
     {
-        if (_controller.Syncing || _node.Nodes.Count == 0)
+        if (State == ControllerState.Syncing || _node.Nodes.Count == 0)
         {
             return;
         }
@@ -93,16 +134,7 @@ internal sealed class ImpairmentPublisher
         if (!_node.Health.Returning.SetEquals(Returns.Waiting))
         {
             _node.Health.Returning = Returns.Waiting.ToHashSet();
-            if (_node.Health.Returning.Count == 0)
-            {
-                Inform("this node no longer waits before it takes clients");
-            }
-            else
-            {
-                Inform($"this node takes {string.Join(", ", Returns.Waiting)} from a healthy one only after a pending "
-                    + "apply, its checks, its script for BACKUP and its preempt-delay");
-            }
-
+            LogWaits();
             Publish();
         }
         else if (!failing.SequenceEqual(Returns.OnlyFailing.Select(static f => f.Key)))
@@ -110,6 +142,21 @@ internal sealed class ImpairmentPublisher
             Publish();
         }
     }
+
+    private void LogWaits()
+    {
+        if (_node.Health.Returning.Count == 0)
+        {
+            Inform("this node no longer waits before it takes clients");
+            return;
+        }
+
+        Inform($"this node takes {string.Join(", ", Returns.Waiting)} from a healthy one only after a pending "
+            + "apply, its checks, its script for BACKUP and its preempt-delay");
+    }
+
+    private static bool IsOwnAttribute(string name) =>
+        NodeImpairment.IsChecked(name) || name.StartsWith(ForeignListener.Prefix, StringComparison.Ordinal);
 
     private static string Ids(IEnumerable<uint> nodes) =>
         string.Join(' ', nodes.Order().Select(static n => $"{n}").DefaultIfEmpty(NodeImpairment.Nobody));
@@ -125,13 +172,13 @@ internal sealed class ImpairmentPublisher
         if (_controller.Cib.Element("status") is { } status
             && StatusWriter.FindNodeByName(status, _controller.NodeName) is { } own)
         {
-            _sent = NodeImpairment.AttributesOf(own).Where(static a => NodeImpairment.IsChecked(a.Key)
-                || a.Key.StartsWith(ForeignListener.Prefix, StringComparison.Ordinal)).ToDictionary();
+            _sent = NodeImpairment.AttributesOf(own).Where(static a => IsOwnAttribute(a.Key)).ToDictionary();
             UpdateReturns();
             Publish();
         }
     }
 
+    /// <summary>A node that has stalled repeatedly counts as impaired for a while.</summary>
     private void ReportStalls()
     {
         foreach (var host in _node.Hosts.Where(static h => h.Machine?.StalledAgainAt > 0))
@@ -151,24 +198,67 @@ internal sealed class ImpairmentPublisher
 
     private void Publish()
     {
-        if (_controller.Syncing)
+        if (State == ControllerState.Syncing)
         {
             return;
         }
 
         var impairments = _node.Health.Impairments().ToDictionary(
             static l => NodeImpairment.NameOf(l.Resource, l.Kind), static l => StatusWriter.XmlText(l.Reason));
+        LogReasons([.. impairments.Values]);
 
-        // An impairment counts as total unless another attribute marks it as partial. So that attribute is set before
-        // the impairment's, and removed after it.
-        var wanted = _node.Health.Partial().Concat(_node.Health.Running.Intersect(_unstartable)
-                .Select(static balancer =>
-                    (Resource: balancer, Kind: NodeImpairment.Start, Nodes: Enumerable.Empty<uint>())))
+        // An impairment counts as total unless another attribute marks it as partial. So that mark, whose name begins
+        // with #, is set before the impairment's attribute and removed after it.
+        var wanted = PartialMarks().Concat(impairments).ToDictionary();
+        AddWaits(wanted);
+        foreach (var (resource, text) in ForeignListeners())
+        {
+            wanted[ForeignListener.Prefix + resource] = StatusWriter.XmlText(text);
+        }
+
+        var changed = wanted.Keys.Union(_sent.Keys.OrderBy(static name => name[0] == '#'))
+            .Where(name => wanted.GetValueOrDefault(name) != _sent.GetValueOrDefault(name)).ToList();
+        _sent = wanted;
+        if (changed.Count == 0)
+        {
+            return;
+        }
+
+        AssertChanges(changed);
+        changed.ForEach(name => _feed(Update(name, wanted.GetValueOrDefault(name))));
+    }
+
+    private void LogReasons(HashSet<string> reasons)
+    {
+        foreach (string reason in reasons.Except(_loggedReasons))
+        {
+            _warn($"this node is impaired: {reason}");
+        }
+
+        foreach (string reason in _loggedReasons.Except(reasons))
+        {
+            _warn($"no longer reported: {reason}");
+        }
+
+        _loggedReasons = reasons;
+    }
+
+    /// <summary>
+    /// Marks the impairments with which this node still serves some clients. A balancer that could not start again is
+    /// one of them for as long as it runs.
+    /// </summary>
+    private IEnumerable<KeyValuePair<string, string>> PartialMarks()
+    {
+        var stillRunning = _node.Health.Running.Intersect(_unstartable)
+            .Select(static id => (Resource: id, Kind: NodeImpairment.Start, Nodes: Enumerable.Empty<uint>()));
+        return _node.Health.Partial().Concat(stillRunning)
             .Select(static p => KeyValuePair.Create(NodeImpairment.PartialName(p.Resource, p.Kind), Ids(p.Nodes)))
-            .DistinctBy(static p => p.Key).Concat(impairments).ToDictionary();
-        HashSet<string> reasons = [.. impairments.Values];
-        reasons.Except(_reasons).ToList().ForEach(reason => _log($"this node is impaired: {reason}"));
-        _reasons.Except(reasons).ToList().ForEach(reason => _log($"no longer reported: {reason}"));
+            .DistinctBy(static p => p.Key);
+    }
+
+    /// <summary>Adds the attributes that keep this node from taking clients from a healthy one.</summary>
+    private void AddWaits(Dictionary<string, string> wanted)
+    {
         foreach (var (resource, nodes) in _node.Health.Healthier())
         {
             wanted[NodeImpairment.HealthierName(resource)] = Ids(nodes);
@@ -187,16 +277,20 @@ internal sealed class ImpairmentPublisher
         {
             wanted.TryAdd(NodeImpairment.HealthierName(resource), NodeImpairment.Nobody);
         }
+    }
 
-        foreach (var (resource, text) in ForeignListeners())
+    /// <param name="changed">The names of the attributes that are about to be sent, in their order.</param>
+    private void AssertChanges(List<string> changed)
+    {
+        // Any other attribute would not be read back, and so would be sent again each second.
+        _assertions.That(changed.TrueForAll(IsOwnAttribute));
+
+        // A DC that saw an impairment before its mark would move the floating IP away from a node that serves.
+        foreach (var (resource, kind, _) in _node.Health.Partial())
         {
-            wanted[ForeignListener.Prefix + resource] = StatusWriter.XmlText(text);
+            int markAt = changed.IndexOf(NodeImpairment.PartialName(resource, kind));
+            int impairmentAt = changed.IndexOf(NodeImpairment.NameOf(resource, kind));
+            _assertions.That(impairmentAt < 0 || markAt < impairmentAt);
         }
-
-        var changed = wanted.Keys.Union(_sent.Keys.OrderBy(static name => name[0] == '#'))
-            .Where(name => wanted.GetValueOrDefault(name) != _sent.GetValueOrDefault(name)).ToList();
-        _sent = wanted;
-        _reasons = reasons;
-        changed.ForEach(name => _feed(Update(name, wanted.GetValueOrDefault(name))));
     }
 }
