@@ -209,7 +209,7 @@ internal sealed class ActionFactory(Cluster cluster)
 
         if (action.Task is not ("start" or "promote") || resource.Requires == Requirement.Nothing)
         {
-            action.Reason = null;
+            action.Cause = null;
             action.Runnable = true;
             return;
         }
@@ -232,7 +232,7 @@ internal sealed class ActionFactory(Cluster cluster)
         {
             case QuorumPolicy.Freeze when resource.ActiveOn.Count == 0 || resource.NextRole > role:
                 action.Runnable = false;
-                action.GiveReason("quorum freeze", overwrite: true);
+                action.GiveReason(ActionReason.QuorumFreeze, overwrite: true);
                 break;
             case QuorumPolicy.Demote when resource.IsPromotable && resource.Role >= ResourceRole.Unpromoted:
                 // Roles were chosen as if there were quorum. A running instance may continue, but not as promoted.
@@ -245,7 +245,7 @@ internal sealed class ActionFactory(Cluster cluster)
                 break;
             case QuorumPolicy.Stop or QuorumPolicy.Demote:
                 action.Runnable = false;
-                action.GiveReason("no quorum", overwrite: true);
+                action.GiveReason(ActionReason.NoQuorum, overwrite: true);
                 break;
             default:
                 action.Runnable = true;

@@ -176,7 +176,7 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
 
                 // The node is not decided yet. The start gets the one that the placement chooses.
                 PlannedAction required = actions.Plan(leaf, task, null, optional: false, entry.IntervalMs);
-                required.GiveReason("resource definition change");
+                required.GiveReason(ActionReason.DefinitionChange);
                 UnfenceAgain(leaf, node, "Device parameters changed");
                 break;
         }
@@ -226,7 +226,7 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTa
         }
 
         PlannedAction reload = actions.Plan(leaf, "reload-agent", node, optional: false);
-        reload.GiveReason("resource definition change");
+        reload.GiveReason(ActionReason.DefinitionChange);
         orders.Add(OrderSide.Of(reload), OrderSide.Of(leaf, "stop"), OrderKinds.Sequence | OrderKinds.Cancels);
         orders.Add(OrderSide.Of(reload), OrderSide.Of(leaf, "demote"), OrderKinds.Sequence | OrderKinds.Cancels);
     }

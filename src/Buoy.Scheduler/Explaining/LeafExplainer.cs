@@ -200,9 +200,9 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
                 + cluster.Nodes.Count(static n => n is { Kind: NodeKind.Cluster, Online: true });
         }
 
-        if (BlockedStart is { Reason: { } reason })
+        if (BlockedStart is { Cause: { } reason })
         {
-            yield return DescribeReason(reason) ?? reason;
+            yield return DescribeReason(reason) ?? reason.Text;
         }
     }
 
@@ -314,28 +314,23 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf)
         return null;
     }
 
-    private static string? Reason(PlannedAction action) => DescribeReason(action.Reason!);
+    private static string? Reason(PlannedAction action) => DescribeReason(action.Cause!);
 
     /// <summary>
     /// Turns a reason of the transition summary into a sentence. Returns null for reasons that the placement explains
     /// better.
     /// </summary>
-    private static string? DescribeReason(string reason)
+    private static string? DescribeReason(ActionReason reason) => reason switch
     {
-        string[] words = reason.Split(' ');
-        return words switch
-        {
-            ["node", "availability"] => null,
-            ["resource", "definition", "change"] => "its configuration was changed since it was started",
-            ["no", "quorum"] or ["quorum", "freeze"] => "without quorum nothing is started",
-            ["required", var other, var task] => $"it follows {other}, which has to {task}",
-            ["unrunnable", var other, var task] => $"it needs {other}, which cannot {task}",
-            ["colocation", "with", var other] => $"it must be with {other}, which cannot start",
-            ["a", "circle", ..] => "it waits for actions whose orders contradict each other",
-            ["unrunnable", ..] => "what it needs first cannot be done",
-            _ => null,
-        };
-    }
+        { Kind: ReasonKind.DefinitionChange } => "its configuration was changed since it was started",
+        { Kind: ReasonKind.NoQuorum } => "without quorum nothing is started",
+        { Kind: ReasonKind.Required, Resource: { } other } => $"it follows {other}, which has to {reason.Task}",
+        { Kind: ReasonKind.Unrunnable, Resource: { } other } => $"it needs {other}, which cannot {reason.Task}",
+        { Kind: ReasonKind.Unrunnable } => "what it needs first cannot be done",
+        { Kind: ReasonKind.Colocation } => $"it must be with {reason.Resource}, which cannot start",
+        { Kind: ReasonKind.Circle } => "it waits for actions whose orders contradict each other",
+        _ => null,
+    };
 
     private static string Display(Resource r) => r.IsLeaf ? r.DisplayId : r.Id;
 }

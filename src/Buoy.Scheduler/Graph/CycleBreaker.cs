@@ -6,7 +6,6 @@ namespace Buoy.Scheduler;
 /// </summary>
 internal sealed class CycleBreaker
 {
-    private const string Reason = "a circle of orders";
     private readonly HashSet<string> _notMigrating = new(StringComparer.Ordinal);
     private readonly HashSet<(string Resource, string Node)> _keptOff = [];
 
@@ -147,7 +146,7 @@ internal sealed class CycleBreaker
             action.Runnable = false;
             action.InGraph = false;
             action.SynapseId = -1;
-            action.GiveReason(Reason, overwrite: true);
+            action.GiveReason(ActionReason.Circle, overwrite: true);
         }
 
         synapses.RemoveAll(s => circles.Stuck.Contains(s.Action.Planned!));

@@ -38,7 +38,7 @@ internal sealed class NeedlessRestarts
             o.Has(OrderKinds.NeedThen) && o.Then.Resource is { } other && Changes(other).Any(IsCausedRestart));
 
         bool IsCausedRestart(PlannedAction a) =>
-            a.Task == "start" && a.Resource!.ActiveOn.Contains(a.Node!) && a.Reason == $"required {done.Name}";
+            a.Task == "start" && a.Resource!.ActiveOn.Contains(a.Node!) && a.Cause == ActionReason.Required(done);
     }
 
     /// <summary>The starts and stops that will happen.</summary>

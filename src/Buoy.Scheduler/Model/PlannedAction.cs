@@ -44,7 +44,8 @@ internal sealed class PlannedAction(
     /// </summary>
     public bool ByCluster { get; set; }
     public int Priority { get; set; }
-    public string? Reason { get; set; }
+    public ActionReason? Cause { get; set; }
+    public string? Reason => Cause?.Text;
     public ActionMeta Meta => field ??= new(meta);
 
     /// <summary>The configured timeout, in milliseconds.</summary>
@@ -97,11 +98,15 @@ internal sealed class PlannedAction(
     /// <summary>Turns the action into the cancellation of its recurring operation.</summary>
     public void TurnIntoCancel() => Task = "cancel";
 
-    public void GiveReason(string reason, bool overwrite = false)
+    /// <summary>Gives a reason that is only shown.</summary>
+    public void GiveReason(string text, bool overwrite = false) =>
+        GiveReason(new ActionReason(ReasonKind.Other, text), overwrite);
+
+    public void GiveReason(ActionReason reason, bool overwrite = false)
     {
-        if (overwrite || Reason is null)
+        if (overwrite || Cause is null)
         {
-            Reason = reason;
+            Cause = reason;
         }
     }
 

@@ -537,7 +537,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             if ((!then.Migratable || !then.Runnable) && first.Runnable)
             {
                 first.Runnable = false;
-                Explain(first, then, "unmigrateable");
+                Explain(first, then, ActionReason.Unmigrateable);
             }
 
             if (!then.Optional)
@@ -636,7 +636,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         if (then.Runnable)
         {
             then.Runnable = false;
-            Explain(then, first, "unrunnable");
+            Explain(then, first, ActionReason.Unrunnable);
         }
     }
 
@@ -648,7 +648,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         if (action.Optional)
         {
             action.Optional = false;
-            Explain(action, because, "required");
+            Explain(action, because, ActionReason.Required);
         }
     }
 
@@ -665,7 +665,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
             // A connection that moves with its virtual machine needs no reason in the summary.
             if (first.Resource?.Container != then.Resource)
             {
-                Explain(first, then, "unmigrateable");
+                Explain(first, then, ActionReason.Unmigrateable);
             }
         }
     }
@@ -692,17 +692,17 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         if (action.Runnable)
         {
             action.Runnable = false;
-            Explain(action, because, "unrunnable");
+            Explain(action, because, ActionReason.Unrunnable);
         }
 
         action.Migratable = false;
     }
 
-    private static void Explain(PlannedAction action, PlannedAction because, string word)
+    private static void Explain(PlannedAction action, PlannedAction because, Func<PlannedAction, ActionReason> reason)
     {
         if (action.Resource != because.Resource)
         {
-            action.GiveReason($"{word} {because.Name}");
+            action.GiveReason(reason(because));
         }
     }
 
@@ -760,7 +760,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderingTable orders)
         foreach (PlannedAction action in dependent.Actions.Where(a => a.Task == task && a.Runnable).ToArray())
         {
             action.Runnable = false;
-            action.GiveReason($"colocation with {because.Resource!.Id}");
+            action.GiveReason(ActionReason.Colocation(because.Resource!.Id));
 
             // The actions after this one are updated last, when all other reasons have been given.
             _blocked.Add(action);
