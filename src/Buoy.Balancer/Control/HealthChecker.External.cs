@@ -48,9 +48,8 @@ public sealed partial class HealthChecker
         ];
         if (_config.Global.ChecksKeepEnvironment)
         {
-            var inherited = Environment.GetEnvironmentVariables().Cast<System.Collections.DictionaryEntry>();
             environment = [.. environment.Where(static v => v != "PATH=")
-                .UnionBy(inherited.Select(static v => $"{v.Key}={v.Value}"), static v => v.Split('=')[0])];
+                .UnionBy(ProcessEnvironment.Inherited(), static v => v.Split('=')[0])];
         }
 
         try

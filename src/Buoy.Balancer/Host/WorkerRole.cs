@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Globalization;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
@@ -105,8 +104,7 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
     private static List<string> ProgramVariables(GlobalConfig global)
     {
         const string Sockets = "HAPROXY_CLI";
-        var all = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .Where(e => (string)e.Key != Sockets).Select(e => $"{e.Key}={e.Value}").ToList();
+        var all = ProcessEnvironment.Inherited(except: Sockets);
         all.Add($"{Sockets}={string.Join(';', global.StatsSockets.Select(s => Named(ByteText.ToSystem(s.Text))))}");
         return all;
     }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Configure;
@@ -28,11 +29,10 @@ public sealed partial class ConfigureSession
             string before = File.ReadAllText(file);
             do
             {
-                using Process p = Process.Start("/bin/sh", ["-c", $"{editor} \"$0\"", file]);
-                p.WaitForExit();
-                if (p.ExitCode != 0)
+                int status = ExternalEditor.Edit(editor, file);
+                if (status != 0)
                 {
-                    _messages.Error($"{editor}: exit status {p.ExitCode}: nothing was changed");
+                    _messages.Error($"{editor}: exit status {status}: nothing was changed");
                     return false;
                 }
 

@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Tools;
 
@@ -55,12 +55,7 @@ internal sealed class CorosyncFile(Crm crm)
             case "set" when a.Count == 2:
                 return Set(a[0], a[1]);
             case "edit":
-                using (Process p = Process.Start("/bin/sh", ["-c", $"{crm.Editor} \"$0\"", Path]))
-                {
-                    p.WaitForExit();
-                    return p.ExitCode == 0;
-                }
-
+                return ExternalEditor.Edit(crm.Editor, Path) == 0;
             case "log":
                 string log = Values("logging.logfile").FirstOrDefault() ?? "/var/log/corosync/corosync.log";
                 if (!File.Exists(log))

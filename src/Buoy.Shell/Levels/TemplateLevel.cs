@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Linux;
 using Buoy.Shell.Configure;
 using Buoy.Shell.Recipes;
 
@@ -105,12 +106,7 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
                     return false;
                 }
 
-                using (var p = System.Diagnostics.Process.Start("/bin/sh",
-                    ["-c", $"{Crm.Editor} \"$0\"", Path.Combine(DirectoryPath, config)]))
-                {
-                    p.WaitForExit();
-                    return p.ExitCode == 0;
-                }
+                return ExternalEditor.Edit(Crm.Editor, Path.Combine(DirectoryPath, config)) == 0;
         }
     }
 

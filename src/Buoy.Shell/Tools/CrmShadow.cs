@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Linux;
 using Buoy.Scheduler;
 using Buoy.Shell.Cluster;
 
@@ -123,13 +124,7 @@ internal sealed class CrmShadow(ShellServices services)
         switch (command)
         {
             case "edit":
-                string editor = services.Variable("EDITOR") ?? "vi";
-                using (Process p = Process.Start("/bin/sh", ["-c", $"{editor} \"$0\"", file]))
-                {
-                    p.WaitForExit();
-                    return p.ExitCode;
-                }
-
+                return ExternalEditor.Edit(services.Variable("EDITOR") ?? "vi", file);
             case "diff":
                 using (ControlConnection connection = services.Connect())
                 {

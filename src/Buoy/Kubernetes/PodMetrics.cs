@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Net;
 using Buoy.Composition;
 using Buoy.Control;
@@ -37,8 +36,7 @@ internal static class PodMetrics
     public static void RunChild(IPEndPoint at)
     {
         using var child = SpawnedProcess.Start(CurrentProgram.Path, ["kubernetes", "metrics", $"{at}"],
-            [.. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static v => $"{v.Key}={v.Value}")],
-            StandardError, StandardError);
+            ProcessEnvironment.Inherited(), StandardError, StandardError);
         _ = ProcessControl.WaitFor(child.Pid);
     }
 

@@ -86,10 +86,8 @@ internal sealed class Candidate : IDisposable
 
     private static List<string> EnvironmentFor(string? tree)
     {
-        var variables = Environment.GetEnvironmentVariables().Cast<System.Collections.DictionaryEntry>()
-            .Select(static variable => $"{variable.Key}={variable.Value}")
-            .Where(static line => !line.StartsWith($"{ReferencedFiles.StagingVariable}=", StringComparison.Ordinal));
-        return tree is null ? [.. variables] : [.. variables, $"{ReferencedFiles.StagingVariable}={tree}"];
+        var variables = ProcessEnvironment.Inherited(except: ReferencedFiles.StagingVariable);
+        return tree is null ? variables : [.. variables, $"{ReferencedFiles.StagingVariable}={tree}"];
     }
 
     private void Serve(IReadOnlyList<string> arguments, string? tree)

@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Globalization;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
@@ -39,8 +38,7 @@ internal static class ProgramStart
         }
 
         int[] numbers = [.. identity.Split(',').Select(n => int.Parse(n, CultureInfo.InvariantCulture))];
-        var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .Where(e => (string)e.Key != Variable).Select(e => $"{e.Key}={e.Value}").ToList();
+        var environment = ProcessEnvironment.Inherited(except: Variable);
         try
         {
             if (numbers[1] >= 0)
