@@ -44,7 +44,7 @@ public sealed class ControlClient : IDisposable
     public const string Move = "buoy-move", Drill = "buoy-drill";
 
     /// <summary>Whether this user has no permission to connect to the daemon.</summary>
-    public static bool IsDenied() => Absence()?.StartsWith(Denied, StringComparison.Ordinal) == true;
+    public static bool IsDenied(string? path = null) => Knock(path ?? ControlPaths.Socket) == SocketError.AccessDenied;
 
     /// <summary>Why a connection has failed, in the words of strerror(3).</summary>
     public static string ConnectError() => IsDenied() ? Denied : "Connection refused";
@@ -53,25 +53,26 @@ public sealed class ControlClient : IDisposable
     public static string? Absence(string? path = null)
     {
         path ??= ControlPaths.Socket;
+        return Knock(path) switch
+        {
+            SocketError.Success => null,
+            SocketError.AccessDenied => $"{Denied} for {path}: run this as root or as a member of the group haclient",
+            _ when ControlPaths.IsPod => "The cluster daemon does not run on this node; the pod's log says why",
+            _ => "The cluster daemon does not run on this node; to start it: systemctl start buoy",
+        };
+    }
+
+    private static SocketError Knock(string path)
+    {
         using var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
             s.Connect(new UnixDomainSocketEndPoint(path));
-            return null;
+            return SocketError.Success;
         }
         catch (SocketException e)
         {
-            if (e.SocketErrorCode == SocketError.AccessDenied)
-            {
-                return $"{Denied} for {path}: run this as root or as a member of the group haclient";
-            }
-
-            if (ControlPaths.IsPod)
-            {
-                return "The cluster daemon does not run on this node; the pod's log says why";
-            }
-
-            return "The cluster daemon does not run on this node; to start it: systemctl start buoy";
+            return e.SocketErrorCode;
         }
     }
 

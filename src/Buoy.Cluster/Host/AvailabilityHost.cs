@@ -120,8 +120,7 @@ internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
         int silent = ProcessControl.OpenNull();
         try
         {
-            var environment = Environment.GetEnvironmentVariables().Cast<System.Collections.DictionaryEntry>()
-                .Select(e => $"{e.Key}={e.Value}").ToList();
+            var environment = ProcessEnvironment.Inherited();
             var child = SpawnedProcess.Start(command[0], [.. command.Skip(1)], environment, silent, silent);
             _manager.Started(name, (uint)child.Pid);
             Watch(name, child);

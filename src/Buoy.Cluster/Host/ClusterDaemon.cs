@@ -73,6 +73,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         Directory.CreateDirectory(options.RunDirectory);
         _pidFile = Path.Combine(options.RunDirectory, "cluster.pid");
         loop.Faults = _faults = new FaultHost(loop, engine, _log);
+        options.Addresses?.AssertionFailed = text => _faults.Note("assertion", text);
         _exits = new ExitRecord(options.RunDirectory, scheduler);
         if (_exits.UncleanExits > 0)
         {

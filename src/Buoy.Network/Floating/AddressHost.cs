@@ -601,8 +601,21 @@ public sealed partial class AddressHost
         }
     }
 
-    internal void Log(AddressNotice notice, string text) => _parts?.Agent.Log(Resource, "handover",
-        notice is AddressNotice.AssertionFailed or AddressNotice.TooManyClients, text + Fields(_parts, notice));
+    internal void Log(AddressNotice notice, string text)
+    {
+        if (_parts is null)
+        {
+            return;
+        }
+
+        string line = text + Fields(_parts, notice);
+        bool isError = notice is AddressNotice.AssertionFailed or AddressNotice.TooManyClients;
+        _parts.Agent.Log(Resource, "handover", isError, line);
+        if (notice == AddressNotice.AssertionFailed)
+        {
+            _node.AssertionFailed?.Invoke(line);
+        }
+    }
 
     /// <summary>
     /// Formats the fields at the end of a log line. All these lines have the same message number, so scripts

@@ -58,6 +58,9 @@ public sealed partial class AddressNode
 
     public IClientStore? Clients { get; set; }
 
+    /// <summary>Gets each failed assertion of a floating IP, after it has been logged.</summary>
+    public Action<string>? AssertionFailed { get; set; }
+
     /// <summary>Id of this node.</summary>
     public uint Node { get; set; }
 

@@ -189,7 +189,7 @@ internal static class ClusterCommand
                     Addresses = addresses,
                     Splice = splice,
                     Balancers = balancers,
-                    Log = line => LogAgent(logger, loop, line),
+                    Log = line => LogAgent(logger, line),
                     Relay = (resource, texts) => log.Relay(
                         $"{lines.Prefix(LogLevel.Information, RingLog.AgentEvent)}{resource} balancer: ", texts),
                 }),
@@ -237,15 +237,8 @@ internal static class ClusterCommand
         }
     }
 
-    private static void LogAgent(ILogger logger, EventLoop loop, AgentLogLine line)
-    {
-        RingLog.Agent(
-            logger, line.IsError ? LogLevel.Warning : LogLevel.Information, line.ResourceId, line.Task, line.Text);
-        if (line.Task == "handover" && line.Text.Contains("[event=assertion-failed ", StringComparison.Ordinal))
-        {
-            loop.Faults?.Note("assertion", line.Text);
-        }
-    }
+    private static void LogAgent(ILogger logger, AgentLogLine line) => RingLog.Agent(
+        logger, line.IsError ? LogLevel.Warning : LogLevel.Information, line.ResourceId, line.Task, line.Text);
 
     private static void CountRepeats(EventLoop loop, RepeatLimiter logger)
     {

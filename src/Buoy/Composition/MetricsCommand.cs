@@ -94,15 +94,13 @@ internal static class MetricsCommand
         {
             // A killed daemon leaves its sockets behind, and every user is denied access to one of them. So only a
             // denial on both means a missing permission.
-            if ((!File.Exists(ControlPaths.ReadSocket) || IsDenied(ControlClient.Absence(ControlPaths.ReadSocket)))
-                && ControlClient.Absence() is { } why && IsDenied(why))
+            bool mayNotRead = !File.Exists(ControlPaths.ReadSocket) || ControlClient.IsDenied(ControlPaths.ReadSocket);
+            if (mayNotRead && ControlClient.IsDenied() && ControlClient.Absence() is { } why)
             {
                 throw new CibException(ControlStatus.NoPermission, why);
             }
 
             return new(ClusterMetrics.Down, FloatingIps: null);
         }
-
-        static bool IsDenied(string? why) => why?.StartsWith("Permission", StringComparison.Ordinal) == true;
     }
 }

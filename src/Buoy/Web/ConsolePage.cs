@@ -191,7 +191,7 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
     /// <summary>Rewords a step for the page. The history itself keeps its terms, because scripts read them.</summary>
     private static string Label(FailoverStep step)
     {
-        if (step.What == "view installed")
+        if (step.Kind == FailoverStepKind.ViewInstalled)
         {
             return "membership changed";
         }

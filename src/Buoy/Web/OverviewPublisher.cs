@@ -56,8 +56,7 @@ internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
     private void Start()
     {
         const int StandardError = 2;
-        string[] environment = [.. Environment.GetEnvironmentVariables().Keys.Cast<string>()
-            .Select(static name => $"{name}={Environment.GetEnvironmentVariable(name)}")];
+        var environment = ProcessEnvironment.Inherited();
         var writer = SpawnedProcess.Start(CurrentProgram.Path, [Subcommand], environment, StandardError, StandardError);
         _writer = writer;
         loop.Add(writer.Fd, PollEvents.Readable, _ =>
