@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Globalization;
+using Buoy.Linux.Files;
 
 namespace Buoy.Agents;
 
@@ -52,7 +53,7 @@ internal static class AgentEnvironment
     /// </summary>
     public static Dictionary<string, string> ForBalancer()
     {
-        var env = Inherited().UnionBy(Linux.UnitVariables.OfBalancer(), static v => v.Key).ToDictionary();
+        var env = Inherited().UnionBy(UnitVariables.OfBalancer(), static v => v.Key).ToDictionary();
         foreach (string name in BalancerSettings)
         {
             if (Environment.GetEnvironmentVariable(name) is { Length: > 0 } value)

@@ -1,6 +1,8 @@
+using Buoy.Agents.Fencing;
 using Buoy.Agents.Operations;
 using Buoy.Agents.Systemd;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Agents;
 

@@ -1,5 +1,7 @@
 using System.Globalization;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Network;
 
 namespace Buoy.Agents;

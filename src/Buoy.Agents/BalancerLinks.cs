@@ -1,5 +1,7 @@
 using Buoy.Agents.NodeHealth;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Replication;
 
 namespace Buoy.Agents;

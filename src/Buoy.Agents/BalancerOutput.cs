@@ -1,5 +1,5 @@
 using Buoy.Catalog;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Agents;
 

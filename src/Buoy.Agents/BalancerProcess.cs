@@ -1,6 +1,8 @@
 using System.Globalization;
 using Buoy.Agents.Balancer;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Replication;
 
 namespace Buoy.Agents;

@@ -3,6 +3,8 @@ using System.Security.Cryptography;
 using Buoy.Agents.Balancer;
 using Buoy.Agents.NodeHealth;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Network.Floating;
 
 namespace Buoy.Agents;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Agents;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using Buoy.Agents.Quic;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Network;
 using Buoy.Network.Announcing;
 using Buoy.Network.GuardHost;

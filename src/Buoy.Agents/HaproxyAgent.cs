@@ -1,6 +1,8 @@
 using Buoy.Agents.Balancer;
 using Buoy.Catalog;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Agents;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Agents.Announcing;
+using Buoy.Agents.Operations;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Announcing;

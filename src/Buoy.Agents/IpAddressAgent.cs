@@ -1,7 +1,9 @@
 using Buoy.Agents.Announcing;
 using Buoy.Agents.NodeHealth;
+using Buoy.Agents.Operations;
 using Buoy.Catalog;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;

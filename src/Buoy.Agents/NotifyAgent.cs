@@ -1,5 +1,6 @@
 using Buoy.Catalog;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Agents;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Agents;
 
@@ -7,7 +8,7 @@ namespace Buoy.Agents;
 /// <param name="Errors">The last lines of standard error.</param>
 /// <param name="ExitReason">Its last <c>ocf-exit-reason:</c>, or empty.</param>
 internal sealed record ProcessResult(
-    ProcessExitStatus End, bool TimedOut, bool Aborted, string Output, IReadOnlyCollection<string> Errors,
+    ChildExit End, bool TimedOut, bool Aborted, string Output, IReadOnlyCollection<string> Errors,
     string ExitReason);
 
 /// <summary>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Linux;
 

@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Buoy.Linux.Memory;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Linux;
 

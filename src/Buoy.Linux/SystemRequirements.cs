@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Linux;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Network;
 

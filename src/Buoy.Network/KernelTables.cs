@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Buoy.Linux;
+using Buoy.Linux.Netlink;
 
 namespace Buoy.Network;
 

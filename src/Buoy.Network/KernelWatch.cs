@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Netlink;
 
 namespace Buoy.Network;
 

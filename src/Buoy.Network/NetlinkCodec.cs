@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Netlink;
 
 namespace Buoy.Network;
 

@@ -1,4 +1,5 @@
 using Buoy.Linux;
+using Buoy.Linux.Netlink;
 
 namespace Buoy.Network;
 

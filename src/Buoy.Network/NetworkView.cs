@@ -1,5 +1,8 @@
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Netlink;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Network;
 

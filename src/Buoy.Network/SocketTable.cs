@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Buoy.Linux;
+using Buoy.Linux.Netlink;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network;

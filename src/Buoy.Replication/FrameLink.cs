@@ -1,4 +1,6 @@
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Replication;
 

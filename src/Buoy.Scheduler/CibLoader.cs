@@ -1,6 +1,8 @@
 using System.Xml;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
 namespace Buoy.Scheduler;
 

@@ -1,5 +1,9 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Output;
+using Buoy.Scheduler.Placement;
+using Buoy.Scheduler.Unpack;
 
 namespace Buoy.Scheduler;
 

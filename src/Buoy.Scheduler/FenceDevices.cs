@@ -1,4 +1,7 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
+using Buoy.Scheduler.Unpack;
 
 namespace Buoy.Scheduler;
 

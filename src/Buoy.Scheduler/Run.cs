@@ -1,5 +1,12 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Graph;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Ordering;
+using Buoy.Scheduler.Output;
+using Buoy.Scheduler.Placement;
+using Buoy.Scheduler.Unpack;
 
 namespace Buoy.Scheduler;
 

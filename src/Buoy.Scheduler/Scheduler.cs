@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Model;
 
 namespace Buoy.Scheduler;
 

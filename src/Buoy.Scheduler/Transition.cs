@@ -1,3 +1,6 @@
+using Buoy.Scheduler.Graph;
+using Buoy.Scheduler.Model;
+
 namespace Buoy.Scheduler;
 
 /// <summary>How an action is carried out (scheduler.md, "Graph formats").</summary>

@@ -1,5 +1,6 @@
 using Buoy.Cib;
 using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
 
 namespace Buoy.Service;
 

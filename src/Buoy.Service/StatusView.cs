@@ -2,6 +2,9 @@ using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Output;
+using Buoy.Scheduler.Unpack;
 
 namespace Buoy.Service;
 

@@ -1,8 +1,10 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
-using Buoy.Scheduler;
+using Buoy.Linux.Files;
+using Buoy.Scheduler.Model;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Help;
 using Buoy.Shell.Language;
 using Buoy.Shell.Levels;
 using Buoy.Shell.Terminal;

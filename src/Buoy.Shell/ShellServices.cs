@@ -3,7 +3,6 @@ using Buoy.Control;
 using Buoy.Service;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Status;
 
 namespace Buoy.Shell;
 

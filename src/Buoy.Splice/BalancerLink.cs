@@ -1,5 +1,6 @@
 using System.Globalization;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Splice;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Splice;
 

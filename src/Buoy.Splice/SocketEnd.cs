@@ -1,4 +1,4 @@
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Splice;

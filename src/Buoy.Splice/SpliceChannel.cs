@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Splice;
 

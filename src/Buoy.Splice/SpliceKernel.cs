@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Splice;
 

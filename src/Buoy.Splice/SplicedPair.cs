@@ -1,4 +1,5 @@
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Splice;
 

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Splice;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Buoy.Linux;
+using Buoy.Linux.Netlink;
 
 namespace Buoy.Splice;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Tls;
 

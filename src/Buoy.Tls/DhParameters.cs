@@ -1,5 +1,5 @@
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslCertificates;
+using Buoy.Linux.Crypto;
+using static Buoy.Linux.Crypto.OpenSslCertificates;
 
 namespace Buoy.Tls;
 

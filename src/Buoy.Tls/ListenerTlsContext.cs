@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslRecords;
+using static Buoy.Linux.Crypto.OpenSslRecords;
 
 namespace Buoy.Tls;
 

@@ -1,8 +1,8 @@
 using System.Formats.Asn1;
 using System.Runtime.InteropServices;
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslCertificates;
-using static Buoy.Linux.OpenSslOcsp;
+using Buoy.Linux.Crypto;
+using static Buoy.Linux.Crypto.OpenSslCertificates;
+using static Buoy.Linux.Crypto.OpenSslOcsp;
 
 namespace Buoy.Tls;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Formats.Asn1;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using Buoy.Linux;
+using Buoy.Linux.Crypto;
 
 namespace Buoy.Tls;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using static Buoy.Linux.OpenSslRecords;
+using static Buoy.Linux.Crypto.OpenSslRecords;
 
 namespace Buoy.Tls;
 

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslTickets;
+using static Buoy.Linux.Crypto.OpenSslTickets;
 
 namespace Buoy.Tls;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using System.Runtime.InteropServices;
-using Buoy.Linux;
+using Buoy.Linux.Crypto;
 
 namespace Buoy.Tls;
 

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslCertificates;
+using Buoy.Linux.Crypto;
+using static Buoy.Linux.Crypto.OpenSslCertificates;
 
 namespace Buoy.Tls;
 

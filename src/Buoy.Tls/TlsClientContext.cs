@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Buoy.Linux;
+using Buoy.Linux.Crypto;
 
 namespace Buoy.Tls;
 

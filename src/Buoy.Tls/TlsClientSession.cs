@@ -1,5 +1,5 @@
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Crypto;
 
 namespace Buoy.Tls;
 

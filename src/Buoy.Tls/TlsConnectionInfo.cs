@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using System.Text;
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslRecords;
+using Buoy.Linux.Crypto;
+using static Buoy.Linux.Crypto.OpenSslRecords;
 
 namespace Buoy.Tls;
 

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslProviders;
+using Buoy.Linux.Crypto;
+using static Buoy.Linux.Crypto.OpenSslProviders;
 
 namespace Buoy.Tls;
 

@@ -1,9 +1,10 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslCertificates;
-using static Buoy.Linux.OpenSslRecords;
+using Buoy.Linux.Crypto;
+using Buoy.Tls.Quic;
+using static Buoy.Linux.Crypto.OpenSslCertificates;
+using static Buoy.Linux.Crypto.OpenSslRecords;
 
 namespace Buoy.Tls;
 

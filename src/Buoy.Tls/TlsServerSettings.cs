@@ -1,3 +1,5 @@
+using Buoy.Tls.Quic;
+
 namespace Buoy.Tls;
 
 /// <summary>Are clients asked for a certificate?</summary>

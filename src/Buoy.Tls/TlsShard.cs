@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslRecords;
+using Buoy.Linux.Crypto;
+using static Buoy.Linux.Crypto.OpenSslRecords;
 
 namespace Buoy.Tls;
 

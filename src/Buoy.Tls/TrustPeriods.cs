@@ -1,4 +1,4 @@
-using static Buoy.Linux.OpenSslCertificates;
+using static Buoy.Linux.Crypto.OpenSslCertificates;
 
 namespace Buoy.Tls;
 

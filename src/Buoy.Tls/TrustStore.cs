@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
-using Buoy.Linux;
-using static Buoy.Linux.OpenSslCertificates;
-using static Buoy.Linux.OpenSslOcsp;
+using Buoy.Linux.Crypto;
+using static Buoy.Linux.Crypto.OpenSslCertificates;
+using static Buoy.Linux.Crypto.OpenSslOcsp;
 
 namespace Buoy.Tls;
 

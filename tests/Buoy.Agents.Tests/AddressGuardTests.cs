@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network;
 using Buoy.Network.Floating;
-using Buoy.Tests;
 
 namespace Buoy.Agents.Tests;
 

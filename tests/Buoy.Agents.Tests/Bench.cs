@@ -1,5 +1,4 @@
 using Buoy.Linux;
-using Buoy.Tests;
 
 namespace Buoy.Agents.Tests;
 

@@ -1,4 +1,4 @@
-using Buoy.Tests;
+using Buoy.Agents.Fencing;
 
 namespace Buoy.Agents.Tests;
 

@@ -1,4 +1,4 @@
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using CsCheck;
 
 namespace Buoy.Agents.Tests;

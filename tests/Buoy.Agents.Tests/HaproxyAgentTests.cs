@@ -1,6 +1,5 @@
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Network.Floating;
-using Buoy.Tests;
 
 namespace Buoy.Agents.Tests;
 

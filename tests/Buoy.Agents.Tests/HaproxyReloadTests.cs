@@ -1,5 +1,4 @@
-using Buoy.Linux;
-using Buoy.Tests;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Agents.Tests;
 

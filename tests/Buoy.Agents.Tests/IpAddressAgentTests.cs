@@ -1,8 +1,8 @@
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network;
 using Buoy.Network.Floating;
-using Buoy.Tests;
 
 namespace Buoy.Agents.Tests;
 

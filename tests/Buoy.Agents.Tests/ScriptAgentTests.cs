@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Buoy.Agents.Systemd;
-using Buoy.Tests;
 
 namespace Buoy.Agents.Tests;
 

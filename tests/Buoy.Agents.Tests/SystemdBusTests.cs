@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Buoy.Tests;
 using Tmds.DBus.Protocol;
 
 namespace Buoy.Agents.Tests;

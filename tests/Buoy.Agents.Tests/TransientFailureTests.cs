@@ -1,5 +1,3 @@
-using Buoy.Tests;
-
 namespace Buoy.Agents.Tests;
 
 /// <summary>A start that failed for a reason of the moment may be tried again when the reason is gone.</summary>

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Xml.Linq;
-using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Control;

@@ -1,5 +1,5 @@
 using Buoy.Cib.Persistence;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using CsCheck;
 
 namespace Buoy.Cluster.Tests;

@@ -7,8 +7,14 @@ using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cib.Persistence;
 using Buoy.Cluster.Host;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Requests;
+using Buoy.Cluster.Storage;
 using Buoy.Control;
+using Buoy.Features.Acme;
+using Buoy.Features.Draining;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Membership;
 using CsCheck;
 

@@ -1,4 +1,3 @@
-using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Control;
 

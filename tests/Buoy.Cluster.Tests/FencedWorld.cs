@@ -1,4 +1,5 @@
 using Buoy.Agents;
+using Buoy.Agents.Fencing;
 using Buoy.Cluster.Controller;
 
 namespace Buoy.Cluster.Tests;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
-using Buoy.Cluster.Apply;
-using Buoy.Cluster.Sharing;
-using Buoy.Linux;
+using Buoy.Features.Apply;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
 
 namespace Buoy.Cluster.Tests;
 

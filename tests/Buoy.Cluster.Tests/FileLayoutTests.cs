@@ -1,6 +1,7 @@
 using System.Diagnostics;
-using Buoy.Cluster.Apply;
-using Buoy.Cluster.Sharing;
+using Buoy.Features.Apply;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
 
 namespace Buoy.Cluster.Tests;
 
@@ -71,7 +72,7 @@ public sealed class FileLayoutTests : IDisposable
         byte[] bytes = Pack($"mkdir -m 700 a; w a/k {Key}", "a/k").ToBytes();
         bytes[bytes.AsSpan().IndexOf("format-2"u8)] = (byte)'x';
         var set = FileSet.Read(bytes);
-        Assert.Equal([(FileKind.File, Linux.AtomicFile.OwnerOnly), (FileKind.Absent, 0)],
+        Assert.Equal([(FileKind.File, AtomicFile.OwnerOnly), (FileKind.Absent, 0)],
             set.Items.Select(i => (i.Kind, i.Mode)));
         Assert.Equal(FileKind.Absent, FileItem.Of(set.Items[1].Path).Kind);
     }

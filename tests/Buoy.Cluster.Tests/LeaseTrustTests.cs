@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Buoy.Cluster.Witness;
+using Buoy.Features.Witness;
 
 namespace Buoy.Cluster.Tests;
 

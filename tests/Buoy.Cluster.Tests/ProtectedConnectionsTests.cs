@@ -1,7 +1,7 @@
 using System.Net;
-using Buoy.Cluster.Host;
 using Buoy.Control;
-using AddressCounts = Buoy.Cluster.Host.ProtectedConnections.AddressCounts;
+using Buoy.Features.Protection;
+using AddressCounts = Buoy.Features.Protection.ProtectedConnections.AddressCounts;
 
 namespace Buoy.Cluster.Tests;
 

@@ -1,10 +1,10 @@
 using System.Net;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Host;
 using Buoy.Control;
+using Buoy.Features.Protection;
 using Buoy.Membership;
 using Buoy.Splice;
-using AddressCounts = Buoy.Cluster.Host.ProtectedConnections.AddressCounts;
+using AddressCounts = Buoy.Features.Protection.ProtectedConnections.AddressCounts;
 
 namespace Buoy.Cluster.Tests;
 

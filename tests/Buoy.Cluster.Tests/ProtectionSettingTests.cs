@@ -2,7 +2,6 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
-using Buoy.Tests;
 
 namespace Buoy.Cluster.Tests;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Buoy.Cluster.Quic;
+using Buoy.Features.Quic;
 using Buoy.Replication;
 
 namespace Buoy.Cluster.Tests;

@@ -1,9 +1,8 @@
 using System.Text;
-using System.Text.Json;
-using Buoy.Cluster.Apply;
-using Buoy.Cluster.Sharing;
-using Buoy.Control;
+using Buoy.Features.Apply;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Replication;
 
 namespace Buoy.Cluster.Tests;

@@ -1,9 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Persistence;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Membership.Host;
-using Buoy.Tests;
 
 namespace Buoy.Cluster.Tests;
 

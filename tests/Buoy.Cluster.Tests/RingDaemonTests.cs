@@ -4,6 +4,7 @@ using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
+using Buoy.Cluster.Logging;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership.Configuration;

@@ -1,3 +1,5 @@
+using Buoy.Cluster.Parts;
+
 namespace Buoy.Cluster.Tests;
 
 public sealed class RingMessageKindTests

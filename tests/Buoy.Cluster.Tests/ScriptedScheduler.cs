@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cluster.Controller;
 using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
 
 namespace Buoy.Cluster.Tests;
 

@@ -1,9 +1,7 @@
 using System.Text.Json;
-using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
-using Buoy.Tests;
 
 namespace Buoy.Cluster.Tests;
 

@@ -6,7 +6,7 @@ using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Control;
 using Buoy.Membership;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
 
 namespace Buoy.Cluster.Tests;
 

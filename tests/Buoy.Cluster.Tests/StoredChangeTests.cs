@@ -1,6 +1,5 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Cib.Merging;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
 

@@ -1,4 +1,5 @@
-using Buoy.Tests;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.LabTests;
 
@@ -53,7 +54,7 @@ public sealed class AcmeTests
         _ = SharedData.RequireProgram("pebble");
         string at = $"{c.World.Network.Server(1)}", front = $"{c.World.Network.Vip}";
         var authority = c.World.StartInHost(
-            Lab.LabNetwork.Servers[0],
+            LabNetwork.Servers[0],
             ["bash", Path.Combine(SharedData.Repository, "tests/balancer/authority.sh"), front]);
         Assert.Equal("up", authority.StandardOutput.ReadLine());
         foreach (string node in c.World.Nodes)
@@ -64,7 +65,7 @@ public sealed class AcmeTests
 
         c.StartDaemons();
         c.AwaitAllOnline();
-        c.Configure(Demo.ExampleFiles.Load().ClusterCrm);
+        c.Configure(ExampleFiles.Load().ClusterCrm);
         c.WaitIdle();
         return authority;
     }

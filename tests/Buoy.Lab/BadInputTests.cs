@@ -1,6 +1,8 @@
 using System.Text;
 using Buoy.Cib;
-using Buoy.Lab;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Machine;
 
 namespace Buoy.LabTests;
 
@@ -87,7 +89,7 @@ public sealed class BadInputTests : IDisposable
     [Fact]
     public void CloudInit_OfAnOpenRingAndTheExamplesLogin_GivesBothNodesTheSameSecrets()
     {
-        var example = Demo.ExampleFiles.Load();
+        var example = ExampleFiles.Load();
         Write("corosync.conf", example.CorosyncConf.Replace("aes256", "none").Replace("sha256", "none"));
         Write("cluster.crm", "");
         Write("haproxy.cfg", example.HaproxyCfg);
@@ -126,7 +128,7 @@ public sealed class BadInputTests : IDisposable
     }
 
     [Fact]
-    public void Units_QuoteAPrefixWithABlank() => Assert.All(Install.ServiceUnits.All("/opt/my 5%", false, []),
+    public void Units_QuoteAPrefixWithABlank() => Assert.All(ServiceUnits.All("/opt/my 5%", false, []),
         static unit => Assert.Matches("ExecStart=@?\"/opt/my 5%%/bin/buoy\" ", unit.Text));
 
     public void Dispose() => _directory.Delete(recursive: true);

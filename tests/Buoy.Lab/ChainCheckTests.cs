@@ -1,5 +1,5 @@
 using Buoy.Balancer.Loading;
-using Buoy.Check;
+using Buoy.Features.Check;
 
 namespace Buoy.LabTests;
 

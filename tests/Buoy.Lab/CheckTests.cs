@@ -1,4 +1,4 @@
-using Buoy.Check;
+using Buoy.Features.Check;
 
 namespace Buoy.LabTests;
 

@@ -1,5 +1,6 @@
 using Buoy.Composition;
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Protection;
 
 namespace Buoy.LabTests;
 

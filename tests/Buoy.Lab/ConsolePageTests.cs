@@ -2,9 +2,9 @@ using System.Net;
 using System.Text.RegularExpressions;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Web;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Web;
 using static Buoy.Tests.Memberships;
 
 namespace Buoy.LabTests;
@@ -47,7 +47,7 @@ public sealed class ConsolePageTests
     {
         var summary = ServiceSummary.Of(Overview(Pair), []);
         string text = WebUtility.HtmlDecode(Regex.Replace(Page(Pair, []), "<[^>]*>", ""));
-        Assert.StartsWith(Status.StatusCommand.Lines(summary).First() + "\n", text);
+        Assert.StartsWith(Features.Status.StatusCommand.Lines(summary).First() + "\n", text);
         Assert.Contains($"To do{summary.Problems.Single(p => p.Reason == "no_address").Advice}", text);
     }
 

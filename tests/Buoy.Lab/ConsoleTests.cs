@@ -1,4 +1,4 @@
-using Buoy.Web;
+using Buoy.Features.Web;
 
 namespace Buoy.LabTests;
 

@@ -1,5 +1,5 @@
 using Buoy.Cib;
-using Buoy.Drill;
+using Buoy.Features.Drill;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using static Buoy.Tests.Memberships;

@@ -1,5 +1,5 @@
-using Buoy.Demo;
-using Buoy.Lab;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.LabTests;
 

@@ -1,4 +1,4 @@
-using Buoy.Demo;
+using Buoy.Features.Demo.Lab;
 using Buoy.Lab;
 
 namespace Buoy.LabTests;

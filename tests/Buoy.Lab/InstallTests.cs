@@ -1,4 +1,5 @@
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Machine;
 
 namespace Buoy.LabTests;
 
@@ -70,7 +71,7 @@ public sealed class InstallTests
     [Fact]
     public void Install_BesideAnotherProgramsUnit_ConflictsWithItAndLeavesItsName()
     {
-        var items = Install.InstallList.All("/usr/local", Install.InstallPart.All, onCorosync: false,
+        var items = Install.InstallList.All("/usr/local", InstallPart.All, onCorosync: false,
             ["corosync.service", "haproxy.service"]).ToLookup(i => Path.GetFileName(i.Path), i => i.Text);
         Assert.Contains("\nConflicts=corosync.service\n", items["buoy.service"].Single());
         Assert.Contains("\nConflicts=haproxy.service\n", items["buoy-balancer.service"].Single());

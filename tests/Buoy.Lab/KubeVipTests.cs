@@ -1,6 +1,5 @@
-using Buoy.Lab;
+using Buoy.Features.Migrate;
 using Buoy.Membership.Configuration;
-using Buoy.Migrate;
 
 namespace Buoy.LabTests;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
-using Buoy.Demo;
-using Buoy.Lab;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
 using Buoy.Tests;
 
 namespace Buoy.LabTests;

@@ -1,7 +1,6 @@
 using System.Net;
 using Buoy.Composition;
-using Buoy.Kubernetes;
-using Buoy.Lab;
+using Buoy.Features.Kubernetes;
 using Buoy.Membership.Configuration;
 using YamlDotNet.RepresentationModel;
 

@@ -1,5 +1,6 @@
+using Buoy.Features.Migrate;
+using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
-using Buoy.Migrate;
 
 namespace Buoy.LabTests;
 
@@ -708,11 +709,11 @@ public sealed class MigrateTests
     [InlineData("A='a'\"b\" 'c'd'e'", "abcd'e'")]
     [InlineData("A='a\nA=b\n", "a\nA=b\n")]
     public void Variables_AreReadAsBySystemd(string text, string value) =>
-        Assert.Equal(value, Linux.UnitVariables.Parse(text)["A"]);
+        Assert.Equal(value, UnitVariables.Parse(text)["A"]);
 
     [Fact]
     public void Variables_OfADropIn_Count() => Assert.Equal("[A, a b] [B, 5%] [C, c d]", string.Join(
-        ' ', Linux.UnitVariables.OfUnit(["[Service]\nEnvironment=\"A=a b\" \\\n B=5%% C='c d'\n"], [])));
+        ' ', UnitVariables.OfUnit(["[Service]\nEnvironment=\"A=a b\" \\\n B=5%% C='c d'\n"], [])));
 
     private static IMigrationPlan Of(params string[] files)
     {

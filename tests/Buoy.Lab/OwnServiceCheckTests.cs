@@ -1,7 +1,7 @@
 using System.Net;
-using Buoy.Check;
 using Buoy.Cib;
-using Buoy.Drill;
+using Buoy.Features.Check;
+using Buoy.Features.Drill;
 using Buoy.Network;
 
 namespace Buoy.LabTests;

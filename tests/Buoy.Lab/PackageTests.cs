@@ -1,5 +1,5 @@
-using Buoy.Invocation;
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Invocation;
 
 namespace Buoy.LabTests;
 

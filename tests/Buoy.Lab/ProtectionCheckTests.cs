@@ -1,7 +1,8 @@
 using Buoy.Balancer.Loading;
-using Buoy.Check;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Check;
+using Buoy.Features.Protection;
 
 namespace Buoy.LabTests;
 

@@ -1,8 +1,9 @@
 using System.Text;
-using Buoy.Lab;
-using Buoy.Linux;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Setup;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
-using Buoy.Setup;
 
 namespace Buoy.LabTests;
 
@@ -25,7 +26,7 @@ public sealed class SetupTests
     [Fact]
     public void WithNode_ForAFileWithoutNodeList_ChangesNothing()
     {
-        string text = Demo.ExampleFiles.Load().CorosyncConf;
+        string text = ExampleFiles.Load().CorosyncConf;
         Assert.Equal(text, StarterFiles.WithNode(text, "two", "192.0.2.2"));
     }
 

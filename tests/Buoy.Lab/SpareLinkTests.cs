@@ -1,5 +1,3 @@
-using Buoy.Lab;
-
 namespace Buoy.LabTests;
 
 /// <summary>A pair whose ring has a network of its own, beside the segment of the address.</summary>

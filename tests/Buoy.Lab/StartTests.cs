@@ -1,6 +1,5 @@
 using System.Diagnostics;
-using Buoy.Demo;
-using Buoy.Lab;
+using Buoy.Features.Demo;
 
 namespace Buoy.LabTests;
 

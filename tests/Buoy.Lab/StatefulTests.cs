@@ -1,5 +1,4 @@
-using Buoy.Demo;
-using Buoy.Lab;
+using Buoy.Features.Demo;
 
 namespace Buoy.LabTests;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Buoy.Web;
+using Buoy.Features.Web;
 
 namespace Buoy.LabTests;
 

@@ -1,6 +1,5 @@
 using Buoy.Balancer.Loading;
-using Buoy.Setup;
-using Buoy.Tests;
+using Buoy.Features.Setup;
 
 namespace Buoy.LabTests;
 

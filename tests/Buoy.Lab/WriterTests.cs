@@ -3,8 +3,8 @@ using System.Text.Json;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Demo;
-using Buoy.Lab;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.LabTests;
 

@@ -1,3 +1,4 @@
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.Lab;
 

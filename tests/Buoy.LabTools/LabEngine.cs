@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using Buoy.Features.Demo.Lab;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Membership.Corosync;

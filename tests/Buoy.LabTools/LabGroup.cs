@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Control;
+using Buoy.Features.Demo.Lab;
 using Buoy.Linux;
 using Buoy.Linux.Corosync;
 

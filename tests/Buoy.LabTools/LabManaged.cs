@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using Buoy.Control;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.Lab;
 

@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
-using Buoy.Demo;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.Lab;
 

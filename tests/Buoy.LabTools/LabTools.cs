@@ -1,3 +1,4 @@
+using Buoy.Features.Demo.Lab;
 using Buoy.Lab.Bench;
 
 namespace Buoy.Lab;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.Lab;
 

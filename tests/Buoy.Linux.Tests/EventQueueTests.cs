@@ -1,5 +1,3 @@
-using Buoy.Linux;
-
 namespace Buoy.Linux.Tests;
 
 /// <summary>What an effect causes waits until the effects of its event are done.</summary>

@@ -1,3 +1,5 @@
+using Buoy.Linux.Files;
+
 namespace Buoy.Linux.Tests;
 
 public sealed class LoadedVariablesTests

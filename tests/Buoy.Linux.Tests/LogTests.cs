@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Tests;
 

@@ -1,3 +1,5 @@
+using Buoy.Linux.Netlink;
+
 namespace Buoy.Linux.Tests;
 
 public sealed class NetlinkFramingTests

@@ -1,4 +1,5 @@
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Links;
 using Buoy.Membership.Transport;

@@ -1,5 +1,5 @@
-using Buoy.Membership.Qnetd;
 using Buoy.Membership.Configuration;
+using Buoy.Membership.Qnetd;
 
 namespace Buoy.Tests;
 

@@ -1,4 +1,4 @@
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Links;

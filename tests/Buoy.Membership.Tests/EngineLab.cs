@@ -1,6 +1,6 @@
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership;
-using Buoy.Membership.Configuration;
 using Buoy.Membership.Host;
 
 namespace Buoy.Tests;

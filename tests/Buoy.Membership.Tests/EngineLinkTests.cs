@@ -1,4 +1,4 @@
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Links;
 
 namespace Buoy.Tests;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Heartbeat;
 using CsCheck;
 

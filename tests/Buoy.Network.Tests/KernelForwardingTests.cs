@@ -1,12 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
-using Buoy.Network;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
 using Buoy.Network.Rules;
-using Buoy.Tests;
 
 namespace Buoy.Network.Tests;
 

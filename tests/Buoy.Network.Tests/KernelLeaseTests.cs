@@ -5,7 +5,6 @@ using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
 using Buoy.Network.Rules;
-using Buoy.Tests;
 
 namespace Buoy.Network.Tests;
 

@@ -1,7 +1,6 @@
 using Buoy.Linux;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
-using Buoy.Tests;
 
 namespace Buoy.Network.Tests;
 

@@ -2,6 +2,7 @@ using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Tests;
 
@@ -56,7 +57,7 @@ internal static partial class NetNamespace
     public static void Batch(IEnumerable<string> lines)
     {
         using var process = BeginBatch(lines);
-        ProcessExitStatus? end = null;
+        ChildExit? end = null;
         Assert.True(SpinWait.SpinUntil(() => (end = process.TryReap()) is not null, 60_000));
         Assert.Equal(0, end!.Value.Code);
     }

@@ -1,5 +1,4 @@
 using System.Net;
-using Buoy.Tests;
 using CsCheck;
 
 namespace Buoy.Network.Tests;
@@ -65,7 +64,7 @@ public sealed class NetlinkCodecTests
     [Fact]
     public void Read_OfEveryCutOfARealDump_NeverThrowsAndKeepsWholeMessages() => NetNamespace.Run(() =>
     {
-        using var socket = Buoy.Linux.NetlinkSocket.Open();
+        using var socket = Buoy.Linux.Netlink.NetlinkSocket.Open();
         foreach (byte[] request in (byte[][])[
             NetlinkCodec.DumpLinks(1), NetlinkCodec.DumpRoutes(1, 0), NetlinkCodec.DumpAddresses(1, 0)])
         {

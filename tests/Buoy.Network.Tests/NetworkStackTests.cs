@@ -1,7 +1,6 @@
 using System.Net;
-using System.Net.Sockets;
 using Buoy.Linux;
-using Buoy.Tests;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Network.Tests;
 

@@ -1,7 +1,7 @@
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
-using Buoy.Tests;
 
 namespace Buoy.Network.Tests;
 

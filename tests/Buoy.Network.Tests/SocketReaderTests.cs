@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
 using Buoy.Network.GuardHost;
-using Buoy.Tests;
 
 namespace Buoy.Network.Tests;
 

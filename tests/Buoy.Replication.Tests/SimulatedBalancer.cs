@@ -8,6 +8,8 @@ using Buoy.Balancer.Loading;
 using Buoy.Balancer.State;
 using Buoy.Balancer.StickTables;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Replication.Tests;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization.Metadata;
 using Buoy.Control;
-using Buoy.Daily;
-using Buoy.Status;
+using Buoy.Features.Daily;
+using Buoy.Features.Status;
 
 namespace Buoy.Repository.Tests;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Buoy.Tests;
 
 namespace Buoy.Repository.Tests;
 

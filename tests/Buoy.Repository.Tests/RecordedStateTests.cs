@@ -4,16 +4,16 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Merging;
 using Buoy.Cib.Persistence;
-using Buoy.Cluster.Alerts;
-using Buoy.Kubernetes;
-using Buoy.Linux;
+using Buoy.Features.Alerts;
+using Buoy.Features.Kubernetes;
+using Buoy.Features.Witness;
+using Buoy.Linux.Files;
 using Buoy.Membership.Host;
 using Buoy.Membership.Witness;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
 using Buoy.Service;
 using Buoy.Tls.Sharing;
-using Buoy.Witness;
 
 namespace Buoy.Repository.Tests;
 

@@ -5,7 +5,6 @@ using Buoy.Composition;
 using Buoy.Control;
 using Buoy.Metrics;
 using Buoy.Service.Verdicts;
-using Buoy.Tests;
 
 namespace Buoy.Repository.Tests;
 
@@ -62,7 +61,7 @@ public sealed class ReferenceTests
     public void Names_InTheSources_AreListed(string page, string chapter, string pattern, string entry) => Lists(
         page, chapter,
         Directory.EnumerateFiles(Path.Combine(SharedData.Repository, "src"), "*.cs", SearchOption.AllDirectories)
-            .Where(f => !Regex.IsMatch(f, "/src/(.*/obj|Buoy/Lab)/"))
+            .Where(f => !Regex.IsMatch(f, "/src/(.*/obj|Buoy.Features/Demo/Lab)/"))
             .SelectMany(f => Regex.Matches(File.ReadAllText(f), pattern))
             .Select(m => string.Format(null, entry, m.Groups[1])));
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Buoy.Catalog;
-using Buoy.Tests;
 
 namespace Buoy.Repository.Tests;
 

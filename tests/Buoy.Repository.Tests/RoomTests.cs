@@ -29,7 +29,8 @@ public sealed class RoomTests
         ["Buoy.Cluster"] =
             ["Buoy.Membership", "Buoy.Cib", "Buoy.Control", "Buoy.Scheduler", "Buoy.Agents", "Buoy.Network",
              "Buoy.Tls", "Buoy.Splice", "Buoy.Replication", "Buoy.Linux", "Buoy.Service"],
-        ["Buoy"] =
+        ["Buoy"] = ["Buoy.Features"],
+        ["Buoy.Features"] =
             ["Buoy.Shell", "Buoy.Cluster", "Buoy.Balancer", "Buoy.Membership", "Buoy.Cib", "Buoy.Control",
                 "Buoy.Scheduler",
              "Buoy.Agents", "Buoy.Network", "Buoy.Linux"],

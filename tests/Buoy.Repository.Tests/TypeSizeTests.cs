@@ -27,9 +27,9 @@ public sealed partial class TypeSizeTests
         ["Buoy.Membership.Configuration.CorosyncConfigReader"] = 5,
         ["Buoy.Membership.Totem.TotemCore"] = 7,
         ["Buoy.Shell.Configure.ConfigureSession"] = 6,
-        ["Buoy.Shell.HelpTexts"] = 4,
+        ["Buoy.Shell.Help.HelpTexts"] = 4,
         ["Buoy.Shell.Language.CrmParser"] = 4,
-        ["Buoy.Shell.Tools.CrmResource"] = 4,
+        ["Buoy.Shell.Tools.Resources.CrmResource"] = 4,
         ["Buoy.Balancer.Loading.RuleParsers.RuleParser"] = 4,
     };
 

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Output;
 using Buoy.Scheduler.Tests.Generated;
 using Buoy.Scheduler.Tests.Rules;
 

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Unpack;
 
 namespace Buoy.Scheduler.Tests;
 

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Explaining;
 using Buoy.Scheduler.Tests.Rules;
 
 namespace Buoy.Scheduler.Tests;

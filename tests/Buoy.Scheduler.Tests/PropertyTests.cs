@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using Buoy.Tests;
+using Buoy.Scheduler.Output;
 using CsCheck;
 
 namespace Buoy.Scheduler.Tests;

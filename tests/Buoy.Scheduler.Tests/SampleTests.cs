@@ -1,5 +1,4 @@
 using System.Xml.Linq;
-using Buoy.Tests;
 
 namespace Buoy.Scheduler.Tests;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Output;
 
 namespace Buoy.Scheduler.Tests;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Xml.Linq;
+using Buoy.Scheduler.Unpack;
 using CsCheck;
 
 namespace Buoy.Scheduler.Tests;

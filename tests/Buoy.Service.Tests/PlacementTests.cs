@@ -2,7 +2,7 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Explaining;
 using Buoy.Service.Placing;
 using Buoy.Service.Verdicts;
 using static Buoy.Service.Tests.OverviewTests;

@@ -1,6 +1,5 @@
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Metrics;
 using static Buoy.Service.Tests.OverviewTests;

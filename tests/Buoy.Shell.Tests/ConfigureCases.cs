@@ -1,5 +1,3 @@
-using Buoy.Tests;
-
 namespace Buoy.Shell.Tests;
 
 /// <summary>

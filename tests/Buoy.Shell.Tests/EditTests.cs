@@ -1,5 +1,3 @@
-using Buoy.Tests;
-
 namespace Buoy.Shell.Tests;
 
 /// <summary><c>crm configure edit</c> at a terminal, with a script for an editor.</summary>

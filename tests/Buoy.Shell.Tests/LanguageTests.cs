@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Shell.Language;
-using Buoy.Tests;
 using CsCheck;
 
 namespace Buoy.Shell.Tests;

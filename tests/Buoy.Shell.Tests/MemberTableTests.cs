@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Xml.Linq;
-using Buoy.Tests;
 
 namespace Buoy.Shell.Tests;
 

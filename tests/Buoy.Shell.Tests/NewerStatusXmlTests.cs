@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using Buoy.Tests;
 
 namespace Buoy.Shell.Tests;
 

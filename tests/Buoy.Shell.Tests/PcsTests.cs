@@ -1,5 +1,4 @@
 using Buoy.Cib;
-using Buoy.Control;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tests;

@@ -1,6 +1,5 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Tests;
 
 namespace Buoy.Shell.Tests;
 

@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using Buoy.Tests;
 
 namespace Buoy.Shell.Tests;
 

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Buoy.Tests;
 
 namespace Buoy.Shell.Tests;
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Tests;
 
 namespace Buoy.Shell.Tests;
 

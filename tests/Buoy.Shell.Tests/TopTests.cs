@@ -1,7 +1,6 @@
 using Buoy.Cib;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Top;
-using Buoy.Tests;
 
 namespace Buoy.Shell.Tests;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Buoy.Membership;
 using Buoy.Membership.Links;
 using Buoy.Membership.Quorum;
 using Buoy.Membership.Totem;

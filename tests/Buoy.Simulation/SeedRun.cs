@@ -1,5 +1,4 @@
 using System.Globalization;
-using Buoy.Membership;
 using Buoy.Membership.Services;
 using Buoy.Membership.Totem;
 

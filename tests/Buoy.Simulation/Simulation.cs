@@ -1,7 +1,3 @@
-using Buoy.Membership;
-using Buoy.Membership.Configuration;
-using Buoy.Membership.Links;
-using Buoy.Membership.Quorum;
 using Buoy.Membership.Totem;
 
 namespace Buoy.Simulation;

@@ -1,4 +1,3 @@
-using Buoy.Membership;
 using Buoy.Membership.Services;
 
 namespace Buoy.Simulation;

@@ -1,4 +1,3 @@
-using Buoy.Tests;
 using static Buoy.Splice.Tests.SpliceTests;
 
 namespace Buoy.Splice.Tests;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using Buoy.Linux;
-using Buoy.Tests;
 using CsCheck;
 
 namespace Buoy.Splice.Tests;

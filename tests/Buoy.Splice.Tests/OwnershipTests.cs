@@ -1,5 +1,4 @@
 using System.Net;
-using Buoy.Tests;
 using static Buoy.Splice.Tests.SpliceTests;
 
 namespace Buoy.Splice.Tests;

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Splice.Tests;
 

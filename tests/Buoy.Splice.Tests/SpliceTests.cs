@@ -1,5 +1,3 @@
-using Buoy.Tests;
-
 namespace Buoy.Splice.Tests;
 
 /// <summary>Whole connections through real kernels: a client, two balancers and a server on one segment.</summary>

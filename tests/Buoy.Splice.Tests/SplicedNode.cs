@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
-using Buoy.Tests;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Splice.Tests;
 

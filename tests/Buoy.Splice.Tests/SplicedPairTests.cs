@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
-using Buoy.Tests;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Splice.Tests;
 

@@ -1,4 +1,3 @@
-using Buoy.Tests;
 using Xunit.Runner.Common;
 using Xunit.Sdk;
 

@@ -1,6 +1,6 @@
 using Buoy.Linux;
 
-namespace Buoy.Agents;
+namespace Buoy.Agents.Fencing;
 
 /// <summary>
 /// The names of the operations and attributes that a fence device has in addition to those of a resource.

@@ -2,7 +2,7 @@ using System.Xml;
 using System.Xml.Linq;
 using Buoy.Cib;
 
-namespace Buoy.Agents;
+namespace Buoy.Agents.Fencing;
 
 /// <summary>
 /// The part of a fence agent's meta-data (FenceAgentAPI, "Agent XML metadata") that decides how it is called.

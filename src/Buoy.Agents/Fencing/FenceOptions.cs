@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Buoy.Agents;
+namespace Buoy.Agents.Fencing;
 
 /// <summary>How to determine which machines a fence device can fence (<c>pcmk_host_check</c>).</summary>
 public enum HostCheck

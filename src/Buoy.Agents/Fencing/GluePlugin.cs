@@ -1,4 +1,4 @@
-namespace Buoy.Agents;
+namespace Buoy.Agents.Fencing;
 
 /// <summary>
 /// Fence devices of cluster-glue (<c>external/ipmi</c>, <c>null</c>, <c>ssh</c> …). They are plugins of one program,

@@ -1,7 +1,7 @@
 using Buoy.Linux;
 using Buoy.Network;
 
-namespace Buoy.Agents;
+namespace Buoy.Agents.Operations;
 
 /// <summary>A start that waits: for the verdict of a probe, or for duplicate address detection.</summary>
 internal sealed class PendingStart(Action<Outcome> end) : IRunningOperation

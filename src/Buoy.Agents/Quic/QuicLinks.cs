@@ -1,5 +1,7 @@
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Sockets;
 using Buoy.Network;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;

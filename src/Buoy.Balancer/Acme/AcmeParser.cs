@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Acme;
 

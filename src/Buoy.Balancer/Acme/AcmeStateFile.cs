@@ -1,5 +1,5 @@
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Tls.Sharing;
 using Microsoft.Win32.SafeHandles;
 

@@ -3,6 +3,7 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Tls;
 using Buoy.Tls.Sharing;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Tls.Sharing;
 
 namespace Buoy.Balancer.Acme;

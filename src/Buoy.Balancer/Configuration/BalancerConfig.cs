@@ -1,12 +1,8 @@
-using System.Net;
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Health;
-using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
-using Buoy.Balancer.Loading;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.Resolvers;
-using Buoy.Balancer.State;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Configuration;
 
@@ -59,7 +55,7 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     /// <summary>
     /// The files from which the configuration was loaded. They are recorded only if a cluster has requested that.
     /// </summary>
-    public Linux.LoadedFiles Files { get; init; } = new();
+    public LoadedFiles Files { get; init; } = new();
 
     /// <summary>log-profile sections.</summary>
     internal Dictionary<string, LogProfile> LogProfiles { get; init; } = [];

@@ -1,8 +1,8 @@
 using System.Net;
+using Buoy.Balancer.Engine.Servers;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
-using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Configuration;
 
@@ -241,7 +241,7 @@ public sealed record ServerConfig
     public AgentConfig AgentSettings { get; init; } = new();
 
     /// <summary>proxy-v2-options.</summary>
-    internal Engine.ProxyHeaderOptions ProxyOptions { get; init; }
+    internal ProxyHeaderOptions ProxyOptions { get; init; }
     /// <summary>resolve-net: addresses in these networks are taken first.</summary>
     public IReadOnlyList<IPNetwork> ResolveNets { get; init; } = [];
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Configuration;
 
@@ -40,7 +41,7 @@ public sealed record SourceConfig(IPAddress Address, int Port, int LastPort)
     public string? Interface { get; init; }
 
     /// <summary>The binding for a connection that has no client.</summary>
-    public Linux.SourceBinding Own => new(Address, Port, LastPort, Interface);
+    public SourceBinding Own => new(Address, Port, LastPort, Interface);
 
     /// <summary>Whether a connection uses its client's address, and so belongs to that client alone.</summary>
     public bool IsClients => Use is UseSource.Client or UseSource.ClientIp;

@@ -1,4 +1,3 @@
-using System.Net;
 using Buoy.Balancer.Expressions.Conditions;
 
 namespace Buoy.Balancer.Configuration;

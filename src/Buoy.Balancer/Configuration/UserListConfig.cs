@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Buoy.Balancer.Configuration;
 
 /// <summary>A userlist section.</summary>

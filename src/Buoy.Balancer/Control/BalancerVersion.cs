@@ -1,3 +1,4 @@
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Control;
@@ -34,7 +35,7 @@ internal static class BalancerVersion
 
     private static string IoUringTestResult => Linux.IoUring.IsAllowed() ? "OK" : "FAILED";
 
-    private static string PollerName => Engine.Pollers.Usual == Engine.PollerKind.IoUring ? "io_uring" : "epoll";
+    private static string PollerName => Pollers.Usual == PollerKind.IoUring ? "io_uring" : "epoll";
 
     public const string Usage =
         """

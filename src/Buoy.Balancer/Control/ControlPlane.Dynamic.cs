@@ -1,4 +1,3 @@
-using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.State;

@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.Resolvers;
 using Buoy.Balancer.State;
 using Buoy.Balancer.Stats;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Control;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Control;
 
@@ -72,7 +73,7 @@ public sealed partial class HealthChecker
     }
 
     /// <summary>Called when the program has exited, or with null when it has timed out.</summary>
-    private void EndExternal(ServerCheck c, ProcessExitStatus? end)
+    private void EndExternal(ServerCheck c, ChildExit? end)
     {
         var report = end switch
         {

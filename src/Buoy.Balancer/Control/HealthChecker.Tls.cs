@@ -1,5 +1,5 @@
 using Buoy.Balancer.Health;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Control;

@@ -1,14 +1,13 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Servers;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
-using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
-using Buoy.Http;
 using Buoy.Http.Http2;
 using Buoy.Linux;
-using Buoy.Tls;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Control;
 
@@ -467,7 +466,7 @@ public sealed partial class HealthChecker : IDisposable
             c.Connected = true;
             if (c.SendProxy)
             {
-                c.Out = Engine.ProxyProtocolWriter.OfOwnConnection(c.Fd, c.Server.Config.SendProxy, _config.Global);
+                c.Out = ProxyProtocolWriter.OfOwnConnection(c.Fd, c.Server.Config.SendProxy, _config.Global);
                 _ = Flush(c);
             }
 
@@ -595,11 +594,11 @@ public sealed partial class HealthChecker : IDisposable
     /// </summary>
     private bool PassProxy(ServerCheck c, IPEndPoint target)
     {
-        Span<byte> bytes = stackalloc byte[Engine.Socks4.RequestLength];
+        Span<byte> bytes = stackalloc byte[Socks4.RequestLength];
         if (!c.Asked)
         {
             c.Asked = true;
-            if (!Engine.Socks4.Write(bytes, target) || ControlSocket.Send(c.Fd, bytes) != bytes.Length)
+            if (!Socks4.Write(bytes, target) || ControlSocket.Send(c.Fd, bytes) != bytes.Length)
             {
                 Act(c, c.Run!.OnProxyFailed(HaproxyTexts.SocksWriteError));
                 return false;
@@ -610,15 +609,15 @@ public sealed partial class HealthChecker : IDisposable
         }
 
         // The reply has only eight bytes, so it is expected in one segment.
-        int n = ControlSocket.Receive(c.Fd, bytes[..Engine.Socks4.ReplyLength]);
+        int n = ControlSocket.Receive(c.Fd, bytes[..Socks4.ReplyLength]);
         if (n == -ControlSocket.EAgain)
         {
             return false;
         }
 
-        if (n < Engine.Socks4.ReplyLength || !Engine.Socks4.IsGranted(bytes))
+        if (n < Socks4.ReplyLength || !Socks4.IsGranted(bytes))
         {
-            Act(c, c.Run!.OnProxyFailed(n < Engine.Socks4.ReplyLength
+            Act(c, c.Run!.OnProxyFailed(n < Socks4.ReplyLength
                 ? HaproxyTexts.SocksReadError : "SOCKS4 Proxy deny the request"));
             return false;
         }

@@ -2,6 +2,7 @@ using System.Net;
 using Buoy.Balancer.Health;
 using Buoy.Http;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Control;

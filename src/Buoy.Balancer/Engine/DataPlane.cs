@@ -1,8 +1,11 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Multiplexing;
+using Buoy.Balancer.Engine.Splicing;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;
 using Buoy.Linux;
-using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 

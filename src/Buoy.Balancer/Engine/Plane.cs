@@ -1,12 +1,17 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Multiplexing;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Splicing;
+using Buoy.Balancer.Engine.Udp;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
-using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Engine;

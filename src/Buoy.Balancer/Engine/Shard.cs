@@ -1,6 +1,16 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Multiplexing;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Splicing;
+using Buoy.Balancer.Engine.Streams;
+using Buoy.Balancer.Engine.Trials;
+using Buoy.Balancer.Engine.Udp;
+using Buoy.Linux.Processes;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;

@@ -1,5 +1,8 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.State;
+using Buoy.Balancer.Trials;
 
 namespace Buoy.Balancer.Engine;
 
@@ -17,7 +20,7 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
     public readonly int Id = id;
 
     /// <summary>Null unless the balancer is a candidate.</summary>
-    public readonly Trials.CandidateTrace? Trace = plane.State.Trace;
+    public readonly CandidateTrace? Trace = plane.State.Trace;
 
     /// <summary>Streams with their clients' links.</summary>
     public readonly LinkSlab Clients = new(sizeof(Stream));

@@ -1,4 +1,5 @@
-using System.Runtime.InteropServices;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Splicing;
 using Buoy.Http;
 
 namespace Buoy.Balancer.Engine;

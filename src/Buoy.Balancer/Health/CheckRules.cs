@@ -1,6 +1,5 @@
 using System.Net;
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Health;
 
 namespace Buoy.Balancer.Health;
 

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Expressions.Samples.Converters;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Health;

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Health;

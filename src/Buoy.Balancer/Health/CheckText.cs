@@ -1,5 +1,4 @@
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Health;
 
 namespace Buoy.Balancer.Health;
 

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Host;
 

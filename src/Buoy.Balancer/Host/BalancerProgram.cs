@@ -3,11 +3,13 @@ using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
-using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Host;
 

@@ -1,8 +1,11 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Host;
 
@@ -85,7 +88,7 @@ public static class Limits
         // Each shard has its own socket for a port. HAProxy configurations assume one socket, so the others come on top
         // of ulimit-n, as far as the hard limit allows.
         long copies = (shards - 1L) * config.Binds.Count(b => b.Quic is not null
-            || Engine.ListenerFactory.PerShard(config, b));
+            || ListenerFactory.PerShard(config, b));
         long ceiling = Math.Min(ProcessControl.OpenFilesHardLimit(), maxFiles);
         long room = Math.Clamp(ceiling - copies, hard - copies, hard) - own;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Multiplexing;
 using Buoy.Balancer.Loading;
 
 namespace Buoy.Balancer.Host;

@@ -7,6 +7,8 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Trials;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Host;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Host;

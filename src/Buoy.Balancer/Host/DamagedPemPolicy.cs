@@ -1,4 +1,4 @@
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Host;
 

@@ -1,5 +1,6 @@
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Host;
 
@@ -49,7 +50,7 @@ public interface IControlPlane : IDisposable
     }
 
     /// <summary>Takes a socket on which a cluster daemon replicates the runtime state.</summary>
-    void Replicate(int fd) => Linux.ProcessControl.Close(fd);
+    void Replicate(int fd) => ProcessControl.Close(fd);
 
     /// <summary>
     /// Called when a soft stop begins. Checks may stop, but logs and statistics continue until disposal.

@@ -1,4 +1,5 @@
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Host;

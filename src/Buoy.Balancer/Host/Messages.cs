@@ -1,5 +1,6 @@
 using Buoy.Balancer.Control;
 using Buoy.Balancer.Language;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Host;
 
@@ -97,6 +98,6 @@ internal sealed class Messages(TextWriter output, bool quiet)
 
     /// <summary>systemd names the journal's stream by its device and inode (systemd.exec(5)).</summary>
     private static bool IsJournal() => Environment.GetEnvironmentVariable("JOURNAL_STREAM") is { } stream
-        && Linux.FileIdentity.Of(StandardError) is { } own
+        && FileIdentity.Of(StandardError) is { } own
         && stream.EndsWith($":{own.Inode}", StringComparison.Ordinal);
 }

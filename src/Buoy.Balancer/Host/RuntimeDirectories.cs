@@ -1,5 +1,6 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Host;
 

@@ -2,7 +2,8 @@ using System.Globalization;
 using Buoy.Balancer.Control.Cli;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Host;
 

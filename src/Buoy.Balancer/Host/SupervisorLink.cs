@@ -3,6 +3,8 @@ using System.Net;
 using System.Text;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Replication;
 
 namespace Buoy.Balancer.Host;

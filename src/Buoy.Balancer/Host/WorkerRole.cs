@@ -1,7 +1,8 @@
 using System.Globalization;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Host;
 

@@ -1,5 +1,3 @@
-using Buoy.Balancer.Expressions.Conditions;
-
 namespace Buoy.Balancer.Language;
 
 /// <summary>

@@ -1,3 +1,5 @@
+using Buoy.Linux.Processes;
+
 namespace Buoy.Balancer.Language;
 
 /// <summary>The state of the parser: the current line's words and location, and the messages so far.</summary>
@@ -7,10 +9,10 @@ internal partial class ParseContext(Func<string, string?> environment)
     private const string MustBeCorrected = "Correct this: a check, an apply and a reload refuse it.";
 
     /// <summary>Returns the ID of a user name, or null if it is unknown.</summary>
-    public Func<string, int?> FindUser { get; init; } = Linux.ProcessAccounts.FindUser;
+    public Func<string, int?> FindUser { get; init; } = ProcessAccounts.FindUser;
 
     /// <summary>Returns the ID of a group name, or null if it is unknown.</summary>
-    public Func<string, int?> FindGroup { get; init; } = Linux.ProcessAccounts.FindGroup;
+    public Func<string, int?> FindGroup { get; init; } = ProcessAccounts.FindGroup;
 
     /// <summary>Can encrypted passwords be compared on this machine?</summary>
     public bool CanHash { get; init; } = Linux.PasswordHash.IsAvailable;

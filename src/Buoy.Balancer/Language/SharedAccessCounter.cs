@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Buoy.Linux;
+using Buoy.Linux.Memory;
 
 namespace Buoy.Balancer.Language;
 

@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Buoy.Balancer.Language;
 
 /// <summary>A location in the configuration, for messages.</summary>

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Runtime.InteropServices;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Links;
@@ -68,7 +70,7 @@ internal sealed class LinkStream : IDisposable
                 count = -ControlSocket.EInvalid;
             }
 
-            Client = Engine.Sockets.Read(&source);
+            Client = Sockets.Read(&source);
         }
 
         if (count <= 0)

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Net;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Links;

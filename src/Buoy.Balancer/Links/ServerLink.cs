@@ -1,6 +1,7 @@
 using System.Net;
 using Buoy.Balancer.Language;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Links;
 

@@ -4,6 +4,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Balancer.StickTables;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Loading;
 

@@ -1,4 +1,3 @@
-using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Filters;
 using Buoy.Balancer.Filters.Caching;
 using Buoy.Balancer.Language;

@@ -2,6 +2,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
 using Buoy.Linux;
+
 namespace Buoy.Balancer.Loading;
 
 /// <summary>The global section (configuration manual, chapter 3).</summary>

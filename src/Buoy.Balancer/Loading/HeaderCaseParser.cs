@@ -1,5 +1,5 @@
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Loading;
 

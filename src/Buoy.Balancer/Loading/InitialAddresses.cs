@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Loading;
 

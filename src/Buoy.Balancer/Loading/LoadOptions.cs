@@ -1,3 +1,6 @@
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
+
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
@@ -8,7 +11,7 @@ public sealed record LoadOptions
     /// <summary>For a tool that reads haproxy.cfg as this node's balancer does.</summary>
     public static LoadOptions OfThisNode()
     {
-        var unit = Linux.UnitVariables.OfBalancer();
+        var unit = UnitVariables.OfBalancer();
         return new()
         {
             Variable = name => Environment.GetEnvironmentVariable(name) ?? unit.GetValueOrDefault(name),
@@ -23,10 +26,10 @@ public sealed record LoadOptions
     public Func<string?> QuicProblem { get; init; } = static () => Linux.Ngtcp2.Problem;
 
     /// <summary>Returns the ID of a user name, or null if it is unknown.</summary>
-    public Func<string, int?> FindUser { get; init; } = Linux.ProcessAccounts.FindUser;
+    public Func<string, int?> FindUser { get; init; } = ProcessAccounts.FindUser;
 
     /// <summary>Returns the ID of a group name, or null if it is unknown.</summary>
-    public Func<string, int?> FindGroup { get; init; } = Linux.ProcessAccounts.FindGroup;
+    public Func<string, int?> FindGroup { get; init; } = ProcessAccounts.FindGroup;
 
     /// <summary>Is there a library that encrypts passwords?</summary>
     public bool CanHash { get; init; } = Linux.PasswordHash.IsAvailable;

@@ -4,6 +4,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Balancer.Loading.TlsParsers;
 using Buoy.Balancer.Logging;
+using Buoy.Linux.Files;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading;
@@ -13,7 +14,7 @@ namespace Buoy.Balancer.Loading;
 /// </summary>
 internal sealed class LoadingContext(Func<string, string?> environment, CertificateStore? certificates = null)
     : ParseContext(
-        name => Linux.ReferencedFiles.Variable(name, environment(name)) ?? Logging.SessionLine.Variable(name))
+        name => ReferencedFiles.Variable(name, environment(name)) ?? Logging.SessionLine.Variable(name))
 {
     /// <summary>The value of <c>tune.stick-counters</c> so far.</summary>
     public int StickCounters { get; set; } = StickTables.TrackedCounters.Size;

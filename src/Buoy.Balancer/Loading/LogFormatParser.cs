@@ -1,4 +1,3 @@
-using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;

@@ -5,6 +5,7 @@ using Buoy.Balancer.Logging;
 using Buoy.Balancer.Peers;
 using Buoy.Balancer.StickTables;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Loading;
 

@@ -2,7 +2,6 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
-using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Loading;
 

@@ -3,7 +3,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.CheckParsers;
 using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Balancer.Logging;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Loading;
 

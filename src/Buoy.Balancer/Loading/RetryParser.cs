@@ -1,6 +1,4 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Language;
-using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Loading;
 

@@ -3,7 +3,6 @@ using Buoy.Balancer.Filters.Caching;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Balancer.Mailers;
-using Buoy.Balancer.Peers;
 
 namespace Buoy.Balancer.Loading;
 

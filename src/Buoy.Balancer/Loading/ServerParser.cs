@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Servers;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
@@ -210,13 +211,13 @@ internal static class ServerParser
                 return server with { SendProxy = 2 };
             case "send-proxy-v2-ssl" or "send-proxy-v2-ssl-cn":
                 return server with { SendProxy = 2,
-                    ProxyOptions = server.ProxyOptions | Engine.ProxyHeaderOptions.Ssl
-                        | (o == "send-proxy-v2-ssl" ? 0 : Engine.ProxyHeaderOptions.ClientName) };
+                    ProxyOptions = server.ProxyOptions | ProxyHeaderOptions.Ssl
+                        | (o == "send-proxy-v2-ssl" ? 0 : ProxyHeaderOptions.ClientName) };
             case "no-send-proxy-v2-ssl" or "no-send-proxy-v2-ssl-cn":
                 return server with
                 {
                     ProxyOptions = server.ProxyOptions & ~(o == "no-send-proxy-v2-ssl"
-                        ? Engine.ProxyHeaderOptions.Ssl : Engine.ProxyHeaderOptions.ClientName),
+                        ? ProxyHeaderOptions.Ssl : ProxyHeaderOptions.ClientName),
                 };
             case "no-send-proxy":
                 return server with { SendProxy = server.SendProxy == 1 ? 0 : server.SendProxy };
@@ -488,20 +489,20 @@ internal static class ServerParser
             $"'init-state' expects fully-up, up, down, fully-down or none, but got '{a}'."),
     };
 
-    private static Engine.ProxyHeaderOptions ProxyOptions(string list, Engine.ProxyHeaderOptions options)
+    private static ProxyHeaderOptions ProxyOptions(string list, ProxyHeaderOptions options)
     {
         foreach (string o in list.Split(','))
         {
             options |= o switch
             {
-                "crc32c" => Engine.ProxyHeaderOptions.Crc32C,
-                "unique-id" => Engine.ProxyHeaderOptions.UniqueId,
-                "authority" => Engine.ProxyHeaderOptions.Authority,
-                "ssl" => Engine.ProxyHeaderOptions.Ssl,
-                "cert-cn" => Engine.ProxyHeaderOptions.ClientName,
-                "ssl-cipher" => Engine.ProxyHeaderOptions.Cipher,
-                "cert-sig" => Engine.ProxyHeaderOptions.Signature,
-                "cert-key" => Engine.ProxyHeaderOptions.Key,
+                "crc32c" => ProxyHeaderOptions.Crc32C,
+                "unique-id" => ProxyHeaderOptions.UniqueId,
+                "authority" => ProxyHeaderOptions.Authority,
+                "ssl" => ProxyHeaderOptions.Ssl,
+                "cert-cn" => ProxyHeaderOptions.ClientName,
+                "ssl-cipher" => ProxyHeaderOptions.Cipher,
+                "cert-sig" => ProxyHeaderOptions.Signature,
+                "cert-key" => ProxyHeaderOptions.Key,
                 _ => throw new ConfigurationException($"'{o}' : proxy v2 option not implemented."),
             };
         }

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Loading;
 

@@ -1,5 +1,4 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Loading;

@@ -3,7 +3,7 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.StickTables;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading;

@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Buoy.Balancer.Logging;
 
 /// <summary>

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 
 namespace Buoy.Balancer.Logging;
 

@@ -1,4 +1,3 @@
-using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Http;
 using Buoy.Tls;

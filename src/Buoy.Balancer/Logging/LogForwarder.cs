@@ -1,9 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
-using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Logging;
 

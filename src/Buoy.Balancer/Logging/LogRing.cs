@@ -3,7 +3,8 @@ using System.Net;
 using System.Text;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Logging;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Buoy.Balancer.Language;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Logging;
 

@@ -1,4 +1,3 @@
-using System.Net;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Logging;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Language;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Mailers;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.State;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Metrics;
 
 namespace Buoy.Balancer.Metrics;

@@ -5,6 +5,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
 using Buoy.Balancer.StickTables;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Peers;
 

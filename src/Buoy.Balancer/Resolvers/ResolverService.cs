@@ -1,6 +1,6 @@
 using System.Net;
-using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Resolvers;
 

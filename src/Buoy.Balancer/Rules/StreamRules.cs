@@ -1,9 +1,9 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Filters;
 using Buoy.Balancer.Filters.Caching;
 using Buoy.Balancer.Language;
-using Buoy.Balancer.State;
 using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Rules;
@@ -197,7 +197,7 @@ internal sealed class StreamRules : IDisposable
     public bool IsReused { get; set; }
 
     /// <summary>Why the last TLS handshake with a server failed.</summary>
-    public Engine.ConnectionError? ServerError { get; set; }
+    public ConnectionError? ServerError { get; set; }
 
     /// <summary>
     /// The error code with which the server reset its stream. It is kept because the log line is written after that

@@ -1,4 +1,4 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.StickTables;
@@ -38,7 +38,7 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
     /// Looks up the destination address and stores it for later stages and requests, because that takes up to three
     /// system calls.
     /// </summary>
-    protected override Engine.SocketAddressBytes AskDestination()
+    protected override SocketAddressBytes AskDestination()
     {
         if (Stream is null)
         {

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.State;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.State;
 

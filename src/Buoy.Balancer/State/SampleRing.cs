@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 
 namespace Buoy.Balancer.State;
 

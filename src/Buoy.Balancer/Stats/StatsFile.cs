@@ -1,5 +1,5 @@
 using Buoy.Balancer.State;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Stats;
 

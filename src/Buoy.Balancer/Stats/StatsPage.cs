@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
-using Buoy.Linux;
 
 namespace Buoy.Balancer.Stats;
 

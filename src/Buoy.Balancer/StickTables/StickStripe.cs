@@ -1,5 +1,4 @@
 using System.Numerics;
-using System.Runtime.InteropServices;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.StickTables;

@@ -1,6 +1,6 @@
 using System.Text;
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Trials;
 

@@ -1,9 +1,9 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Links;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Addresses;
 
 /// <summary>The floating IPs of the configuration, whichever agent moves them.</summary>
 internal static class FloatingAddresses

@@ -1,14 +1,17 @@
 using System.Net;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership;
 using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Addresses;
 
 /// <summary>
 /// The I/O that all floating IPs share: the heartbeats with their paths, and the files of clients and MAC addresses.

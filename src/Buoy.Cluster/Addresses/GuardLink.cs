@@ -1,13 +1,14 @@
 using System.Net;
-using System.Net.Sockets;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Sockets;
 using Buoy.Membership;
 using Buoy.Network;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Addresses;
 
 /// <summary>
 /// What the floating IPs need when the ring is down: the file with the members' last known MAC addresses, and the UDP

@@ -1,7 +1,7 @@
 using System.Net;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Addresses;
 
 /// <summary>
 /// The addresses from which a ring without a key takes heartbeats. They are those of the node list, and the further

@@ -3,7 +3,7 @@ using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Network;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Addresses;
 
 /// <summary>The IP addresses of the cluster's nodes, absent ones too. Floating IPs may be among them.</summary>
 /// <param name="reported">Returns the addresses that the other nodes reported last.</param>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Buoy.Cib;
+using Buoy.Cluster.Witness;
 using Buoy.Membership;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;

@@ -1,8 +1,8 @@
 using System.Globalization;
-using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Merging;
+using Buoy.Cluster.Witness;
 
 namespace Buoy.Cluster.Controller;
 

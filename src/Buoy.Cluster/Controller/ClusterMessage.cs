@@ -6,6 +6,7 @@ using Buoy.Cib;
 using Buoy.Cluster.Controller.Attributes;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
 
 namespace Buoy.Cluster.Controller;
 

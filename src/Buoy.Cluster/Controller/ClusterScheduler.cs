@@ -17,6 +17,6 @@ public sealed class ClusterScheduler : IClusterScheduler
 
     /// <inheritdoc/>
     public string? Explain(XElement cib, DateTimeOffset now, string resource) =>
-        Buoy.Scheduler.Explain.Text(
+        Buoy.Scheduler.Explaining.Explain.Text(
             new PlacementExplainer(PlacementFacts.Of(cib, now, PosixRegex.Match), PosixRegex.Match).Of(resource));
 }

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Membership;

@@ -1,6 +1,5 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Cluster.Controller.Attributes;
 using Buoy.Cluster.Controller.Fencing;
 
 namespace Buoy.Cluster.Controller;

@@ -1,4 +1,5 @@
 using Buoy.Cib;
+using Buoy.Cluster.Witness;
 using Buoy.Membership;
 using Buoy.Service.Placing;
 

@@ -1,7 +1,9 @@
 using System.Text;
 using Buoy.Cib;
+using Buoy.Cluster.Addresses;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Network.Floating;

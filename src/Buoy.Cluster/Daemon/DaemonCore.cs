@@ -1,10 +1,11 @@
 using Buoy.Agents;
-using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.NodeHealth;
 using Buoy.Cluster.Controller.Validation;
 using Buoy.Cluster.Host;
-using Buoy.Control;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
+using Buoy.Cluster.Witness;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Network.Floating;

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Buoy.Cluster.Daemon;
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;

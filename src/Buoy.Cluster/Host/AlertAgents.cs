@@ -2,6 +2,7 @@ using System.Globalization;
 using Buoy.Agents;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
+using Buoy.Cluster.Logging;
 using Microsoft.Extensions.Logging;
 
 namespace Buoy.Cluster.Host;

@@ -1,3 +1,5 @@
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Cluster.Witness;
 using Buoy.Control;
 using Buoy.Linux;

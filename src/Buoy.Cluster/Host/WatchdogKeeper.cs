@@ -1,5 +1,6 @@
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Cluster.Host;
 

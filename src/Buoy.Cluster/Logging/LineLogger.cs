@@ -1,7 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Logging;
 
 /// <summary>
 /// A logger that hands each message as one line to a writer: corosync.conf's <c>logging</c> section decides what the

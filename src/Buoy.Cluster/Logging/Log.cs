@@ -1,7 +1,7 @@
 using Buoy.Cluster.Controller;
 using Microsoft.Extensions.Logging;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Logging;
 
 /// <summary>The daemon's log catalogue. Ids are stable: 100-199 the controller's, 200-299 the parts'.</summary>
 internal static partial class Log

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Logging;
 
 /// <summary>
 /// Logs at most ten equal messages in a period, and counts the rest. They need not be consecutive, because a retry

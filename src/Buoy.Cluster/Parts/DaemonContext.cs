@@ -7,7 +7,7 @@ using Buoy.Membership;
 using Buoy.Network.Floating;
 using Microsoft.Extensions.Logging;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Parts;
 
 /// <summary>What the daemon offers to an <see cref="IDaemonPart"/>.</summary>
 public sealed class DaemonContext

@@ -1,7 +1,7 @@
 using Buoy.Control;
 using Buoy.Membership;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Parts;
 
 /// <summary>
 /// What a feature does inside the cluster daemon. A part implements only the members that it needs, and all of them

@@ -2,7 +2,7 @@ using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Parts;
 
 /// <summary>Gives the daemon's events to its parts, in the order of the list, and contains their faults.</summary>
 internal sealed class PartList(EventLoop loop) : IDisposable

@@ -1,7 +1,7 @@
 using Buoy.Membership.Services;
 using Buoy.Network.Floating;
 
-namespace Buoy.Cluster;
+namespace Buoy.Cluster.Parts;
 
 /// <summary>
 /// The first byte of each message that daemons send through the ring. It names the part that receives the message.

@@ -1,7 +1,7 @@
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Requests;
 
 /// <summary>The user of a control connection, as the kernel and the C library's name services identify it.</summary>
 internal sealed record Caller(string User, string Groups)

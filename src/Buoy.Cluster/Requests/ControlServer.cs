@@ -3,8 +3,10 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Requests;
 
 /// <summary>
 /// The server side of the control socket; <see cref="ControlRequest"/> describes the framing. It runs on the loop and

@@ -1,7 +1,7 @@
 using Buoy.Control;
 using Buoy.Linux;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Requests;
 
 /// <summary>
 /// Carries requests from the daemon's other threads to its loop. They need no socket, so they work while the run

@@ -3,9 +3,10 @@ using System.Globalization;
 using System.Text;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Membership.Services;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Services;
 
 /// <summary>
 /// Runs the availability manager on the daemon's event loop. Its processes are the clients of the service socket, a

@@ -1,4 +1,4 @@
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Services;
 
 /// <summary>
 /// A queue of bytes that wait to be written. It holds them in chunks of one size, from a pool that many queues share. A

@@ -2,12 +2,14 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Membership.Services;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Services;
 
 /// <summary>
 /// The Corosync services that the daemon offers to local processes: process groups, cmap, quorum notifications, and the

@@ -1,8 +1,10 @@
 using System.Buffers.Binary;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Services;
 
 /// <summary>Handles the requests of the service socket's clients. It is called on the loop.</summary>
 internal interface IServiceRequests

@@ -1,7 +1,8 @@
 using Buoy.Cib.Persistence;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Storage;
 
 /// <summary>
 /// Writes CIBs on a thread of its own, so that the event loop never waits for the disk. CIBs that arrive during a write

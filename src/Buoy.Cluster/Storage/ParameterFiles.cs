@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Buoy.Cluster.Controller.Transitions;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Cluster.Storage;
 
 /// <summary>
 /// Keeps <see cref="RunningParameters"/> for the next daemon, in one file per resource. Like the resources, the run

@@ -1,10 +1,11 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Cluster.Controller;
 using Buoy.Membership;
 using Buoy.Membership.Witness;
 using Buoy.Network.Floating;
 
-namespace Buoy.Cluster.Controller;
+namespace Buoy.Cluster.Witness;
 
 /// <summary>
 /// Connects a node's witness client to its cluster. The configuration says whether there is a witness, views and quorum

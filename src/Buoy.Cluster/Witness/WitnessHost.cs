@@ -1,12 +1,12 @@
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Witness;
+using Buoy.Cluster.Daemon;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Membership.Witness;
 using Buoy.Network.Floating;
 
-namespace Buoy.Cluster.Daemon;
+namespace Buoy.Cluster.Witness;
 
 /// <summary>
 /// The daemon's side of the witness. It keeps a link to the configured witness, and multicasts to the members whether

@@ -1,10 +1,14 @@
 using System.Text;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Sockets;
 using Buoy.Membership;
 using Buoy.Tls.Sharing;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Acme;
 
 /// <summary>
 /// Distributes a balancer's ACME accounts, orders and certificates to all nodes, and stores them in one file on each.

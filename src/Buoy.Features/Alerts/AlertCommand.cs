@@ -1,14 +1,13 @@
 using System.CommandLine;
 using System.Text.Json;
 using Buoy.Cib;
-using Buoy.Cluster.Alerts;
 using Buoy.Control;
-using Buoy.Daily;
-using Buoy.Service.Alerts;
+using Buoy.Features.Alerts.Planning;
+using Buoy.Features.Daily;
 using Buoy.Service.Verdicts;
-using static Buoy.Daily.DailyTask;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Alerts;
+namespace Buoy.Features.Alerts;
 
 /// <summary>A row of <c>buoy alert list</c>. Its JSON has these properties, so none is ever renamed.</summary>
 internal sealed record ListedRecipient(string Id, string Kind, string Target, string? Error);

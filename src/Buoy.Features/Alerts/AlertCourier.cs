@@ -4,12 +4,14 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
-using Buoy.Cluster.Probes;
 using Buoy.Control;
+using Buoy.Features.Alerts.Planning;
+using Buoy.Features.Probes;
 using Buoy.Linux;
-using Buoy.Service.Alerts;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Cluster.Alerts;
+namespace Buoy.Features.Alerts;
 
 /// <summary>
 /// Delivers a message. Its errors reach the log and the status, so they quote no exception's text and no program's

@@ -1,14 +1,14 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
+using Buoy.Features.Alerts.Planning;
 using Buoy.Linux;
 using Buoy.Membership;
-using Buoy.Service.Alerts;
 using Buoy.Tls.Sharing;
 
-namespace Buoy.Cluster.Alerts;
+namespace Buoy.Features.Alerts;
 
 /// <summary>
 /// Connects the <see cref="AlertPlanner"/> with the ring, the store and the recipients. The status is read, and each

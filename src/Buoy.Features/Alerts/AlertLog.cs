@@ -2,7 +2,7 @@ using Buoy.Control;
 using Buoy.Service.Verdicts;
 using Microsoft.Extensions.Logging;
 
-namespace Buoy.Cluster.Alerts;
+namespace Buoy.Features.Alerts;
 
 internal static partial class AlertLog
 {

@@ -2,11 +2,13 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Buoy.Control;
+using Buoy.Features.Alerts.Planning;
 using Buoy.Linux;
-using Buoy.Service.Alerts;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Tls.Sharing;
 
-namespace Buoy.Cluster.Alerts;
+namespace Buoy.Features.Alerts;
 
 /// <summary>
 /// The <see cref="AlertBook"/> as shared secrets, in a file that only root reads. Their names are

@@ -1,12 +1,11 @@
-using Buoy.Control;
 using System.Text.Json;
 using Buoy.Cib;
-using Buoy.Service.Alerts;
+using Buoy.Control;
+using Buoy.Features.Alerts.Planning;
+using Buoy.Features.Status;
 using Buoy.Service.Verdicts;
-using Buoy.Shell.Cluster;
-using Buoy.Status;
 
-namespace Buoy.Alerts;
+namespace Buoy.Features.Alerts;
 
 /// <summary>Gets the status for the alerts with the code of <c>buoy status</c>, so the two cannot differ.</summary>
 internal static class StatusSampler

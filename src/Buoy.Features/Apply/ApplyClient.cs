@@ -5,7 +5,7 @@ using Buoy.Control;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Terminal;
 
-namespace Buoy.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// Asks the daemon for an apply, and prints what it reports. The apply goes on if this process ends. Throws

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// Keeps what each apply has printed until its command asks for it. A command that is stopped or gone holds nothing up.

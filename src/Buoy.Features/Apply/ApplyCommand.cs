@@ -2,12 +2,12 @@ using System.CommandLine;
 using System.Diagnostics;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Status;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Status;
 using Microsoft.Win32.SafeHandles;
 
-namespace Buoy.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary><c>buoy apply</c> and <c>buoy diff</c>: haproxy.cfg and the files that it names, on all nodes.</summary>
 internal static class ApplyCommand

@@ -1,4 +1,4 @@
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// One node's part in the applies of one resource. It is pure: an event, the facts and the time go in, and effects come

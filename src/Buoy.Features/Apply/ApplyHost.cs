@@ -1,10 +1,11 @@
 using System.Text.Json;
 using Buoy.Agents;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>What the applies need to know of the cluster besides the journal.</summary>
 /// <param name="Nodes">The ids of all configured nodes.</param>

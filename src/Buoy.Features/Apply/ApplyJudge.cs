@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// Brings the last apply to its verdict. It is pure, and keeps nothing that the journal could not give it again.

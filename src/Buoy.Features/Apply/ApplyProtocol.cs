@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>An online node that the last apply was meant for.</summary>
 /// <param name="Result">Null while it has not finished with that apply.</param>

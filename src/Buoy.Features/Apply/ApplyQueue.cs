@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// Brings the requests of this node's commands to their commit, and reports the verdict to them. It is pure.

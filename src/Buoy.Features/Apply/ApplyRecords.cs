@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>The version of a resource's files that was applied last.</summary>
 /// <param name="Previous">What an undo returns to if no node served during the apply. Null: nothing.</param>

@@ -1,9 +1,9 @@
 using Buoy.Agents;
-using Buoy.Cluster.Sharing;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>The parts of the daemon that the applies and revisions of all resources work with.</summary>
 internal sealed record ApplyServices(

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>What <c>buoy apply</c> prints about its result. Scripts read these texts.</summary>
 internal static class ApplyTexts

@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Probes;
+using Buoy.Features.Probes;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>Gives the daemon its trials. They run on a thread that may wait for its loop.</summary>
 internal sealed class DaemonTrials(DaemonCall call) : IApplyTrial

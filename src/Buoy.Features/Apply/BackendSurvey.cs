@@ -1,12 +1,12 @@
 using System.Globalization;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Daily;
+using Buoy.Features.Relay;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Top;
 
-namespace Buoy.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>Asks the active balancers how many servers of each backend are up.</summary>
 internal static class BackendSurvey

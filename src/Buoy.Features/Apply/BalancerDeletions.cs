@@ -1,4 +1,4 @@
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>What the CIB has at one moment.</summary>
 /// <param name="Balancers">The configuration file of each built-in balancer that this node knows, by its name.</param>

@@ -1,9 +1,9 @@
 using Buoy.Agents;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>Lays stored versions out for candidates, and has those asked. It runs on the worker's thread.</summary>
 internal sealed class CandidateTrials(IApplyTrial trial, FileStore store, BalancerSetup setup, LocalFiles local)

@@ -1,10 +1,10 @@
 using System.Text.Json;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>Requests to all nodes, this one included, and the versions of files that they need.</summary>
 internal sealed class FileExchange

@@ -1,13 +1,13 @@
 using System.Text;
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
 using Buoy.Replication;
-using static Buoy.Cluster.Sharing.FilePaths;
+using static Buoy.Features.Apply.Sharing.FilePaths;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// Compares this node's files with a version from another node, and installs it. It writes only where this node's own

@@ -1,8 +1,8 @@
-using Buoy.Cluster.Sharing;
-using Buoy.Linux;
-using static Buoy.Cluster.Sharing.FilePaths;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
+using static Buoy.Features.Apply.Sharing.FilePaths;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>What is done for one item of a version.</summary>
 /// <param name="Place">The real path that is written, made or removed; null: only the link is.</param>

@@ -1,11 +1,11 @@
 using System.Text.Json;
 using Buoy.Agents;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// Brings this node to the version of the files that was applied last, once for each apply. The journal holds the

@@ -1,10 +1,10 @@
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// One node's part of <see cref="FileCommand.Stage"/>. It is made on the loop, and runs on the worker's thread.

@@ -1,12 +1,12 @@
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
-using Buoy.Cluster.Host;
-using Buoy.Cluster.Sharing;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>Runs the steps of <see cref="FileCommand"/> for this node, and serves this node's part of them.</summary>
 internal sealed class FileSteps(

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
-using Buoy.Cluster.Sharing;
-using Buoy.Linux;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>Versions of files on this node's disk, each under its digest. For root only: they may hold keys.</summary>
 internal sealed class FileStore(string directory)

@@ -1,4 +1,4 @@
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>Sorts what the online nodes have made of an apply into errors and warnings. Pure.</summary>
 internal sealed class InstallResults(ApplyRun run, IReadOnlyList<NodeResult> nodes)

@@ -1,9 +1,9 @@
 using Buoy.Agents;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>The parts of a <see cref="Revision"/> that come from its files.</summary>
 /// <param name="Changed">All files that differ from the current revision, or null if that is not in the store.</param>

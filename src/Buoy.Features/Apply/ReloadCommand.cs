@@ -3,7 +3,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Composition;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// <c>buoy reload</c>: the balancers of this node, or of all, load their changed haproxy.cfg; no request fails.

@@ -1,11 +1,12 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Buoy.Agents;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Apply;
 
 /// <summary>A request to reload, which has no results, or one node's response to it.</summary>
 /// <param name="Origin">The node that was asked by a tool.</param>

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// The revisions of one resource, the oldest first. Each node publishes its own copy, and the list is their merge, so

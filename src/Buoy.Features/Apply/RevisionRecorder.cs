@@ -1,10 +1,11 @@
 using System.Text.Json;
 using Buoy.Agents;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// Records a revision whenever this node's active balancer has loaded other files, and keeps the files of every node's

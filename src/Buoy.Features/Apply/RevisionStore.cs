@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using Buoy.Cluster.Sharing;
-using Buoy.Linux;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>A piece of a version: some bytes as they are, and then the content with that digest, if any.</summary>
 internal sealed record ManifestPart(byte[] Head, string? Content);

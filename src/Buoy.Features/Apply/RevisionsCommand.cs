@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Buoy.Control;
-using Buoy.Daily;
+using Buoy.Features.Daily;
 
-namespace Buoy.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>A revision as the JSON has it, so no property is ever renamed.</summary>
 /// <param name="Probes">passed, failed or untested.</param>

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// Works out which nodes' files have served clients, from their responses to the staging step of an apply. Does no I/O.

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>Draws the conclusions from the nodes' responses to a stage. Pure.</summary>
 internal sealed class StageResults(PendingApply pending, ApplyFacts facts)

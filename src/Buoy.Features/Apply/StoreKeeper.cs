@@ -1,10 +1,10 @@
 using System.Xml.Linq;
 using Buoy.Agents;
-using Buoy.Cluster.Sharing;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>
 /// Removes from this node's store what no balancer needs. Each node removes a deleted balancer's files by itself. Its

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Apply;
+namespace Buoy.Features.Apply;
 
 /// <summary>Joins what the active nodes' candidates have found in a stage. It is pure.</summary>
 internal sealed class TrialFindings(List<FileResponse> staged)

@@ -1,12 +1,12 @@
-using Buoy.Invocation;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib.Persistence;
+using Buoy.Features.Invocation;
+using Buoy.Features.Setup;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Transport;
-using Buoy.Setup;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>
 /// The content of a backup archive. Its methods throw <see cref="FormatException"/> if it is damaged.

@@ -1,9 +1,9 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <param name="Content">The file's bytes, or null for a directory or a link.</param>
 internal sealed record BackupItem(string Path, FilePermissions Permissions, byte[]? Content, string? Link = null)

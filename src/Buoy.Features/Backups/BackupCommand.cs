@@ -1,13 +1,14 @@
-using Buoy.Invocation;
 using System.CommandLine;
-using Buoy.Composition;
 using Buoy.Control;
-using Buoy.Daily;
+using Buoy.Features.Daily;
+using Buoy.Features.Invocation;
+using Buoy.Features.Setup;
 using Buoy.Linux;
-using Buoy.Setup;
-using static Buoy.Daily.DailyTask;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary><c>buoy backup</c>.</summary>
 internal static class BackupCommand

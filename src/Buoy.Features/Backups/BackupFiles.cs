@@ -1,6 +1,7 @@
-using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>Reads the files of a backup, and leaves out what a new machine gets in another way.</summary>
 internal sealed class BackupFiles

@@ -1,8 +1,8 @@
-using Buoy.Cluster.Evidence;
+using Buoy.Features.Evidence;
+using Buoy.Features.Setup;
 using Buoy.Linux;
-using Buoy.Setup;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>The node that made a backup.</summary>
 /// <param name="Address">

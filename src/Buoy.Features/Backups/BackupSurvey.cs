@@ -1,11 +1,12 @@
 using System.Xml.Linq;
-using Buoy.Cluster.Alerts;
 using Buoy.Cluster.Migrations;
+using Buoy.Features.Alerts;
+using Buoy.Features.Setup;
 using Buoy.Linux;
-using Buoy.Setup;
-using static Buoy.Backups.BackupFiles;
+using Buoy.Linux.Files;
+using static Buoy.Features.Backups.BackupFiles;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>Finds what a new machine needs to become a node of this cluster, and what the operator must know.</summary>
 internal sealed class BackupSurvey

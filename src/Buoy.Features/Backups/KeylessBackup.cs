@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using Buoy.Linux;
-using Buoy.Setup;
+using Buoy.Features.Setup;
+using Buoy.Linux.Files;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>Gives a key to the backup of a ring that ran without one, and that would not start so.</summary>
 internal static class KeylessBackup

@@ -1,4 +1,4 @@
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>Follows the symbolic links in an absolute path, on the disk or in an archive.</summary>
 internal static class LinkPath

@@ -2,14 +2,14 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
-using Buoy.Install;
-using Buoy.Lab;
-using Buoy.Linux;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Machine;
+using Buoy.Features.Setup;
+using Buoy.Linux.Files;
 using Buoy.Service;
-using Buoy.Setup;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>
 /// Finds the paths that appear in the configuration. Many of them are not files, for example the paths of URLs.

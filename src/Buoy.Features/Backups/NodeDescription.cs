@@ -1,17 +1,16 @@
-using Buoy.Invocation;
 using System.Security.Cryptography;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Persistence;
-using Buoy.Cluster.Sharing;
-using Buoy.Composition;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Invocation;
+using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 using Buoy.Service;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>
 /// Describes what must be equal on all nodes, in lines of the form "DIGEST PART": the CIB, the node list and the

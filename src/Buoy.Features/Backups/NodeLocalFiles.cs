@@ -1,8 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Cluster.Sharing;
+using Buoy.Features.Apply.Sharing;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>
 /// The files of a backup that may differ between the nodes on purpose: scripts, and what <c>local-files</c> names.

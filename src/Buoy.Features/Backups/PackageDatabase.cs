@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Security.Cryptography;
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <param name="Digest">The digest of the file as shipped, in hex. It is empty if there is none, as for a link.</param>
 /// <param name="IsConfiguration">

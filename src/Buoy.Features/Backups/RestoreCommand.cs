@@ -1,20 +1,20 @@
-using Buoy.Invocation;
 using System.CommandLine;
 using System.Text;
 using System.Xml.Linq;
-using Buoy.Cluster.Evidence;
 using Buoy.Cluster.Migrations;
-using Buoy.Composition;
 using Buoy.Control;
-using Buoy.Daily;
-using Buoy.Install;
-using Buoy.Linux;
+using Buoy.Features.Daily;
+using Buoy.Features.Evidence;
+using Buoy.Features.Invocation;
+using Buoy.Features.Machine;
+using Buoy.Features.Setup;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
-using Buoy.Setup;
-using static Buoy.Daily.DailyTask;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary><c>buoy restore</c>.</summary>
 internal static class RestoreCommand

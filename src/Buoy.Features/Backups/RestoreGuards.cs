@@ -1,14 +1,14 @@
 using System.Text;
 using Buoy.Cib;
-using Buoy.Cluster.Evidence;
 using Buoy.Control;
-using Buoy.Daily;
-using Buoy.Install;
+using Buoy.Features.Evidence;
+using Buoy.Features.Machine;
+using Buoy.Features.Relay;
+using Buoy.Features.Setup;
 using Buoy.Membership.Host;
-using Buoy.Setup;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>Finds reasons why a restored backup would not take effect. Nothing here changes the machine.</summary>
 internal sealed class RestoreGuards(Backup backup, string path, ControlConnection daemon)

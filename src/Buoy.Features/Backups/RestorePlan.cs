@@ -1,7 +1,7 @@
-using Buoy.Linux;
-using Buoy.Setup;
+using Buoy.Features.Setup;
+using Buoy.Linux.Files;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>
 /// Writes an archive's entries to this machine. The constructor changes nothing, and throws <see cref="IOException"/>

@@ -1,6 +1,6 @@
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Backups;
+namespace Buoy.Features.Backups;
 
 /// <summary>The commands that bring a backup's configuration back on a cluster that keeps running.</summary>
 internal static class UndoAdvice

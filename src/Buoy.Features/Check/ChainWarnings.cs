@@ -1,6 +1,6 @@
 using Buoy.Balancer.Configuration;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>
 /// Warns of chained frontends, which deadlock if the clients of the outer ones can use up the global maxconn.

@@ -4,14 +4,15 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Protection;
+using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>
 /// <c>buoy check</c>: reads haproxy.cfg, corosync.conf and the resources as the daemons would, predicts how long each

@@ -1,4 +1,4 @@
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>The JSON of <c>buoy check</c>.</summary>
 internal sealed class CheckReport

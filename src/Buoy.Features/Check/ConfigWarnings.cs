@@ -4,7 +4,7 @@ using Buoy.Linux;
 using Buoy.Membership.Configuration;
 using Buoy.Service;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>A warning about a risky setting.</summary>
 /// <param name="Place">File and line, or the resource.</param>

@@ -6,7 +6,7 @@ using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Service.Placing;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>Computes from the configuration how long each kind of failure goes undetected.</summary>
 internal static class DetectionTimes

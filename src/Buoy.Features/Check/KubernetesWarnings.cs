@@ -1,7 +1,7 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Kubernetes;
+using Buoy.Features.Kubernetes;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>Warns of a Kubernetes API listener that closes its connections when the API servers are slow.</summary>
 internal static class KubernetesWarnings

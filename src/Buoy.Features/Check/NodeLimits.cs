@@ -5,7 +5,7 @@ using Buoy.Balancer.StickTables;
 using Buoy.Cib;
 using Buoy.Service;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>
 /// Finds the limits and settings of a haproxy.cfg that behave differently when several nodes are active.

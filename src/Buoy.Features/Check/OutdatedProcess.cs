@@ -1,9 +1,11 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Draining;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>A process on this machine whose release is too old to run beside this program.</summary>
 /// <param name="Role">What it is, such as "balancer".</param>
@@ -16,7 +18,7 @@ internal sealed record OutdatedProcess(int Pid, string Role, string Release)
     /// <summary>Returns the balancers and drain keepers that a daemon has started, and that may outlive it.</summary>
     public static List<OutdatedProcess> Leftovers()
     {
-        var keepers = Listed("drain-*.pid", Composition.DrainCommand.KeeperSubcommand);
+        var keepers = Listed("drain-*.pid", DrainCommand.KeeperSubcommand);
         string[] lists = ["balancer-*.workers", "balancer-*.kept", "balancer-*.standby"];
         var balancers = lists.SelectMany(static list => Listed(list, "-db")).Distinct();
         var found = keepers.Select(static pid => Of(pid, "drain keeper"))

@@ -1,8 +1,9 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>A TCP port that a NAT rule of this node forwards to another host, such as a container.</summary>
 internal sealed record PublishedPort(string Port, IPAddress To);
@@ -28,7 +29,7 @@ internal static partial class PublishedPorts
         string.Join('\n', Listings.Where(static command => File.Exists(command[0]))
             .Select(static command => LabProcess.Run(command, timeoutMs: TimeoutMs).Output)),
         [.. (f.Resources?.Primitives ?? []).SelectMany(static p => p.Addresses).Select(Parse).OfType<IPAddress>()],
-        [.. Linux.UdpInterfaces.List().Select(static i => Parse($"{i.Address}")).OfType<IPAddress>()]);
+        [.. UdpInterfaces.List().Select(static i => Parse($"{i.Address}")).OfType<IPAddress>()]);
 
     /// <param name="rules">The rules, as nft or iptables-save prints them.</param>
     /// <param name="own">This node's addresses. A rule that forwards to one of them only changes the port.</param>

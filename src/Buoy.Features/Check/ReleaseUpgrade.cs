@@ -6,7 +6,7 @@ using Buoy.Network;
 using Buoy.Shell.Cluster;
 using Buoy.Splice;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>Finds out whether the cluster's daemons are recent enough for an upgrade node by node.</summary>
 internal static class ReleaseUpgrade

@@ -1,14 +1,14 @@
-using Buoy.Invocation;
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Invocation;
+using Buoy.Features.Setup;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Host;
-using Buoy.Setup;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>Finds out whether this node would meet the others again after a restart with this program.</summary>
 internal static class RingUpgrade

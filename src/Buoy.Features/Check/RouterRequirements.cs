@@ -1,6 +1,6 @@
 using Buoy.Cib;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>
 /// Settings of a BGP router that no node can see. They are always printed, so they do not count as warnings.

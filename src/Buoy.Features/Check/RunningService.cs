@@ -1,6 +1,6 @@
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>How a running process of any release was started.</summary>
 /// <param name="Program">The path of its program, which may have been replaced since.</param>

@@ -3,7 +3,7 @@ using Buoy.Cluster.Controller;
 using Buoy.Control;
 using Buoy.Network;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>
 /// Advises on servers behind an interface without a floating IP, whose responses may not be routed to the floating IP.

@@ -4,9 +4,9 @@ using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Service;
 using Buoy.Service.Guessing;
-using static Buoy.Check.DetectionTimes;
+using static Buoy.Features.Check.DetectionTimes;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>
 /// The lines of the <see cref="DetectionTimes"/> that depend on how the service behind the floating IPs is run.

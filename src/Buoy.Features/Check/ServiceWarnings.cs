@@ -1,8 +1,7 @@
-using Buoy.Cib;
 using Buoy.Service;
 using Buoy.Service.Guessing;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>
 /// Warns of checks that are not marked as the check of the operator's service, and so protect it less well.

@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Shell.Configure;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>
 /// Warns of parameters that a built-in agent does not know. <c>crm resource param</c> and the other tools store any

@@ -1,4 +1,3 @@
-using Buoy.Invocation;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Net;
@@ -7,10 +6,12 @@ using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Cluster.Migrations;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Invocation;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Terminal;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Check;
 
 /// <summary>
 /// <c>buoy check --upgrade</c>: does this program accept the files of the running services? Each file is checked with

@@ -3,13 +3,13 @@ using System.CommandLine.Completions;
 using System.Net;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
-using Buoy.Scale;
+using Buoy.Features.Scale;
+using Buoy.Features.Setup;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
-using Buoy.Setup;
-using static Buoy.Daily.DailyTask;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Daily;
 
 /// <summary><c>buoy address</c>: further floating IPs of a running cluster.</summary>
 internal static class AddressCommand

@@ -2,9 +2,9 @@ using System.Net;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Service;
-using static Buoy.Daily.DailyTask;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Daily;
 
 /// <summary>
 /// Edits a CIB in memory to add or remove a floating IP, in a cluster with one active node. It does no I/O.

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Daily;
 
 /// <summary>The JSON output of the commands. Scripts read it, so no property may be renamed.</summary>
 [JsonSourceGenerationOptions(WriteIndented = true, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]

@@ -4,12 +4,13 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Status;
+using Buoy.Linux.Processes;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Language;
-using Buoy.Status;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Daily;
 
 /// <summary>What the everyday commands share: exit codes, waiting, and the status as their last line.</summary>
 internal sealed class DailyTask : IDisposable
@@ -42,7 +43,7 @@ internal sealed class DailyTask : IDisposable
     /// <summary>The daemon lets the group haclient change the CIB, but a task's other steps would fail.</summary>
     public static void RequireRoot(string because)
     {
-        if (Linux.ProcessControl.EffectiveUser != 0)
+        if (ProcessControl.EffectiveUser != 0)
         {
             throw Refusal($"run this as root, because it {because}");
         }

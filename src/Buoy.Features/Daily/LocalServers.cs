@@ -4,7 +4,7 @@ using Buoy.Network;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Top;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Daily;
 
 /// <param name="Connections">The number of connections that carry a request or a TCP stream.</param>
 internal sealed record ListedServer(string Name, string Address, string State, int Connections, string Check)

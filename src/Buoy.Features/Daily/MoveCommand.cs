@@ -1,9 +1,9 @@
 using System.CommandLine;
-using Buoy.Drill;
+using Buoy.Features.Drill;
 using Buoy.Service.Verdicts;
-using static Buoy.Daily.DailyTask;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Daily;
 
 /// <summary>
 /// <c>buoy move</c>. It uses the same temporary constraint as a drill, which is removed however the command exits.

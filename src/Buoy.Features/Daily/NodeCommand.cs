@@ -1,14 +1,14 @@
-using Buoy.Invocation;
 using System.CommandLine;
-using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Invocation;
+using Buoy.Features.Relay;
 using Buoy.Service;
 using Buoy.Service.Placing;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using static Buoy.Daily.DailyTask;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Daily;
 
 internal sealed record ListedNode(string Name, string State, IReadOnlyList<string> Addresses,
     IReadOnlyList<string> FloatingIps, int DrainingConnections);

@@ -1,9 +1,10 @@
 using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
-using static Buoy.Daily.DailyTask;
+using Buoy.Features.Relay;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Daily;
 
 /// <summary><c>buoy server</c>: the runtime API's <c>set server state</c>, from any node and for all of them.</summary>
 internal static class ServerCommand

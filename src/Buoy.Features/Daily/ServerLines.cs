@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Daily;
 
 /// <summary>Finds the server lines of haproxy.cfg that lead to the same server. It does no I/O.</summary>
 internal static class ServerLines

@@ -1,6 +1,6 @@
 using System.CommandLine;
 
-namespace Buoy.Demo;
+namespace Buoy.Features.Demo;
 
 /// <summary><c>buoy demo</c>: the command line.</summary>
 internal static class DemoCommand

@@ -1,4 +1,4 @@
-namespace Buoy.Demo;
+namespace Buoy.Features.Demo;
 
 /// <summary>Options of <c>buoy demo</c>.</summary>
 /// <param name="Keep">Leave the lab running afterwards, until Ctrl-C, with the stats page on 127.0.0.1.</param>

@@ -3,10 +3,11 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
+using Buoy.Linux.Processes;
 using Spectre.Console;
 
-namespace Buoy.Demo;
+namespace Buoy.Features.Demo;
 
 /// <summary>The scenario that <c>buoy demo</c> runs.</summary>
 internal sealed class DemoScript : IDisposable
@@ -52,7 +53,7 @@ internal sealed class DemoScript : IDisposable
     /// Root in a user namespace may not load BPF programs. Only the initial namespace maps all 2^32 - 1 users.
     /// </summary>
     private static bool ProcessMayLoadBpf => Environment.IsPrivilegedProcess
-        && Linux.ProcSelf.Read("uid_map")?.Contains($"{uint.MaxValue}", StringComparison.Ordinal) != false;
+        && ProcSelf.Read("uid_map")?.Contains($"{uint.MaxValue}", StringComparison.Ordinal) != false;
 
     private LabObserver Client => _client ?? throw new LabException("the client does not run");
 

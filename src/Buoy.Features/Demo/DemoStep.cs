@@ -1,6 +1,6 @@
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Demo;
+namespace Buoy.Features.Demo;
 
 /// <summary>One event of the demo: how it is caused, and how the recovery is detected.</summary>
 /// <param name="Name">Its name in the summary table.</param>

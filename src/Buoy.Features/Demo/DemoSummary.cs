@@ -1,7 +1,7 @@
 using System.Globalization;
 using Spectre.Console;
 
-namespace Buoy.Demo;
+namespace Buoy.Features.Demo;
 
 /// <summary>The end of the demo's output: what the client measured.</summary>
 internal static class DemoSummary

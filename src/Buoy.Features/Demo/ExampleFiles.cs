@@ -1,6 +1,6 @@
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Demo;
+namespace Buoy.Features.Demo;
 
 /// <summary>The example files (examples/seed), carried in the program so that the demo runs from anywhere.</summary>
 internal static class ExampleFiles

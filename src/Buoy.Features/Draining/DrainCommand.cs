@@ -6,7 +6,7 @@ using Buoy.Control;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 
-namespace Buoy.Composition;
+namespace Buoy.Features.Draining;
 
 /// <summary>
 /// <c>buoy drain</c>: lists or closes the connections that remain on a floating IP's previous owner after a move.

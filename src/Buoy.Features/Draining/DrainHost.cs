@@ -1,8 +1,9 @@
 using System.Text.Json;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Network.Floating;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Draining;
 
 /// <summary>Lists the connections that drain after a planned move, and ends them for <c>buoy drain</c>.</summary>
 internal sealed class DrainHost(DaemonContext daemon) : IDaemonPart

@@ -4,7 +4,7 @@ using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Network;
 
-namespace Buoy.Composition;
+namespace Buoy.Features.Draining;
 
 /// <summary>Completes the daemon's list of drains with those that a previous daemon left on this node.</summary>
 internal static class InheritedDrains

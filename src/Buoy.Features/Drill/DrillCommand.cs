@@ -6,7 +6,7 @@ using Buoy.Cib;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary><c>buoy drill</c>: its command line, its confirmation prompt and its report.</summary>
 internal static class DrillCommand

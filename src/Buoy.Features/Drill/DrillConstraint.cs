@@ -1,12 +1,12 @@
-using Buoy.Invocation;
 using System.Diagnostics;
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Features.Invocation;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary>
 /// The location constraint of a drill. For a move it is a preference and no ban, so a failover stays possible. If the

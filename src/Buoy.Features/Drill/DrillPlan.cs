@@ -9,7 +9,7 @@ using Buoy.Service;
 using Buoy.Service.Placing;
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary>What a drill will move, and where to.</summary>
 /// <param name="Stopped">The resources that the move stops, to start them elsewhere or again.</param>

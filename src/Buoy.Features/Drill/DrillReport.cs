@@ -1,4 +1,4 @@
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary>The JSON of <c>buoy drill</c>.</summary>
 /// <param name="Faults">Why it has not passed, or not started.</param>

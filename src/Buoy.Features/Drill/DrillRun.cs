@@ -4,9 +4,8 @@ using Buoy.Control;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Status;
 
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary>
 /// Performs the two moves of a drill while the probes run. The move back happens even if the first move fails.

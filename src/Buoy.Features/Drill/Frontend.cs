@@ -4,10 +4,10 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
-using Buoy.Cluster.Probes;
+using Buoy.Features.Probes;
 using Buoy.Network;
 
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary>How far a probe got, ordered from worst to best.</summary>
 internal enum ProbeProgress

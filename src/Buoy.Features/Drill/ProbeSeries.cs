@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary>Probes one frontend again and again. A probe fails if it gets less far than before the drill.</summary>
 /// <param name="own">This node's own address.</param>

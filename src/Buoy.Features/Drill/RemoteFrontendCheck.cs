@@ -2,7 +2,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary>A frontend as another node is asked to probe it.</summary>
 /// <param name="Before">How far a probe got before the drill.</param>

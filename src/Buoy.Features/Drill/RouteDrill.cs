@@ -3,7 +3,7 @@ using Buoy.Control;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary>
 /// The drill of a floating IP that all nodes share: this node withdraws its route, and announces it again. A node's own

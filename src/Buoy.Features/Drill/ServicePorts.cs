@@ -1,10 +1,10 @@
 using System.Net;
 using Buoy.Cib;
+using Buoy.Features.Setup;
 using Buoy.Network;
 using Buoy.Service.Guessing;
-using Buoy.Setup;
 
-namespace Buoy.Drill;
+namespace Buoy.Features.Drill;
 
 /// <summary>
 /// Finds the TCP ports of a service other than the built-in balancer, from the sockets of this node. The service is a

@@ -2,7 +2,7 @@ using System.Net;
 using Buoy.Control;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Evidence;
+namespace Buoy.Features.Evidence;
 
 /// <summary>
 /// Builds the diagnostics of one balancer resource from the inventories of its successive processes. It does no I/O.

@@ -4,7 +4,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service.Placing;
 
-namespace Buoy.Cluster.Evidence;
+namespace Buoy.Features.Evidence;
 
 /// <summary>
 /// Adds warnings to the response to a valid change of the CIB that makes clients fail, whichever tool made it. It does

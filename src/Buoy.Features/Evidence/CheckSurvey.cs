@@ -3,7 +3,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service;
 
-namespace Buoy.Cluster.Evidence;
+namespace Buoy.Features.Evidence;
 
 /// <summary>Guesses from its script the kind of each failing check that has no declared kind.</summary>
 internal sealed class CheckSurvey(ScriptReader read)

@@ -1,14 +1,14 @@
-using Buoy.Agents;
 using System.Text.Json;
+using Buoy.Agents;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Host;
-using Buoy.Cluster.Sharing;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Service;
 
-namespace Buoy.Cluster.Evidence;
+namespace Buoy.Features.Evidence;
 
 /// <summary>
 /// Collects this node's <see cref="NodeDiagnostics"/>, sends it when it changes, and keeps that of every member. So

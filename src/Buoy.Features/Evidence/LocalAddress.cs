@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Buoy.Cluster.Evidence;
+namespace Buoy.Features.Evidence;
 
 public static class LocalAddress
 {

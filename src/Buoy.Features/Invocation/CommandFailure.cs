@@ -4,7 +4,7 @@ using Buoy.Linux;
 using Buoy.Membership.Configuration;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Composition;
+namespace Buoy.Features.Invocation;
 
 /// <summary>
 /// Classifies an exception that a command did not catch: either the input or the machine caused it, or it is a bug.

@@ -1,10 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
-using Buoy.Composition;
 using Buoy.Shell.Language;
 
-namespace Buoy.Invocation;
+namespace Buoy.Features.Invocation;
 
 /// <summary>Runs one of Buoy's own commands, and turns a wrong command line or a failure into a message.</summary>
 internal static class CommandRunner

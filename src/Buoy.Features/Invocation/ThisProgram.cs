@@ -1,4 +1,4 @@
-namespace Buoy.Invocation;
+namespace Buoy.Features.Invocation;
 
 /// <summary>What all commands know of the program in which they run.</summary>
 internal static class ThisProgram

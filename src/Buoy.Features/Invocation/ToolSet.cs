@@ -1,10 +1,12 @@
+using Buoy.Features.Setup;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Scheduler;
-using Buoy.Setup;
 using Buoy.Shell;
 using Buoy.Shell.Tools;
 
-namespace Buoy.Invocation;
+namespace Buoy.Features.Invocation;
 
 /// <summary>crm and the tools of Pacemaker and Corosync, with the services that the shell cannot give them.</summary>
 internal static class ToolSet
@@ -53,7 +55,7 @@ internal static class ToolSet
         if (System.Runtime.GCSettings.LatencyMode != System.Runtime.GCLatencyMode.NoGCRegion
             && GC.TryStartNoGCRegion(budget))
         {
-            Linux.ProcessMemory.GrowInHugePages((nuint)budget);
+            ProcessMemory.GrowInHugePages((nuint)budget);
         }
     }
 

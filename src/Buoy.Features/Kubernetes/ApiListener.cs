@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary>The section of haproxy.cfg for Kubernetes API servers. Every command that writes one uses this.</summary>
 /// <param name="Addresses">The floating IPs.</param>

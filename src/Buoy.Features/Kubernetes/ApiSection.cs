@@ -1,11 +1,10 @@
-using Buoy.Invocation;
 using System.Net;
-using Buoy.Composition;
-using Buoy.Linux;
+using Buoy.Features.Invocation;
+using Buoy.Features.Setup;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Local;
-using Buoy.Setup;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary>What <c>buoy init --kubernetes</c> adds to haproxy.cfg and to the floating IP.</summary>
 /// <param name="IsRunning">Whether the cluster already has a balancer, which must load the section.</param>

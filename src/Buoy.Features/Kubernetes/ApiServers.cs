@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary>The servers of <c>buoy init --kubernetes</c>, and their section of haproxy.cfg. It does no I/O.</summary>
 internal sealed class ApiServers

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary>
 /// The options that a manifest gives its pod, and the corosync.conf, haproxy.cfg and crm commands that follow from

@@ -1,8 +1,7 @@
-using Buoy.Invocation;
 using System.CommandLine;
-using Buoy.Composition;
+using Buoy.Features.Invocation;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary><c>buoy kubernetes</c>: prints the manifest for the control-plane nodes, and is what its pod runs.
 /// </summary>

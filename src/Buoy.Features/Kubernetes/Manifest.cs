@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary>
 /// Generates the manifest of the static pod or DaemonSet, without any I/O. It holds no secret, because anyone who may

@@ -1,17 +1,18 @@
-using Buoy.Invocation;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Cib;
-using Buoy.Composition;
 using Buoy.Control;
+using Buoy.Features.Invocation;
+using Buoy.Features.Setup;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Service;
-using Buoy.Setup;
 using Buoy.Shell;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary>
 /// The main program of the manifest's container. Its files are at the usual paths, so crm and buoy check work inside.

@@ -1,9 +1,9 @@
 using System.Net;
-using Buoy.Composition;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Web;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary>
 /// The pod's <c>buoy metrics</c>. It is a child of the daemon: a second container that cannot get its port would keep

@@ -1,7 +1,7 @@
 using Buoy.Cib;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary>The readiness probe. It ignores the API servers, whose faults no other pod would cure.</summary>
 internal static class PodReadiness

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
-using Buoy.Setup;
+using Buoy.Features.Setup;
 
-namespace Buoy.Kubernetes;
+namespace Buoy.Features.Kubernetes;
 
 /// <summary>
 /// The cluster's key, derived from a secret that all control-plane nodes already have. If the secret changes, the new

@@ -1,12 +1,13 @@
 using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Setup;
 using Buoy.Linux;
-using Buoy.Setup;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Install;
+namespace Buoy.Features.Machine;
 
 /// <summary>
 /// Implements the commands of the systemd unit <see cref="BalancerUnit"/>. If the cluster runs the balancer, the unit

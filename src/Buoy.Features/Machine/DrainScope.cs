@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Buoy.Agents;
 using Buoy.Control;
 
-namespace Buoy.Install;
+namespace Buoy.Features.Machine;
 
 /// <summary>
 /// The last step of stopping buoy.service. Processes that stay on purpose, for draining connections or in maintenance

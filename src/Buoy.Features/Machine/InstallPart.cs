@@ -1,4 +1,4 @@
-namespace Buoy.Install;
+namespace Buoy.Features.Machine;
 
 /// <summary>The programs that an installation replaces. The others may run beside it.</summary>
 [Flags]

@@ -1,6 +1,7 @@
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Install;
+namespace Buoy.Features.Machine;
 
 /// <summary>
 /// The steps of an installation besides writing files: creating accounts, and having systemd reload its units.
@@ -33,9 +34,9 @@ internal static class MachineSetup
         bool good = true;
         foreach (var account in SystemPrerequisites.Accounts)
         {
-            good &= Linux.ProcessAccounts.FindGroup(account.Name) is not null
+            good &= ProcessAccounts.FindGroup(account.Name) is not null
                 || Do("install", $"made group {account.Name}", ["groupadd", "--system", account.Name]);
-            good &= !account.IsUser || Linux.ProcessAccounts.FindUser(account.Name) is not null
+            good &= !account.IsUser || ProcessAccounts.FindUser(account.Name) is not null
                 || Do("install", $"made user {account.Name}",
                     ["useradd", "--system", "--gid", account.Name, "--home-dir", account.Home, "--no-create-home",
                         "--shell", "/usr/sbin/nologin", account.Name]);

@@ -1,6 +1,6 @@
 using Buoy.Agents.Balancer;
 
-namespace Buoy.Install;
+namespace Buoy.Features.Machine;
 
 /// <summary>Units for systemd (systemd.service(5)).</summary>
 internal static class ServiceUnits

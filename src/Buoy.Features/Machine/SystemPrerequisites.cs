@@ -1,7 +1,7 @@
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Install;
+namespace Buoy.Features.Machine;
 
 /// <summary>
 /// The accounts and directories that the packages of HAProxy, Corosync and Pacemaker create, and that configurations

@@ -2,17 +2,15 @@ using System.Text;
 using System.Xml.Linq;
 using Buoy.Catalog;
 using Buoy.Cib;
-using Buoy.Daily;
+using Buoy.Features.Daily;
+using Buoy.Features.Setup;
 using Buoy.Service;
-using Buoy.Service.Guessing;
 using Buoy.Service.Verdicts;
-using Buoy.Setup;
-using Buoy.Shell.Terminal;
 using Buoy.Shell;
-using Buoy.Shell.Cluster;
-using static Buoy.Daily.DailyTask;
+using Buoy.Shell.Terminal;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// <c>buoy migrate --apply</c>. The files of the last conversion show which parts of the configuration came from it.

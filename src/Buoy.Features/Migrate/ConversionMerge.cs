@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Applies the difference between two conversions to the live configuration, as a three-way merge. Whatever is in

@@ -1,10 +1,10 @@
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 using Buoy.Shell;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Validates the output of <c>buoy migrate</c> by loading it as the cluster will, before the user gets it.

@@ -1,6 +1,6 @@
 using Buoy.Service;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>How haproxy.service runs on this machine, and the user's options for a conversion.</summary>
 /// <param name="HasListener">Whether its files bind a port. Debian's default haproxy.cfg does not.</param>

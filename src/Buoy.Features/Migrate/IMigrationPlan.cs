@@ -1,4 +1,4 @@
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// The result of converting another program's configuration: corosync.conf, haproxy.cfg and cluster.crm.

@@ -6,13 +6,13 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Catalog;
 using Buoy.Cib;
-using Buoy.Install;
-using Buoy.Linux;
+using Buoy.Features.Machine;
+using Buoy.Features.Setup;
+using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 using Buoy.Scheduler;
-using Buoy.Setup;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>This machine's HAProxy, Corosync and Pacemaker, before Buoy replaces them.</summary>
 internal static partial class InstalledStack

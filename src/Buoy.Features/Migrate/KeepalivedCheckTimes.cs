@@ -1,4 +1,4 @@
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>The timing of keepalived's check of a real server. The defaults are those of keepalived.conf(5).</summary>
 /// <param name="Retries">How often a failed check is repeated before the server is down.</param>

@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Service;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>A check as one instance tracks it.</summary>
 /// <param name="Id">The id of the resource, which is also the name of its node attribute.</param>

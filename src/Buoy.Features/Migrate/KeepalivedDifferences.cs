@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Keeps what differs between the machines' files. Each file is converted by itself, and a parameter that comes out

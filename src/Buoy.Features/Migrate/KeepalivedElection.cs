@@ -1,4 +1,4 @@
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Reads the effective election settings of a VRRP instance. keepalived 2.2 ignores some settings in the presence of

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>A line of keepalived.conf(5): its words, and the statements in its braces.</summary>
 internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line)

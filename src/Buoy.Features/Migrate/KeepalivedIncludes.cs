@@ -1,4 +1,6 @@
-namespace Buoy.Migrate;
+using Buoy.Linux.Files;
+
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Replaces each include with the statements of its files. An include that cannot be followed is reported.
@@ -87,7 +89,7 @@ internal sealed class KeepalivedIncludes(string home, bool isLocal)
                 throw new FormatException($"it includes itself, or more than {MaxDepth} files include each other");
             }
 
-            file = KeepalivedFile.Parse(Linux.InputFile.ReadText(path));
+            file = KeepalivedFile.Parse(InputFile.ReadText(path));
         }
         catch (FormatException e)
         {

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// A virtual server whose only real server is the node itself balances nothing. It exists for its check, whose

@@ -1,7 +1,7 @@
 using System.Net;
-using Buoy.Setup;
+using Buoy.Features.Setup;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>A machine of the cluster.</summary>
 /// <param name="Address">Its address, or null if no file names it.</param>

@@ -1,4 +1,4 @@
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Converts a keepalived.conf into corosync.conf, haproxy.cfg and cluster.crm. Every line that is not converted is

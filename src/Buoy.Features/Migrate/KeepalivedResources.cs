@@ -1,12 +1,11 @@
 using System.Net.Sockets;
-using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Service;
 using Buoy.Service.Guessing;
 using Buoy.Shell.Cluster;
-using static Buoy.Migrate.KeepalivedElection;
+using static Buoy.Features.Migrate.KeepalivedElection;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Makes cluster.crm from VRRP instances. A priority is a location score, a check's weight a rule on its attribute, and

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>Makes commands of ip-route(8) from virtual_routes.</summary>
 internal static class KeepalivedRoutes

@@ -1,9 +1,8 @@
 using System.Text.RegularExpressions;
-using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>Reads the scripts of a keepalived.conf, and reports those that cannot work without keepalived.</summary>
 internal static partial class KeepalivedScripts

@@ -1,10 +1,9 @@
 using System.Text.RegularExpressions;
-using Buoy.Cib;
 using Buoy.Service;
 using Buoy.Service.Guessing;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>Decides each tracked check's kind, and which of the checks watch a stateless service.</summary>
 /// <param name="directory">The directory of keepalived.conf, which may hold its scripts too.</param>

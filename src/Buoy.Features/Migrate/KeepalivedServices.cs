@@ -1,8 +1,8 @@
 using System.Net;
-using Buoy.Linux;
-using Buoy.Setup;
+using Buoy.Features.Setup;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>Makes haproxy.cfg from keepalived's virtual servers.</summary>
 internal static class KeepalivedServices

@@ -1,7 +1,7 @@
 using Buoy.Control;
-using Buoy.Service.Alerts;
+using Buoy.Features.Alerts.Planning;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// The lines of keepalived.conf that need no conversion, and so do not make <c>buoy migrate</c> exit with a failure

@@ -1,7 +1,7 @@
 using Buoy.Network.Floating;
-using static Buoy.Migrate.KeepalivedChecks;
+using static Buoy.Features.Migrate.KeepalivedChecks;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Decides how soon converted floating IPs are taken over. A keepalived backup waits for three advertisements. Only a

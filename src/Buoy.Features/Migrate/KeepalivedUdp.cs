@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>The lines of a <c>udp-lb</c> section that a TCP listener does not have.</summary>
 internal static class KeepalivedUdp

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
-using Buoy.Setup;
+using Buoy.Features.Setup;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>kube-vip's BGP settings as a configuration of BIRD.</summary>
 /// <param name="find">Returns the setting with a name, or null if it is missing or empty.</param>

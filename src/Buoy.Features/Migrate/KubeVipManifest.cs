@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
-using Buoy.Setup;
+using Buoy.Features.Setup;
 using YamlDotNet.RepresentationModel;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>A variable of kube-vip's environment, or an argument.</summary>
 /// <param name="Value">Its value, or null if that comes from outside the manifest.</param>

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Buoy.Kubernetes;
-using Buoy.Setup;
+using Buoy.Features.Kubernetes;
+using Buoy.Features.Setup;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Converts kube-vip's settings for a control plane's address into the cluster's files. kube-vip moves the address off

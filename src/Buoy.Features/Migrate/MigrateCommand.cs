@@ -1,8 +1,10 @@
 using System.CommandLine;
 using Buoy.Cib;
+using Buoy.Features.Machine;
+using Buoy.Linux.Files;
 using Buoy.Service;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// <c>buoy migrate FILE…</c>: converts a configuration of keepalived or kube-vip into the cluster's files. Without a
@@ -124,7 +126,7 @@ internal static class MigrateCommand
             {
                 return Deliver(files[0], Plan(texts, nodes, InstalledStack.Haproxy() with
                 {
-                    IsKept = keepsService || Install.MachineSetup.HasOnlyCluster, IsStateless = isStateless,
+                    IsKept = keepsService || MachineSetup.HasOnlyCluster, IsStateless = isStateless,
                     Kinds = ParseKinds(kinds),
                     AskStateless = new StatelessPrompt().Ask,
                 }), into);
@@ -168,7 +170,7 @@ internal static class MigrateCommand
         {
             try
             {
-                texts.Add((file, Linux.InputFile.ReadText(file, CibFile.MaxMebibytes)));
+                texts.Add((file, InputFile.ReadText(file, CibFile.MaxMebibytes)));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

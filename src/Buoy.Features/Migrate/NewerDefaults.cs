@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// What the same haproxy.cfg does differently under Buoy, which has 3.2's defaults, than under 3.3 or later.

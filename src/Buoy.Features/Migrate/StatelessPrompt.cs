@@ -1,6 +1,6 @@
 using Microsoft.Win32.SafeHandles;
 
-namespace Buoy.Migrate;
+namespace Buoy.Features.Migrate;
 
 /// <summary>
 /// Asks on the terminal whether a service is stateless. The prompt times out, so that an unattended script still

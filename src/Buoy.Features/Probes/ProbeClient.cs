@@ -4,9 +4,9 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Cluster.Probes;
+namespace Buoy.Features.Probes;
 
 /// <summary>Sends a probe as a new client would: nothing is kept from one request to the next.</summary>
 public static class ProbeClient

@@ -3,12 +3,12 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using System.Net;
 using Buoy.Control;
-using Buoy.Daily;
+using Buoy.Features.Daily;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
-using static Buoy.Daily.DailyTask;
+using static Buoy.Features.Daily.DailyTask;
 
-namespace Buoy.Probes;
+namespace Buoy.Features.Probes;
 
 /// <summary><c>buoy probe</c>: the requests by which the status and an apply judge the service.</summary>
 internal static class ProbeCommand

@@ -1,15 +1,15 @@
-using Buoy.Membership;
 using System.Net;
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Membership;
 using Buoy.Service;
 using Microsoft.Extensions.Logging;
 
-namespace Buoy.Cluster.Probes;
+namespace Buoy.Features.Probes;
 
 /// <summary>
 /// Runs this node's probes, sends their results when they change, and keeps those of every member. Only the tools read

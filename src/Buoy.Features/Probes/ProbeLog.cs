@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Buoy.Cluster.Probes;
+namespace Buoy.Features.Probes;
 
 internal static partial class ProbeLog
 {

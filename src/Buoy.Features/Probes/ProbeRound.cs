@@ -1,11 +1,11 @@
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Probes;
+namespace Buoy.Features.Probes;
 
 internal sealed record ProbeOutcome(string Node, Probe Probe, ProbeResult Result);
 

@@ -3,9 +3,9 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Probes;
+namespace Buoy.Features.Probes;
 
 /// <summary>The TLS settings of one request. With .NET's defaults a probe would pass where curl fails.</summary>
 public sealed class ProbeTls : IDisposable

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Probes;
+namespace Buoy.Features.Probes;
 
 /// <summary>Tracks when one probe is due on this node, and whether it counts as failing. It does no I/O.</summary>
 internal sealed class ProbeWatch(Probe probe)

@@ -3,10 +3,11 @@ using System.Net;
 using System.Text;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network;
 using Buoy.Splice;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>
 /// Closes some clients' TCP connections to the floating IPs, on all members. A firewall rule on the active node reaches

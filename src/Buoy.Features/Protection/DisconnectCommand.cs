@@ -4,7 +4,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Composition;
+namespace Buoy.Features.Protection;
 
 /// <summary>
 /// <c>buoy disconnect</c>: closes a client's open connections, which a firewall rule that bans the client cannot do.

@@ -5,7 +5,7 @@ using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Splice;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>
 /// Counts how many of a floating IP's open connections would survive the loss of its node. The active node reports how

@@ -2,10 +2,10 @@ using System.Net;
 using Buoy.Control;
 using Buoy.Membership;
 using Buoy.Splice;
-using AddressCounts = Buoy.Cluster.Host.ProtectedConnections.AddressCounts;
-using Reason = Buoy.Cluster.Host.UnprotectedReasons.Reason;
+using AddressCounts = Buoy.Features.Protection.ProtectedConnections.AddressCounts;
+using Reason = Buoy.Features.Protection.UnprotectedReasons.Reason;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>
 /// Collects what all members, including this one, have reported on connection protection, and draws conclusions from

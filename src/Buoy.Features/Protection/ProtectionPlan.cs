@@ -3,7 +3,7 @@ using Buoy.Cluster.Controller;
 using Buoy.Network.Local;
 using Buoy.Splice;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>Decides what this node does about connection protection. It does no I/O.</summary>
 /// <param name="Settings">The settings of all floating IPs, with the cluster's default applied.</param>

@@ -3,7 +3,7 @@ using System.Net;
 using System.Text;
 using Buoy.Splice;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>
 /// What a member reports besides its connection counts: whether it could continue another node's connections, and why

@@ -1,13 +1,16 @@
 using System.Net;
 using Buoy.Agents;
+using Buoy.Cluster.Addresses;
 using Buoy.Cluster.Controller;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Splice;
-using AddressCounts = Buoy.Cluster.Host.ProtectedConnections.AddressCounts;
+using AddressCounts = Buoy.Features.Protection.ProtectedConnections.AddressCounts;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>
 /// The daemon's part in connection protection, which lets connections survive the loss of their node. It opens the

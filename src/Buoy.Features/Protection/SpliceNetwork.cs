@@ -1,9 +1,10 @@
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network;
 using Buoy.Splice;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>This node's interfaces and routes, as <see cref="SpliceService"/> needs them.</summary>
 internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork

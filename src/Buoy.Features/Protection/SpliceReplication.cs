@@ -1,7 +1,7 @@
 using Buoy.Linux;
 using Buoy.Splice;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>Sends the records of protected connections to the members, in the ring's encrypted total order.</summary>
 internal sealed class SpliceReplication(EventLoop loop, Func<SpliceService?> service, Action<byte[]> send)

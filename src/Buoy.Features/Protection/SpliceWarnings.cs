@@ -2,9 +2,10 @@ using System.Text.Json;
 using Buoy.Balancer.Configuration;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
+using Buoy.Features.Check;
 using Buoy.Shell.Status;
 
-namespace Buoy.Check;
+namespace Buoy.Features.Protection;
 
 /// <summary>Warns of connections that could be protected against the death of their node, but are not.</summary>
 internal static class SpliceWarnings

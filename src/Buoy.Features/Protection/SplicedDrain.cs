@@ -5,7 +5,7 @@ using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Splice;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>
 /// Drains protected connections when a floating IP moves to a node that cannot continue them, because it joined after

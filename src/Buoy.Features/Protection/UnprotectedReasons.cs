@@ -1,6 +1,6 @@
 using Buoy.Splice;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Protection;
 
 /// <summary>
 /// The reasons why connections would be lost with their node. Each has a label for metrics and a text for operators.

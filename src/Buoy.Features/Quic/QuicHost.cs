@@ -1,13 +1,15 @@
-using Buoy.Cluster.Host;
 using System.Net;
 using Buoy.Agents.Quic;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership;
 using Buoy.Network.Floating;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Quic;
+namespace Buoy.Features.Quic;
 
 /// <summary>
 /// Reports this node's QUIC clients to the other nodes, and resets the clients whose node or balancer has died. A

@@ -2,7 +2,7 @@ using System.Net;
 using Buoy.Network.Floating;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Quic;
+namespace Buoy.Features.Quic;
 
 /// <summary>
 /// Tracks the QUIC clients of other nodes and of dead balancers, and when each gets a stateless reset. Unlike the ACK

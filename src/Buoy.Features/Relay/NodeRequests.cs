@@ -1,10 +1,12 @@
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
-using Buoy.Setup;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Daily;
+using Buoy.Features.Setup;
+using Buoy.Features.Status;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
-using Buoy.Status;
 
-namespace Buoy.Daily;
+namespace Buoy.Features.Relay;
 
 /// <summary>
 /// The requests that a command sends to another node's daemon. They use the same control command as the probes of a
@@ -73,7 +75,7 @@ internal static class NodeRequests
         }
         else
         {
-            _ = Linux.ProcessControl.Kill(Environment.ProcessId, Linux.ProcessControl.SigTerm);
+            _ = ProcessControl.Kill(Environment.ProcessId, ProcessControl.SigTerm);
         }
 
         return Done;

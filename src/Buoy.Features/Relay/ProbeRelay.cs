@@ -1,10 +1,10 @@
-using Buoy.Membership;
-using Buoy.Cluster.Host;
 using System.Text;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Membership;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Relay;
 
 /// <summary>
 /// Forwards a tool's request to another node. A drill's probes need that, because they must cross the network.

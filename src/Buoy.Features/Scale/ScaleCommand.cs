@@ -1,15 +1,14 @@
 using System.CommandLine;
-using Buoy.Agents;
-using Buoy.Check;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Check;
+using Buoy.Features.Setup;
+using Buoy.Linux.Sockets;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
-using Buoy.Setup;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Scale;
+namespace Buoy.Features.Scale;
 
 /// <summary><c>buoy scale</c>: from one active node to all of them, and back, each as one change of the CIB.</summary>
 internal static class ScaleCommand

@@ -4,7 +4,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service;
 
-namespace Buoy.Scale;
+namespace Buoy.Features.Scale;
 
 /// <summary>
 /// Changes resources and constraints between one active node and all of them. It writes plain configuration, which an

@@ -1,7 +1,7 @@
 using Buoy.Balancer.Loading;
-using Buoy.Check;
+using Buoy.Features.Check;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>The haproxy.cfg that is on a machine before <c>buoy init</c>.</summary>
 internal static class AdoptedFile

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
-using Buoy.Install;
+using Buoy.Features.Machine;
 using Buoy.Network.Announcing;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>A router with which the nodes have BGP sessions.</summary>
 internal sealed record BgpNeighbour(IPAddress Address, uint As, string? Password = null, bool IsMultihop = false)

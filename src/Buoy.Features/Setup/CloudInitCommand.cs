@@ -1,9 +1,9 @@
 using System.CommandLine;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Transport;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary><c>buoy cloud-init NODE</c>: prints the user-data that makes a fresh machine this node.</summary>
 internal static class CloudInitCommand

@@ -1,10 +1,10 @@
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Install;
+using Buoy.Features.Machine;
 using Buoy.Shell;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>Starts this node's cluster daemon, and gives a cluster without resources its first ones.</summary>
 internal static class ClusterStart

@@ -1,14 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Status;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>The cluster that this machine belongs to already, for a repeated <c>init</c> or <c>join</c>.</summary>
 /// <param name="ring">The parsed corosync.conf, or null if there is no valid one.</param>

@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Buoy.Install;
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Machine;
 using Buoy.Service;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>
 /// A stateless service that systemd runs on every node, in place of the built-in balancer. The cluster only checks it.

@@ -5,7 +5,7 @@ using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.GuardHost;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>Tries a new floating IP before it is written, with the lookups that its agent uses.</summary>
 internal static class FloatingIpValidator

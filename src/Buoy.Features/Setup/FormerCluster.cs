@@ -1,10 +1,9 @@
-using Buoy.Invocation;
 using Buoy.Cluster.Migrations;
-using Buoy.Composition;
 using Buoy.Control;
-using Buoy.Install;
+using Buoy.Features.Invocation;
+using Buoy.Features.Machine;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>
 /// The state that a joining machine has stored for another cluster. It must go, because its CIB would win if it had a

@@ -1,11 +1,15 @@
-using Buoy.Invocation;
 using System.CommandLine;
 using System.Net;
 using System.Text;
-using Buoy.Kubernetes;
+using Buoy.Features.Invocation;
+using Buoy.Features.Kubernetes;
+using Buoy.Features.Protection;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>
 /// <c>buoy init</c>: makes this machine the first node of a cluster. Writes the files that are missing, starts the
@@ -306,7 +310,7 @@ internal static class InitCommand
             return 1;
         }
 
-        if (isPlain && further is null && site is null && Check.SpliceWarnings.ProtectsOnlyKubernetes())
+        if (isPlain && further is null && site is null && SpliceWarnings.ProtectsOnlyKubernetes())
         {
             Console.WriteLine("Connections to Kubernetes API servers survive the crash of a node. Others in mode tcp "
                 + $"can too,\nif their servers accept {vip} as a client: "

@@ -1,4 +1,3 @@
-using Buoy.Invocation;
 using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
@@ -6,14 +5,16 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Buoy.Cib;
-using Buoy.Cluster.Sharing;
-using Buoy.Composition;
 using Buoy.Control;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Invocation;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>
 /// <c>buoy invite</c>: prints a one-time code, and gives the node that knows it the cluster's files.

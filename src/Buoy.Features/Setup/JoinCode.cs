@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>
 /// A one-time code that a person carries from one node to the next: 100 random bits, in letters and digits that cannot

@@ -1,11 +1,15 @@
-using Buoy.Invocation;
 using System.CommandLine;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text.Json;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Invocation;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>
 /// <c>buoy join HOST CODE</c>: gets the cluster's files from a node that runs <c>buoy invite</c>, and starts the
@@ -113,7 +117,7 @@ internal static class JoinCommand
             return 1;
         }
 
-        return Buoy.Install.MachineSetup.HasSystemd ? Daily.DailyTask.Run("join", AwaitMembership) : 0;
+        return Buoy.Features.Machine.MachineSetup.HasSystemd ? Daily.DailyTask.Run("join", AwaitMembership) : 0;
     }
 
     private static void AwaitMembership(Daily.DailyTask task)
@@ -130,7 +134,7 @@ internal static class JoinCommand
     {
         try
         {
-            new Cluster.Sharing.JoinFiles(ThisProgram.StateDirectory)
+            new JoinFiles(ThisProgram.StateDirectory)
                 .Install(version, Path.GetDirectoryName(NodeFiles.Balancer)!, Console.WriteLine);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)

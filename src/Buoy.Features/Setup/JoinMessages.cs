@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text.Json.Serialization;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>The request in which a new node describes itself.</summary>
 /// <param name="Addresses">The addresses of all its interfaces.</param>

@@ -1,6 +1,6 @@
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>The address under which the other nodes reach this one.</summary>
 internal static class NodeAddress

@@ -1,15 +1,17 @@
 using System.Security.Cryptography;
-using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>The files that all nodes share, and how they are written.</summary>
 internal static class NodeFiles
 {
     public const string Corosync = CorosyncConfig.DefaultPath, Key = "/etc/corosync/authkey",
         Balancer = Catalog.BuiltInAgents.BalancerFile, Environment = "/etc/default/buoy",
-        BalancerVariables = Linux.UnitVariables.BalancerFile;
+        BalancerVariables = UnitVariables.BalancerFile;
 
     public const UnixFileMode Secret = UnixFileMode.UserRead,
         Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead,

@@ -4,7 +4,7 @@ using Buoy.Control;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Host;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>Gives a ring its key, for the commands that set up a node from files that the operator brings.</summary>
 internal static partial class RingKeySetup

@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Agents.Balancer;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Replication;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>
 /// Checks a site's files before they are written. The balancer does that itself, as before an apply, on a copy that

@@ -1,13 +1,14 @@
-using Buoy.Invocation;
-using Buoy.Apply;
 using System.Net;
 using System.Text;
 using Buoy.Balancer.Loading;
-using Buoy.Linux;
+using Buoy.Features.Apply;
+using Buoy.Features.Invocation;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Replication;
 using Buoy.Shell;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>What <c>buoy init --site</c> does beyond making a node. Nothing is changed until all is checked.</summary>
 /// <param name="Pem">The certificate and its key, or null if the user gave none.</param>

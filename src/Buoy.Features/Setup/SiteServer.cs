@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>What one of a site's servers gives for the first page.</summary>
 /// <param name="Failure">Why the server would get no clients, or null if it would get them.</param>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>The first configuration of a machine that has none, and what a further node changes in it.</summary>
 internal static class StarterFiles

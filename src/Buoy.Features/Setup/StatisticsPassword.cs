@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>Gives a haproxy.cfg that was copied from the example a password of its own.</summary>
 internal static partial class StatisticsPassword

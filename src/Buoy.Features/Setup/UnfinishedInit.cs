@@ -1,10 +1,10 @@
 using Buoy.Cib;
 using Buoy.Cib.Joining;
 using Buoy.Control;
-using Buoy.Kubernetes;
+using Buoy.Features.Kubernetes;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>The floating IP of a <c>buoy init</c> that has failed or was interrupted since the last boot.</summary>
 internal static class UnfinishedInit

@@ -2,7 +2,7 @@ using System.Text;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>A file that cloud-init writes on a node.</summary>
 internal sealed record CloudFile(string Path, string Mode, byte[] Content);

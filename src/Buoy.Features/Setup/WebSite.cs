@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>The options of <c>buoy init --site</c>, as they were typed.</summary>
 internal sealed record SiteOptions(string[] Names, string[] Servers, string? Cert, string? Key, string? Acme)

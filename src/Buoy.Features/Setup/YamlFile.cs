@@ -1,8 +1,8 @@
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
-namespace Buoy.Setup;
+namespace Buoy.Features.Setup;
 
 /// <summary>
 /// Parses a user's YAML with limits on size and depth. YamlDotNet is recursive, and has no limits of its own.

@@ -1,9 +1,9 @@
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
-using Buoy.Install;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Machine;
 using Buoy.Linux;
 
-namespace Buoy.Status;
+namespace Buoy.Features.Status;
 
 /// <summary>
 /// Finds out whether systemd starts a unit at boot. It runs systemctl only if the units' symbolic links suggest a

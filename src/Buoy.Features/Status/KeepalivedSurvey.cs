@@ -1,8 +1,10 @@
 using System.Net;
 using Buoy.Control;
-using Buoy.Migrate;
+using Buoy.Features.Migrate;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Status;
+namespace Buoy.Features.Status;
 
 /// <summary>
 /// Finds the virtual addresses of a keepalived that runs on this node or is enabled at boot. After a migration to Buoy,
@@ -66,7 +68,7 @@ internal static class KeepalivedSurvey
             // Only root's processes count. Any user can give a process that name, and must not be able to choose which
             // file the daemon reads.
             isOurs = isOurs && File.ReadLines($"{process}/status").Contains("Uid:\t0\t0\t0\t0");
-            if (isOurs && FileIn(Linux.ProcessArguments.Of(pid)) is { } file)
+            if (isOurs && FileIn(ProcessArguments.Of(pid)) is { } file)
             {
                 return Path.Join(process, Path.IsPathRooted(file) ? "root" : "cwd", file);
             }
@@ -88,7 +90,7 @@ internal static class KeepalivedSurvey
                 return [];
             }
 
-            var file = KeepalivedFile.Parse(Linux.InputFile.ReadText(path));
+            var file = KeepalivedFile.Parse(InputFile.ReadText(path));
             KeepalivedIncludes.Expand(file, path, path);
             return [.. file.All().Where(static s => s.Name is "virtual_ipaddress" or "virtual_ipaddress_excluded")
                 .SelectMany(static s => s.Inner).Select(static a => a.Name.Split('/')[0])

@@ -1,13 +1,13 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using Buoy.Cluster.Evidence;
 using Buoy.Control;
+using Buoy.Features.Evidence;
+using Buoy.Features.Setup;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Host;
-using Buoy.Setup;
 
-namespace Buoy.Status;
+namespace Buoy.Features.Status;
 
 /// <summary>
 /// Checks what this node would find at its next boot, with the same code that reads the files at a start.

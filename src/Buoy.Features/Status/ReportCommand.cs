@@ -1,15 +1,15 @@
-using Buoy.Invocation;
 using System.CommandLine;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Composition;
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Invocation;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Service;
 using Buoy.Shell;
 using Buoy.Shell.Tools;
 
-namespace Buoy.Status;
+namespace Buoy.Features.Status;
 
 /// <summary><c>buoy report</c>: the archive of crm_report, with what only Buoy has.</summary>
 internal static class ReportCommand

@@ -7,7 +7,7 @@ using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Top;
 
-namespace Buoy.Status;
+namespace Buoy.Features.Status;
 
 /// <summary><c>buoy status</c>. Its first line and its exit status are those of a Nagios plugin.</summary>
 internal static class StatusCommand

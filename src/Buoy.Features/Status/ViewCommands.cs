@@ -1,15 +1,16 @@
-using Buoy.Invocation;
 using System.CommandLine;
 using System.Xml.Linq;
 using Buoy.Control;
+using Buoy.Features.Apply.Trials;
+using Buoy.Features.Invocation;
 using Buoy.Linux;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Explaining;
 using Buoy.Service.Placing;
 using Buoy.Shell;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Language;
 
-namespace Buoy.Composition;
+namespace Buoy.Features.Status;
 
 /// <summary>The command lines of views that the shell and the scheduler provide.</summary>
 internal static class ViewCommands
@@ -73,11 +74,11 @@ internal static class ViewCommands
         {
             resource, node, json, file,
         };
-        var url = new Trials.ExplainUrlCommand();
+        var url = new ExplainUrlCommand();
         Array.ForEach(url.Options, root.Add);
         root.Validators.Add(result =>
         {
-            bool isUrl = result.GetResult(resource)?.Tokens is [var word] && Trials.ExplainUrlCommand.IsUrl(word.Value);
+            bool isUrl = result.GetResult(resource)?.Tokens is [var word] && ExplainUrlCommand.IsUrl(word.Value);
             Option[] foreign = isUrl ? [node, file] : url.Options;
             if (Array.Find(foreign, option => result.GetResult(option) is { Implicit: false }) is { } wrong)
             {
@@ -86,7 +87,7 @@ internal static class ViewCommands
         });
         root.SetAction(p =>
         {
-            if (Trials.ExplainUrlCommand.IsUrl(p.GetValue(resource)!))
+            if (ExplainUrlCommand.IsUrl(p.GetValue(resource)!))
             {
                 return url.Run(p.GetValue(resource)!, p, p.GetValue(json));
             }

@@ -2,7 +2,7 @@ using Buoy.Control;
 using Buoy.Network.Guard;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>
 /// The traffic on the ports of one floating IP. It is measured while the address is on this node, and otherwise taken

@@ -1,6 +1,6 @@
 using Buoy.Agents.NodeHealth;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>
 /// Detects reloads and certificate changes of this node's balancers between two counts of their clients. It does no

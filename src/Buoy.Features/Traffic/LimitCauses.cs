@@ -1,7 +1,7 @@
 using Buoy.Control;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>
 /// Adds the limits that the balancers have reached to a floating IP's report. A maxconn is often reached by design, so

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>
 /// Rolls back a move that broke the service: a port was served on the previous node, and fails here before it has

@@ -2,7 +2,7 @@ using Buoy.Control;
 using Buoy.Network.Guard;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>
 /// Judges from real clients whether one port of a floating IP is served. It does no I/O. design/fitness.md gives the

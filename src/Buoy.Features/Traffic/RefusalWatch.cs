@@ -2,7 +2,7 @@ using Buoy.Control;
 using Buoy.Network.Guard;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>What a <see cref="RefusalWatch"/> needs to know of the balancer and the node.</summary>
 /// <param name="Listens">Whether the balancer has a port, on any address.</param>

@@ -1,6 +1,6 @@
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>
 /// Detects that the clients which a port used to serve are all being rejected there. It does no I/O. verdict.md,

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>
 /// Detects a fault that hits only some clients of a port: the share of clients that get a response falls far below the

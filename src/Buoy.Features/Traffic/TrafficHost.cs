@@ -1,5 +1,3 @@
-using Buoy.Membership;
-using Buoy.Cluster.Host;
 using System.Collections.ObjectModel;
 using System.Net;
 using System.Net.Sockets;
@@ -7,15 +5,17 @@ using System.Text.Json;
 using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Membership;
 using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
 using Buoy.Network.NodeHealth;
 using Buoy.Replication;
 using Buoy.Service;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>
 /// Measures the clients of this node's floating IPs, and keeps every member's last report. The status reads only what

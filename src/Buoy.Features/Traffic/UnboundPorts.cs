@@ -1,7 +1,7 @@
 using Buoy.Network;
 using Buoy.Network.Guard;
 
-namespace Buoy.Cluster.Traffic;
+namespace Buoy.Features.Traffic;
 
 /// <summary>
 /// Finds the ports at which clients keep arriving although nothing listens, on a floating IP that has never had a

@@ -1,9 +1,9 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service.Verdicts;
-using static Buoy.Web.PageParts;
+using static Buoy.Features.Web.PageParts;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>
 /// The certificates that the nodes' balancers have loaded: those with problems first, and then by expiry date.

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Control;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>
 /// <c>buoy console</c>. Like <c>buoy metrics</c> it is a separate process, so that no browser can delay the daemon, and

@@ -3,9 +3,9 @@ using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Status;
 using Buoy.Shell.Top;
-using static Buoy.Web.PageParts;
+using static Buoy.Features.Web.PageParts;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>The console's content. The browser fetches it each second and applies what has changed.</summary>
 /// <param name="rows">The statistics of this node's balancer.</param>

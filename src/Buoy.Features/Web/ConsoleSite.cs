@@ -5,7 +5,7 @@ using Buoy.Service.Verdicts;
 using Buoy.Shell;
 using Buoy.Shell.Top;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>The web console's URLs and their access control.</summary>
 /// <param name="password">The password that clients must send, or null if none is required.</param>

@@ -1,7 +1,7 @@
 using Buoy.Service.Verdicts;
-using static Buoy.Web.PageParts;
+using static Buoy.Features.Web.PageParts;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>Each frontend with its ports, backends and servers. At each level the worst comes first.</summary>
 /// <param name="rows">The statistics of this node's balancer.</param>

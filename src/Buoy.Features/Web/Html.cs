@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>
 /// HTML markup. Every interpolated value is escaped unless it is markup itself, so no caller can forget to escape.

@@ -7,9 +7,8 @@ using Buoy.Metrics;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
 using Buoy.Shell.Top;
-using Buoy.Web;
 
-namespace Buoy.Composition;
+namespace Buoy.Features.Web;
 
 /// <summary>
 /// <c>buoy metrics</c>: prints the cluster's metrics in Prometheus' text format, or serves them over HTTP. It is a

@@ -2,7 +2,7 @@ using System.Net;
 using Buoy.Cib;
 using Buoy.Metrics;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <param name="FloatingIps">Null if the daemon does not respond.</param>
 internal sealed record Scrape(string Text, IReadOnlyList<IPAddress>? FloatingIps);

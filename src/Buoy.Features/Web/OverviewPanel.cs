@@ -1,10 +1,10 @@
 using Buoy.Cib;
-using Buoy.Composition;
 using Buoy.Control;
+using Buoy.Features.Draining;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>The cards at the top of the console and of the balancer's statistics page.</summary>
 /// <param name="quotes">Whether agents' own messages are shown.</param>

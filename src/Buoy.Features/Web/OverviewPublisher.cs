@@ -2,9 +2,11 @@ using Buoy.Balancer.Stats;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>
 /// The daemon's side of <see cref="ClusterPanel"/>. A separate process writes the panel, so the daemon does not run the

@@ -1,6 +1,6 @@
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>The markup that the console's sections have in common.</summary>
 internal static class PageParts

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>The top of the console: the first line of the status, and its problems with what to do.</summary>
 internal static partial class ProblemSection

@@ -1,8 +1,8 @@
 using Buoy.Control;
 using Buoy.Service.Verdicts;
-using static Buoy.Web.PageParts;
+using static Buoy.Features.Web.PageParts;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>The console's list of revisions, the newest first. It names files, and never shows their content.</summary>
 internal static class RevisionSection

@@ -1,7 +1,7 @@
 using System.Net;
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>The server lines that lead to one address and port. To the operator they are one server.</summary>
 internal sealed class ServerGroup

@@ -1,7 +1,7 @@
 using Buoy.Cib;
 using Buoy.Shell.Top;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>What this node's balancer serves, as its runtime API lists it.</summary>
 /// <param name="Binds">The bind addresses of each frontend.</param>

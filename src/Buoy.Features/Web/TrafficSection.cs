@@ -1,7 +1,7 @@
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Top;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <summary>
 /// The live traffic figures of this node's balancer. Samples are taken only while someone views the page.

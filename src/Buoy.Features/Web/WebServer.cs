@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace Buoy.Web;
+namespace Buoy.Features.Web;
 
 /// <param name="Path">The target without its query.</param>
 /// <param name="Headers">The header values by name. Names are case-insensitive.</param>

@@ -1,10 +1,11 @@
-using System.Net;
 using System.Net.Sockets;
-using Buoy.Cluster.Controller;
+using Buoy.Cluster.Witness;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Witness;
 
-namespace Buoy.Cluster.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// The link to a <c>buoy witness</c> process. It resolves the witness's name, and exchanges UDP datagrams with it.

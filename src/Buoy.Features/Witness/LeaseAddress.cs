@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Buoy.Cluster.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>Where a Lease is: <c>kubernetes://SERVER[:PORT],…/NAMESPACE/NAME</c>.</summary>
 /// <param name="Servers">The API servers' own addresses.</param>

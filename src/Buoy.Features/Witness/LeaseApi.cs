@@ -7,7 +7,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Buoy.Cluster.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>Reads and writes one Lease over HTTPS, as a service account.</summary>
 public sealed class LeaseApi : IDisposable

@@ -4,11 +4,10 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Buoy.Cluster.Witness;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// Reserves a Kubernetes Lease for one cluster, and tests a read and a write through each API server.

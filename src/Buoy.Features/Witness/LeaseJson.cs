@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Buoy.Membership.Witness;
 
-namespace Buoy.Cluster.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// Reads and writes the JSON of a Lease of <c>coordination.k8s.io/v1</c>. Values for which its spec has no field are

@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
+using Buoy.Cluster.Witness;
 using Buoy.Linux;
 using Buoy.Membership.Witness;
 
-namespace Buoy.Cluster.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// Uses a Lease in the Kubernetes API as the witness. The election runs on the loop, and HTTPS on the thread pool.

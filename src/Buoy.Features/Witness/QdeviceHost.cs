@@ -8,7 +8,7 @@ using Buoy.Membership.Host;
 using Buoy.Membership.Qnetd;
 using Buoy.Membership.Quorum;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// The daemon's client for a quorum device of model net. It connects to a corosync-qnetd and adds the device's votes to

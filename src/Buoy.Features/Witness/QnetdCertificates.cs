@@ -1,9 +1,9 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// The certificates with which a witness serves real corosync-qdevice clients: its own CA, the server certificate, and

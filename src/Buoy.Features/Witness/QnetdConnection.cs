@@ -6,7 +6,7 @@ using System.Security.Cryptography;
 using Buoy.Linux;
 using Buoy.Membership.Qnetd;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// Either side of a connection between corosync-qdevice and corosync-qnetd. It starts in plain text and may switch to

@@ -1,9 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Membership.Qnetd;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>The witness's TCP port: real corosync-qdevice clients, served by a <see cref="QnetdServer"/>.</summary>
 internal sealed class QnetdListener : IDisposable

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Buoy.Membership.Qnetd;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// The output of corosync-qnetd-tool and corosync-qdevice-tool. It is identical to theirs wherever Buoy has the same

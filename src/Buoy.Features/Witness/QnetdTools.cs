@@ -4,7 +4,7 @@ using System.Text.Json;
 using Buoy.Control;
 using Buoy.Linux;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// The Unix socket on which a witness serves corosync-qnetd-tool. Each request is one line, and the response is text.

@@ -1,9 +1,12 @@
 using System.CommandLine;
+using Buoy.Features.Setup;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Witness;
-using Buoy.Setup;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// <c>buoy witness</c> runs on a third machine and decides which of two nodes keeps serving when they lose contact. One

@@ -1,12 +1,11 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
-using Buoy.Linux;
+using Buoy.Features.Setup;
+using Buoy.Linux.Files;
 using Buoy.Membership.Witness;
-using Buoy.Setup;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>
 /// Adds a cluster to a witness. A node sends the cluster's key and name, encrypted and authenticated with a one-time

@@ -1,7 +1,8 @@
+using Buoy.Cluster.Witness;
 using Buoy.Linux;
 using Buoy.Membership.Witness;
 
-namespace Buoy.Cluster.Witness;
+namespace Buoy.Features.Witness;
 
 internal static class WitnessLinks
 {

@@ -1,8 +1,8 @@
 using System.Globalization;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Membership.Witness;
 
-namespace Buoy.Witness;
+namespace Buoy.Features.Witness;
 
 /// <summary>A cluster's state as the witness stores it on disk.</summary>
 internal sealed record StoredCluster(string Name, byte[] Key, WitnessRecord Record)

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Buoy.Linux.Corosync;
 
 /// <summary>votequorum_getinfo(3).</summary>

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 [assembly: InternalsVisibleTo("Buoy.Tls")]
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Crypto;
 
 /// <summary>
 /// The functions of OpenSSL 3 that the project Buoy.Tls is built on. Both libraries are loaded by the first call, so

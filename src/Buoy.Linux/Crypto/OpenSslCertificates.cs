@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Crypto;
 
 /// <summary>The functions of OpenSSL 3 for certificates and keys, loaded like those of <see cref="OpenSsl"/>.</summary>
 internal static unsafe partial class OpenSslCertificates

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Crypto;
 
 /// <summary>The functions of OpenSSL 3 that build an OCSP request and verify the response.</summary>
 internal static unsafe partial class OpenSslOcsp

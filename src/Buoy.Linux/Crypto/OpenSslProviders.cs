@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Crypto;
 
 /// <summary>OSSL_PROVIDER(3). The library context 0 is the process's default one.</summary>
 internal static unsafe partial class OpenSslProviders

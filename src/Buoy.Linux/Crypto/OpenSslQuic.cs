@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Crypto;
 
 /// <summary>The functions of OpenSSL 3 that carry a handshake over QUIC, and encrypt its packets.</summary>
 internal static unsafe partial class OpenSslQuic

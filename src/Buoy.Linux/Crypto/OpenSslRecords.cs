@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Crypto;
 
 /// <summary>
 /// The functions of OpenSSL 3 for connections whose I/O the caller does itself, and for the server side, loaded like

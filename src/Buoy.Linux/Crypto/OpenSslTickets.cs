@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Crypto;
 
 /// <summary>
 /// The functions of OpenSSL 3 that encrypt and authenticate session tickets, loaded like those of

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>
 /// Replaces a file by a rename, so a reader sees the old content or the new one and never a part. Throws

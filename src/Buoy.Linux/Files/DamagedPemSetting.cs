@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>How a caller tells the balancer what to do about a damaged PEM file that it could start with.</summary>
 public static class DamagedPemSetting

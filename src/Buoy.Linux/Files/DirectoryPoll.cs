@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>Does the work of <see cref="FileChanges"/> by listing the directories once a second.</summary>
 internal sealed class DirectoryPoll(EventLoop loop, Action<string> changed) : IDisposable

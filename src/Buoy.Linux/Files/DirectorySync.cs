@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>
 /// Calls fsync(2) on a directory to make renames in it durable, which .NET's class library cannot do.

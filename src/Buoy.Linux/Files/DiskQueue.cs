@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>Runs writes in order on a thread of its own, so that a disk that hangs cannot stop a loop.</summary>
 public sealed class DiskQueue : IDisposable

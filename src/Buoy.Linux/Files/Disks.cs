@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>The state of file systems.</summary>
 public static partial class Disks

@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>Reports changes in directories (inotify(7)), on the loop's thread.</summary>
 public sealed class FileChanges : IDisposable

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>
 /// Device and inode of a file. They come from statx(2): glibc before 2.33 exports neither stat nor fstat.

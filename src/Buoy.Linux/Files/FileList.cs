@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>Paths, each with a number that changes when the file or directory there does.</summary>
 public sealed class FileList

@@ -1,4 +1,7 @@
-namespace Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
+
+namespace Buoy.Linux.Files;
 
 /// <summary>
 /// The mode and owner of a file or directory. Users and groups are kept by name, since their ids differ between

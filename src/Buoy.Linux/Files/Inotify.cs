@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>The one inotify(7) instance of a loop. A user may have only 128, and containers share root's.</summary>
 internal sealed unsafe partial class Inotify

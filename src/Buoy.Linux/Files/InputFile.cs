@@ -1,8 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Buoy.Linux.Sockets;
 using Microsoft.Win32.SafeHandles;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>A file is past a limit, or is of a kind whose reading would never end. The message names it.</summary>
 public sealed class InputRefusedException(string message) : IOException(message);

@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>The checksums and times of the files that a process has loaded. They stay known in a chroot.</summary>
 public sealed class LoadedFiles

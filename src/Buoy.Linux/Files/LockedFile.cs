@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
+using Buoy.Linux.Sockets;
 using Microsoft.Win32.SafeHandles;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>
 /// A private file that several processes keep open and update in turn. It stays writable after chroot(2) and

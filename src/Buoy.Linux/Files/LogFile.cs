@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>
 /// A log file that works with logrotate(8). Each line is written at the file's current end (O_APPEND, which .NET's

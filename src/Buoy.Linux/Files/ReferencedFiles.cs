@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>
 /// Reads the files that a configuration names, and records each one, including those that were only checked for. So the

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Files;
 
 /// <summary>What systemd reads from an <c>EnvironmentFile</c> (systemd.exec(5)).</summary>
 public static partial class UnitVariables

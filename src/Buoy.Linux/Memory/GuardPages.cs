@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Memory;
 
 /// <summary>
 /// An allocator for tests. Each block ends at a protected page, so an overrun by one byte crashes the process. A freed

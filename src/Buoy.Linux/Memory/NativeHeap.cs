@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Memory;
 
 /// <summary>
 /// <see cref="NativeMemory"/>, or <see cref="GuardPages"/> in tests. The projects that read client bytes get it under

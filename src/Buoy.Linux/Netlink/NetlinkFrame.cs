@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Netlink;
 
 /// <summary>
 /// One received message of any netlink protocol (netlink(7)), with methods that read attributes. No length is trusted:

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Netlink;
 
 /// <summary>
 /// A netlink socket (netlink(7), rtnetlink(7)) of the calling thread's network namespace. It carries whole messages;

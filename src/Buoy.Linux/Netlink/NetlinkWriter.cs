@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Netlink;
 
 /// <summary>Builds netlink requests (netlink(7)): a header, a fixed part and attributes, for each message.</summary>
 public sealed class NetlinkWriter

@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>This program as the kernel and its tools (ps, pgrep, killall, ss) know it.</summary>
 public static class CurrentProgram

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>
 /// A daemon's limit of open files, and the reserve that a failover needs. The kernel hands out the lowest free number,

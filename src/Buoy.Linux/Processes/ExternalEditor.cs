@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>The user's editor, on the terminal of this process.</summary>
 public static class ExternalEditor

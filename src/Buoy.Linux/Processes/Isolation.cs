@@ -1,8 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Buoy.Linux.Netlink;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>
 /// Cuts a thread off from the machine. Namespaces belong to a thread, so each step holds for the calling thread and for

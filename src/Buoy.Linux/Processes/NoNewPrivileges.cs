@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>no_new_privs of prctl(2): programs that this process starts gain nothing from a setuid bit.</summary>
 public static unsafe partial class NoNewPrivileges

@@ -1,11 +1,11 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>How a process ended.</summary>
 /// <param name="Code">Exit status, or the signal's number.</param>
 /// <param name="Signalled">Whether a signal killed it.</param>
-public readonly record struct ProcessExitStatus(int Code, bool Signalled);
+public readonly record struct ChildExit(int Code, bool Signalled);
 
 /// <summary>
 /// A handle to a process (pidfd_open(2)), which need not be a child. It becomes readable once the process has exited,
@@ -74,7 +74,7 @@ public sealed unsafe partial class PidFd : IDisposable
     /// Reaps the child if it has exited, or returns null if it still runs. For a process that is not a child, the
     /// descriptor shows only that it has exited and not how, so the exit status is given as -1.
     /// </summary>
-    public ProcessExitStatus? TryReap()
+    public ChildExit? TryReap()
     {
         SigInfo info = default;
         if (waitid(PPidfd, Fd, &info, Wexited | Wnohang, null) < 0)
@@ -85,7 +85,7 @@ public sealed unsafe partial class PidFd : IDisposable
                 throw new LinuxException("waitid", errno);
             }
 
-            return new ProcessExitStatus(-1, false);
+            return new ChildExit(-1, false);
         }
 
         if (info.Pid == 0)
@@ -93,7 +93,7 @@ public sealed unsafe partial class PidFd : IDisposable
             return null;
         }
 
-        return new ProcessExitStatus(info.Status, info.Code != CldExited);
+        return new ChildExit(info.Status, info.Code != CldExited);
     }
 
     /// <summary>

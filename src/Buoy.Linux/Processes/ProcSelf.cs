@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>
 /// Reads /proc/self, even after a chroot(2) has hidden it, if <see cref="Keep"/> was called before. What cannot be read

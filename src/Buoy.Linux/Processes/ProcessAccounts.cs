@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>
 /// Users and groups through the C library's name services: those of /etc/passwd and /etc/group, and those that

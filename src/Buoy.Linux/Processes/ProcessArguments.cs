@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>A process's command line, from /proc.</summary>
 public static class ProcessArguments

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>capabilities(7) that outlast a change of user.</summary>
 public static unsafe partial class ProcessCapabilities

@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Buoy.Linux.Files;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>
 /// Operations on the daemon's own process. Failures throw <see cref="LinuxException"/> unless a method says otherwise.

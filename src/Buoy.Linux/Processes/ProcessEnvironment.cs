@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>The environment of this process, for its children.</summary>
 public static class ProcessEnvironment

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>One thread as the kernel sees it.</summary>
 /// <param name="State">

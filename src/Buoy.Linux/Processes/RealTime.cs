@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>
 /// Real-time scheduling and memory locking (sched(7), mlockall(2)), for a process that must never be late. The calls

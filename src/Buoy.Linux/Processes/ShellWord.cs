@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>Words of the command lines that Buoy prints or writes into scripts.</summary>
 public static class ShellWord

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>
 /// Starts programs with posix_spawn(3), which does not copy this process's address space. The child gets its own

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Processes;
 
 /// <summary>The kernel has refused a thread. .NET reports that as a lack of memory.</summary>
 public sealed class ThreadShortageException(string name) : IOException(

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Buoy.Linux.Netlink;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>TCP entries of the kernel's connection tracking. Throws <see cref="LinuxException"/>.</summary>
 public sealed class ConntrackTable : IDisposable

@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>Identifies the peer of a Unix socket.</summary>
 public static unsafe partial class ControlSocket

@@ -2,9 +2,10 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Buoy.Linux.Memory;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>A sockaddr_in or sockaddr_in6 as a value. Unused bytes are zero, so it can be a key.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>
 /// Passes descriptors between processes (unix(7), SCM_RIGHTS), and inspects listening sockets that were received from

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>Shuts down connections of other processes, by way of pidfd_getfd(2) (Linux 5.6).</summary>
 public static partial class ForeignSocket

@@ -1,6 +1,7 @@
 using System.Net;
+using Buoy.Linux.Netlink;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>
 /// The kernel's IPsec policies that depend on the source address. A connection from an address other than the node's

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Buoy.Linux.Netlink;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>Looks up single TCP sockets of this network namespace (sock_diag(7)). That needs no privilege.</summary>
 public static class LocalSockets

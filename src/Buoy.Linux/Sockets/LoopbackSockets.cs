@@ -2,7 +2,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>
 /// Non-blocking TCP sockets and an edge-triggered epoll for the client and the server of a benchmark, used by one

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using Buoy.Linux.Processes;
 using Microsoft.Win32.SafeHandles;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>
 /// A cooked packet socket (packet(7), SOCK_DGRAM) on one interface for one Ethernet protocol: the kernel writes and

@@ -1,6 +1,7 @@
+using Buoy.Linux.Processes;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>Connections that travel over a Unix socket as descriptors: HAProxy's <c>sockpair@</c>.</summary>
 public static unsafe class PassedConnections

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>Sends single TCP segments or UDP datagrams (raw(7)) from any address; receives nothing.</summary>
 public sealed unsafe partial class RawSocket : IDisposable

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>
 /// Finds the processes that have a socket open, from /proc (proc(5)). Processes of other users and containers are not

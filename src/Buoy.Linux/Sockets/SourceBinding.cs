@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>The source address, port range and interface of an outgoing connection.</summary>
 /// <param name="Address">The source address. With the wildcard address, the kernel chooses.</param>

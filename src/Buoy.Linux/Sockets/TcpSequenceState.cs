@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>
 /// Reads a connection's TCP state: sequence numbers, timestamp clock and windows. Reading the sequence numbers requires

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>An IPv4 or IPv6 address as a value: comparable, no allocation.</summary>
 /// <param name="Bits">The address in host byte order; an IPv4 address in the low 32 bits.</param>

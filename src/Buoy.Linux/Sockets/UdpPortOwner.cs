@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>Finds the process that owns a UDP port that cannot be bound, from /proc (proc(5)).</summary>
 public static class UdpPortOwner

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>
 /// A non-blocking UDP socket over IPv4 or IPv6 (the family of the address it is bound to): no allocation and no

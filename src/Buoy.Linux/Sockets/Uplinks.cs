@@ -1,4 +1,4 @@
-namespace Buoy.Linux;
+namespace Buoy.Linux.Sockets;
 
 /// <summary>The interfaces that have a default route, from proc_net(5).</summary>
 public static class Uplinks

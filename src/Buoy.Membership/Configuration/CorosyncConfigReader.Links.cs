@@ -1,5 +1,5 @@
 using System.Globalization;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Links;
 
 namespace Buoy.Membership.Configuration;

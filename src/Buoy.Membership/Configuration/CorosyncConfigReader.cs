@@ -1,6 +1,5 @@
 using System.Globalization;
-using Buoy.Linux;
-using Buoy.Membership.Quorum;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Totem;
 
 namespace Buoy.Membership.Configuration;

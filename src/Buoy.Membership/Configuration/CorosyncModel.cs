@@ -1,3 +1,4 @@
+using Buoy.Linux.Files;
 using Buoy.Membership.Links;
 using Buoy.Membership.Quorum;
 using Buoy.Membership.Totem;
@@ -267,7 +268,7 @@ public sealed record CorosyncConfig
     /// <summary>
     /// Reads a file. Throws <see cref="CorosyncConfigException"/>, or IOException where it cannot be read.
     /// </summary>
-    public static CorosyncConfig Load(string path) => Parse(Linux.InputFile.ReadText(path), path);
+    public static CorosyncConfig Load(string path) => Parse(InputFile.ReadText(path), path);
 
     /// <summary>Reads a text; <paramref name="file"/> names it in messages.</summary>
     public static CorosyncConfig Parse(string text, string file) => new CorosyncConfigReader(text, file).Read();

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Buoy.Membership.Host;
 using Buoy.Membership.Quorum;
 
 namespace Buoy.Membership.Corosync;

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Membership.Heartbeat;
 

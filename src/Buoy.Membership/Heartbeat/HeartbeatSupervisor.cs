@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using System.Collections;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Totem;
 using Buoy.Membership.Transport;
 

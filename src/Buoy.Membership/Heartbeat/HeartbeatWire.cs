@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Membership.Heartbeat;
 

@@ -1,3 +1,4 @@
+using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Transport;
 
@@ -27,7 +28,7 @@ public static class Authkey
         byte[] key;
         try
         {
-            key = inline ? System.Text.Encoding.UTF8.GetBytes(config.Key!) : Linux.InputFile.ReadBytes(path);
+            key = inline ? System.Text.Encoding.UTF8.GetBytes(config.Key!) : InputFile.ReadBytes(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Membership.Host;
 

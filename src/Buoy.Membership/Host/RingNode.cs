@@ -1,4 +1,5 @@
 using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 
 namespace Buoy.Membership.Host;

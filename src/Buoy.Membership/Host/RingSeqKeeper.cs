@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Membership.Totem;
 
 namespace Buoy.Membership.Host;

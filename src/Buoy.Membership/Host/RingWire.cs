@@ -1,4 +1,4 @@
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Links;
 using Buoy.Membership.Totem;
 using Buoy.Membership.Transport;

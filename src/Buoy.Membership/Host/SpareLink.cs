@@ -1,5 +1,6 @@
 using System.Globalization;
-using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Links;
 using Buoy.Membership.Transport;

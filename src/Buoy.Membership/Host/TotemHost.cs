@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Links;
 using Buoy.Membership.Totem;

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 
 namespace Buoy.Membership.Transport;

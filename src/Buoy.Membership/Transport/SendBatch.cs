@@ -1,4 +1,4 @@
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Membership.Transport;
 

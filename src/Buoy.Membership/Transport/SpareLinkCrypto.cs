@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Membership.Transport;
 

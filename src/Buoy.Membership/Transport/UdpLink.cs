@@ -1,6 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Linux;
+using Buoy.Linux.Netlink;
+using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 
 namespace Buoy.Membership.Transport;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Nft;
 using Buoy.Network.Rules;
 

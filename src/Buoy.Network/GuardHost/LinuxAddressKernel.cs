@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;

@@ -1,5 +1,5 @@
 using System.Net;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Microsoft.Win32.SafeHandles;
 
 namespace Buoy.Network.GuardHost;

@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Guard;
 using Buoy.Network.Nft;
 using Buoy.Network.Rules;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.Local;

@@ -1,4 +1,5 @@
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.GuardHost;

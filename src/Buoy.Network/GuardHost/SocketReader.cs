@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Network.GuardHost;
 

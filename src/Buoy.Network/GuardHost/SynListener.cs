@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.GuardHost;

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using Buoy.Linux;
+using Buoy.Linux.Netlink;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.GuardHost;

@@ -1,4 +1,3 @@
-using Buoy.Network.GuardHost;
 using Buoy.Network.Rules;
 
 namespace Buoy.Network.Local;

@@ -1,4 +1,4 @@
-using Buoy.Linux;
+using Buoy.Linux.Netlink;
 
 namespace Buoy.Network.Nft;
 

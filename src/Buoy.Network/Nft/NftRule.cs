@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Netlink;
+using Buoy.Linux.Sockets;
 using static Buoy.Network.Nft.NftField;
 
 namespace Buoy.Network.Nft;

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using System.Text;
 using Buoy.Linux;
-using static Buoy.Linux.NetlinkFrame;
+using Buoy.Linux.Netlink;
+using static Buoy.Linux.Netlink.NetlinkFrame;
 
 namespace Buoy.Network.Nft;
 

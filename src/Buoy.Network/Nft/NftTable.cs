@@ -1,6 +1,6 @@
 using System.Net;
 using System.Security.Cryptography;
-using Buoy.Linux;
+using Buoy.Linux.Netlink;
 
 namespace Buoy.Network.Nft;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Buoy.Linux.Sockets;
 using Buoy.Network.Guard;
 using Buoy.Network.Nft;
 using static Buoy.Network.Nft.NftField;
@@ -129,7 +130,7 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
         Arp(In(link)).Bits(Mark, 0xFFFFFF00 | drains, command | drains).Update(LeaseRules.Draining, 0, Ip(24, 4));
         Arp(In(link)).Bits(Mark, 0xFFFFFF00 | drains, command).Delete(LeaseRules.Draining, Ip(24, 4));
 
-        NftRule Arp(string chain) => t.Rule(chain).Is(EtherType, Linux.PacketSocket.ProtocolArp);
+        NftRule Arp(string chain) => t.Rule(chain).Is(EtherType, PacketSocket.ProtocolArp);
     }
 
     private static void AddLearning(

@@ -1,6 +1,8 @@
 using System.Globalization;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>
 /// Creates actions and decides, again on every request, whether they are runnable (scheduler.md, "Actions").

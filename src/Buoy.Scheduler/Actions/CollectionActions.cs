@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>
 /// Creates the actions of groups and clones: those of their children, then their own pseudo actions (scheduler.md,

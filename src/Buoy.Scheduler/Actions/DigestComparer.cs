@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>What a difference between recorded and configured definition asks for.</summary>
 internal enum DigestVerdict

@@ -1,6 +1,8 @@
 using System.Globalization;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>Compares recorded definitions with the configuration (scheduler.md, "Changed definitions").</summary>
 internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderingTable orders, Fencing fencing)

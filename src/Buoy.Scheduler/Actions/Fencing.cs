@@ -1,6 +1,9 @@
 using Buoy.Cib;
+using Buoy.Scheduler.Explaining;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>Fencing and shutdown of nodes, and what waits for them (scheduler.md, "Fencing").</summary>
 internal sealed class Fencing(Cluster cluster, ActionFactory actions)

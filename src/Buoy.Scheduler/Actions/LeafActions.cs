@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>
 /// Turns a primitive's placement into start, stop, promote and demote actions (scheduler.md, "Role ladder").

@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>Live migration of a primitive (scheduler.md, "Migration").</summary>
 internal sealed class Migration(ActionFactory actions, OrderingTable orders)

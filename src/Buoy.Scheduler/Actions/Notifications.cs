@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
+
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>
 /// The four pseudo actions around one task of a clone with notifications (scheduler.md, "Notifications").

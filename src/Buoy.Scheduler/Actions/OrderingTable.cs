@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>
 /// All orderings of a run. Those between operation keys wait until the actions exist, and those between actions apply

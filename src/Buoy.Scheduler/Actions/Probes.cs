@@ -1,6 +1,7 @@
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>Probes: asks each node once about each resource (scheduler.md, "Probes").</summary>
 internal sealed class Probes(

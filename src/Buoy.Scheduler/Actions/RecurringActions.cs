@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
+
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>
 /// Recurring operations: what runs, what starts, what is cancelled (scheduler.md, "Recurring operations").

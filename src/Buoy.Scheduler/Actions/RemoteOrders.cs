@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>
 /// Orders the actions on a remote or guest node so that they run while its connection is up (scheduler.md, "Fencing").

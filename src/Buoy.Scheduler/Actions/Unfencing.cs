@@ -1,6 +1,7 @@
 using System.Globalization;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Actions;
 
 /// <summary>
 /// Plans the unfencing of a node by a fence device (meta attribute <c>provides=unfencing</c>), before any resource that

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Explaining;
 
 /// <summary>Says why a resource is where it is, and what blocks it.</summary>
 public static class Explain

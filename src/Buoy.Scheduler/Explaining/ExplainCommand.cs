@@ -1,8 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using System.Xml.Linq;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Explaining;
 
 /// <summary>The arguments of <see cref="ExplainCommand"/>. Without a file it reads the live CIB.</summary>
 public sealed record ExplainRequest(string Resource, string? Node = null, string? File = null, bool IsJson = false);

@@ -1,7 +1,8 @@
 using System.Text;
 using System.Text.Json;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Explaining;
 
 /// <summary>How suitable a node is for a resource, and why.</summary>
 /// <param name="Verdict">here, possible, less wanted, impossible.</param>

@@ -1,4 +1,9 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Output;
+using Buoy.Scheduler.Placement;
+using Buoy.Scheduler.Unpack;
+
+namespace Buoy.Scheduler.Explaining;
 
 /// <summary>Turns the scheduler's decision about one primitive into sentences.</summary>
 internal sealed class LeafExplainer(Cluster cluster, Resource leaf)

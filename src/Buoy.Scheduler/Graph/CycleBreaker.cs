@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
+
+namespace Buoy.Scheduler.Graph;
 
 /// <summary>
 /// Removes cycles from a transition, so that it can finish (scheduler.md, "Circles"). Some cycles are broken by

@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Graph;
 
 /// <summary>
 /// Finds the actions of a graph that wait for themselves, so that the transition would never finish (scheduler.md,

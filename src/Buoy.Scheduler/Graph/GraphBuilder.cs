@@ -1,7 +1,10 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Graph;
 
 /// <summary>Chooses what enters the graph and which inputs it waits for (scheduler.md, "The graph").</summary>
 internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)

@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Graph;
 
 /// <summary>
 /// Finds clones that make others restart though none of their instances starts or stops (scheduler.md, "Coming to

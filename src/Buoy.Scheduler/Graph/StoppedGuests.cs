@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Graph;
 
 /// <summary>
 /// Finds guest nodes that were stopped and stay stopped, but whose histories still list resources that have been

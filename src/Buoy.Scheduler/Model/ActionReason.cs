@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>The kinds of <see cref="ActionReason"/> by which the scheduler or its explanations decide.</summary>
 internal enum ReasonKind { Other, DefinitionChange, NoQuorum, Required, Unrunnable, Colocation, Circle }

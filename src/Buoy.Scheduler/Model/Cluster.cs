@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Unpack;
+
+namespace Buoy.Scheduler.Model;
 
 /// <summary>The working set of one run: everything unpacked, and everything decided so far.</summary>
 internal sealed class Cluster(ClusterOptions options, DateTimeOffset now)

@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>One colocation: the dependent goes where the primary is (scheduler.md, "Colocation").</summary>
 internal sealed class Colocation

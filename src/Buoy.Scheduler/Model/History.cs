@@ -1,6 +1,7 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>State of a recorded operation (attribute <c>op-status</c>).</summary>
 internal enum OpStatus

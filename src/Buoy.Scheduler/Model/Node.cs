@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Unpack;
+
+namespace Buoy.Scheduler.Model;
 
 internal enum NodeKind
 {

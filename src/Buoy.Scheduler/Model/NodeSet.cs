@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>A set of a cluster's nodes. It uses one bit for each, because every resource has such a set.</summary>
 internal sealed class NodeSet

@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Unpack;
+
+namespace Buoy.Scheduler.Model;
 
 /// <summary>
 /// The sentences that Buoy prints as Pacemaker does, because programs read them. All other errors, warnings and help

@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>
 /// Matches a POSIX extended regular expression. The caller supplies it, because the scheduler makes no native calls.

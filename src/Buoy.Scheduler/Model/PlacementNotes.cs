@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>A reason for or against a node, with its text for people.</summary>
 /// <param name="Resource">

@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>
 /// An action of the plan; its flags are cleared and set until the orderings are stable (scheduler.md, "Actions",

@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>The kinds of a relation "first F, then T". Each is explained in scheduler.md, "Relations".</summary>
 [Flags]

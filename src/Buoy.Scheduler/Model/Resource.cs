@@ -1,4 +1,8 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Placement;
+using Buoy.Scheduler.Unpack;
+
+namespace Buoy.Scheduler.Model;
 
 internal enum ResourceKind
 {

@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>What a resource does on a node; the order matters in comparisons.</summary>
 public enum ResourceRole

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>
 /// Score arithmetic: integers clamped to ±1000000, which stands for infinity (scheduler.md, "Values").

@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>
 /// The scores in the order in which they were computed. A large cluster has very many and few are read, so their text

@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Model;
 
 /// <summary>Node → score of one resource, kept and walked in node list order. A node may be missing.</summary>
 internal sealed class ScoreTable(List<Node> nodes)

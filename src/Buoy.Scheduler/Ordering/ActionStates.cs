@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Ordering;
 
 /// <summary>
 /// An action's flags as an ordering sees them. Those of a group's or clone's action summarise its children's actions.

@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Ordering;
 
 /// <summary>Orderings that come with each kind of resource (scheduler.md, "Internal orders").</summary>
 internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, OrderingTable orders, Fencing fencing)

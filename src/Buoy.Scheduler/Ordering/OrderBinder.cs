@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Ordering;
 
 /// <summary>
 /// Binds orderings between keys to the actions that exist, in the order they were made (scheduler.md, "Applying

@@ -1,7 +1,10 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Ordering;
 
 /// <summary>Ordering constraints of the configuration (scheduler.md, "Order constraints").</summary>
 internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFactory actions, OrderingTable orders)

@@ -1,8 +1,12 @@
 using System.Runtime.CompilerServices;
 using Buoy.Cib;
-using static Buoy.Scheduler.ActionStates;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Explaining;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
+using static Buoy.Scheduler.Ordering.ActionStates;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Ordering;
 
 /// <summary>
 /// Applies each ordering between two actions (a relation) again and again, until no action's flags change

@@ -1,6 +1,9 @@
 using System.Runtime.CompilerServices;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Ordering;
 
 /// <summary>Orders probes before the stops that depend on their results (scheduler.md, "Probe orders").</summary>
 internal sealed class ProbeOrders(Cluster cluster, OrderingTable orders)

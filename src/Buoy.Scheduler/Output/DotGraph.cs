@@ -1,6 +1,7 @@
 using System.Text;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Output;
 
 /// <summary>
 /// The plan for Graphviz: what will be done, what cannot be done, and what waits for what (scheduler.md, "Graph

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Buoy.Cib;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Output;
 
 /// <summary>A transition as graph XML (scheduler.md, "Graph formats").</summary>
 public static class GraphXml

@@ -1,7 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Output;
 
 /// <summary>
 /// Events that a simulation begins with: options <c>-q -w -u -d -f -g -r -b -e -i</c> of crm_simulate.

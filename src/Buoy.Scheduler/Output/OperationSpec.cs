@@ -1,6 +1,7 @@
 using System.Globalization;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Output;
 
 /// <summary>
 /// An operation with its result, as options of crm_simulate give it: <c>RSC_TASK_INTERVALMS@NODE=RC</c>.

@@ -1,8 +1,11 @@
 using System.Globalization;
 using System.Text;
 using System.Xml.Linq;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Output;
 
 /// <summary>Selects what a report contains, in addition to the current cluster status.</summary>
 public sealed record SimulateParts

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Text;
 using System.Xml.Linq;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Output;
 
 /// <summary>
 /// Executes a transition on a CIB. Each action finishes at once, and succeeds unless a failure was requested for it

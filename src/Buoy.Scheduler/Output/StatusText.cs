@@ -1,6 +1,8 @@
 using System.Text;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Output;
 
 /// <summary>Selects the resources that a status shows.</summary>
 /// <param name="Inactive">Whether to include resources that are not active anywhere.</param>

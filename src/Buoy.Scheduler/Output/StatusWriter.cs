@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Output;
 
 /// <summary>An operation's result to be recorded.</summary>
 internal sealed record StatusResult(

@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Output;
 
 /// <summary>
 /// The lines of "Transition Summary": one per planned change, with its reason (scheduler.md, "Transition summary").

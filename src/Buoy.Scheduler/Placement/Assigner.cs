@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>Decides node and role of every resource (scheduler.md, "Placement").</summary>
 internal sealed class Assigner

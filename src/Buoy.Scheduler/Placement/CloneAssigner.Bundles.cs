@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Bundles: the containers are spread like instances, all else follows them (scheduler.md, "Remote nodes and bundles").

@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>Spreads the instances of a clone over nodes and decides their roles (scheduler.md, "Instances").</summary>
 internal sealed partial class CloneAssigner(

@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Applies one colocation to the dependent's scores, once the primary is assigned (scheduler.md, "Colocation").

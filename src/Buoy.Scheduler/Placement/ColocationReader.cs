@@ -1,7 +1,10 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Colocation constraints of the configuration, sets, tags and templates included (scheduler.md, "Colocation").

@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Colocates resources with the containers they run in, and bans certain resources from remote nodes (scheduler.md,

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Adds the node preferences of dependents to the scores of their primaries (scheduler.md, "Colocation").

@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
+
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Node health (scheduler.md, "Scores"): the sum of all <c>#health...</c> attributes under the chosen strategy.

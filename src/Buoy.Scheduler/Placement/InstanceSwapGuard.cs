@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Keeps two instances of a clone from swapping nodes needlessly (scheduler.md, "Coming to rest"). If a node can run

@@ -1,8 +1,11 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Explaining;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>A location score that applies to one role only. It is kept for the promotion step.</summary>
 internal sealed record RoleLocation(ResourceRole Role, Node Node, int Score);

@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>Chooses the node for a leaf from its score table (scheduler.md, "Choosing a node").</summary>
 internal static class NodeChoice

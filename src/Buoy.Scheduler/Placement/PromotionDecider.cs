@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
+
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Promotion scores, and which instances of a promotable clone get the Promoted role (scheduler.md, "Promotion").

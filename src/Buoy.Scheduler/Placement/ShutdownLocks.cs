@@ -1,6 +1,9 @@
 using Buoy.Cib;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Implements the cluster option <c>shutdown-lock</c>: resources that ran on a cleanly shut down node wait for it to

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Placement;
 
 /// <summary>
 /// Tracks the capacities of nodes and how much of them resources use (scheduler.md, "Utilization"). Used only if

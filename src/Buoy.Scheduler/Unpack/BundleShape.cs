@@ -5,7 +5,7 @@ using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>
 /// A bundle's container and network settings (Pacemaker Explained, "Bundle Container Properties" and "Network

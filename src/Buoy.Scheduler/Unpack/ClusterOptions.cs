@@ -1,6 +1,7 @@
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 internal enum QuorumPolicy
 {

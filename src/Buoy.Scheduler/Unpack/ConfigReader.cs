@@ -1,7 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>Reads elements of one CIB: resolves <c>id-ref</c>, and evaluates blocks of name-value pairs.</summary>
 internal sealed class ConfigReader(XElement cib)

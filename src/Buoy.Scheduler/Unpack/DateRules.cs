@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>
 /// Evaluates date expressions. Times without a zone are local. The hours of a <c>date_spec</c> are local too, unless

@@ -1,6 +1,7 @@
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>Fail counts in node attributes (scheduler.md, "Failures").</summary>
 internal sealed class FailCounts(Cluster cluster)

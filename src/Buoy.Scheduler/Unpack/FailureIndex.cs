@@ -1,4 +1,4 @@
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>A fail count or the time of a last failure.</summary>
 /// <param name="Name">The resource's name as written in the attribute, including any instance number.</param>

@@ -1,6 +1,9 @@
 using Buoy.Cib;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Output;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>
 /// Derives from a leaf's operation history on one node its role there, its failures and the recovery they require

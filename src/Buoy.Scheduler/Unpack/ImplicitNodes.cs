@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>
 /// Adds the nodes that resources define (scheduler.md, "Remote nodes and bundles"): remote nodes, guests of a primitive

@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>
 /// Interprets recorded migrations (scheduler.md, "Recorded migrations"). The resource may also be active on the node at

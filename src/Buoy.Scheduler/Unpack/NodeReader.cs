@@ -1,7 +1,9 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>Reads the configured nodes, and then their node_state entries (scheduler.md, "Nodes").</summary>
 internal static class NodeReader

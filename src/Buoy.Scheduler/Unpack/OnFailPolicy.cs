@@ -1,4 +1,6 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>Determines the on-fail policy for a failed operation (scheduler.md, "Operations").</summary>
 internal static class OnFailPolicy

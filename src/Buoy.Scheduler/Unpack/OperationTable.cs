@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>What happens when an operation fails, from mild to severe.</summary>
 internal enum OnFail

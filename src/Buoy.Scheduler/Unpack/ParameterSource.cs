@@ -1,6 +1,7 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>
 /// The instance attributes of a leaf: its own blocks, then those of its parents. Rules can make them depend on the

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>
 /// Collects the attributes of one recorded operation one by one, because a large cluster has tens of thousands of these

@@ -1,4 +1,7 @@
-namespace Buoy.Scheduler;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
+
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>Derives a remote or guest node's state from its connection's history (scheduler.md, "Histories").</summary>
 internal static class RemoteState

@@ -1,7 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>
 /// Reads the resources that other resources imply: guest connections, bundles and the contents of containers

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>
 /// Reads the configured resources into a tree, including the instances of clones (scheduler.md, "Resources").

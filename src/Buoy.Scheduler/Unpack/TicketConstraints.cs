@@ -1,7 +1,9 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Actions;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>Ticket constraints (scheduler.md, "Tickets").</summary>
 internal sealed class TicketConstraints(Cluster cluster, Fencing fencing)

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Buoy.Scheduler;
+namespace Buoy.Scheduler.Unpack;
 
 /// <summary>Parses values in the CIB (scheduler.md, "Values"). Each method returns null for invalid text.</summary>
 internal static class Values

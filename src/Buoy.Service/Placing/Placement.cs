@@ -2,6 +2,8 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Output;
 
 namespace Buoy.Service.Placing;
 

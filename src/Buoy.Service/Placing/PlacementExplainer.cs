@@ -1,6 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Explaining;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
 using Buoy.Service.Verdicts;
 
 namespace Buoy.Service.Placing;

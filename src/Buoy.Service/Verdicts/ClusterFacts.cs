@@ -1,6 +1,6 @@
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
 
 namespace Buoy.Service.Verdicts;
 

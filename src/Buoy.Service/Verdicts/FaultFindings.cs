@@ -1,4 +1,3 @@
-using Buoy.Cib;
 using Buoy.Control;
 
 namespace Buoy.Service.Verdicts;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Cluster;
 

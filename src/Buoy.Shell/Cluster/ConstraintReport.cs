@@ -1,8 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Scheduler;
+using Buoy.Scheduler.Placement;
 using Buoy.Service;
-using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Cluster;
 

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Shell.Cluster;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Service;
-using Buoy.Shell.Language;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Cluster;

@@ -1,6 +1,6 @@
 using Buoy.Cib;
-using Buoy.Linux;
-using Buoy.Shell.Tools;
+using Buoy.Linux.Files;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Cluster;
 

@@ -3,9 +3,9 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Linux;
 using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Unpack;
 using Buoy.Shell.Agents;
-using Buoy.Shell.Language;
-using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Configure;
 

@@ -2,8 +2,6 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Service;
 using Buoy.Shell.Agents;
-using Buoy.Shell.Language;
-using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Configure;
 

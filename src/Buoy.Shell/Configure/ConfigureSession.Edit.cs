@@ -3,7 +3,6 @@ using Buoy.Cib;
 using Buoy.Service;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Language;
-using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Configure;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Configure;

@@ -1,7 +1,7 @@
 using System.IO.Enumeration;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Configure;

@@ -4,7 +4,6 @@ using Buoy.Cib.Schema;
 using Buoy.Service;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Language;
-using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Configure;
 

@@ -1,7 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Scheduler;
-using Buoy.Shell.Language;
 
 namespace Buoy.Shell.Configure;
 

@@ -1,4 +1,4 @@
-namespace Buoy.Shell;
+namespace Buoy.Shell.Help;
 
 /// <summary>Help of the level configure.</summary>
 internal static partial class HelpTexts

@@ -1,4 +1,4 @@
-namespace Buoy.Shell;
+namespace Buoy.Shell.Help;
 
 /// <summary>Help of the levels that configure more than one thing at once.</summary>
 internal static partial class HelpTexts

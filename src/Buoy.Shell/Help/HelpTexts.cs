@@ -1,6 +1,6 @@
 using Buoy.Shell.Levels;
 
-namespace Buoy.Shell;
+namespace Buoy.Shell.Help;
 
 /// <summary>
 /// The shell's help. Each command has its syntax, a description, and an example that can be typed as it is. The texts

@@ -1,5 +1,3 @@
-using System.Xml.Linq;
-
 namespace Buoy.Shell.Language;
 
 /// <summary>What the parser must know of the configuration that a line is added to.</summary>

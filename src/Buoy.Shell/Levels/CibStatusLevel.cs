@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Levels;

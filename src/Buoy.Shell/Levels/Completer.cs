@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Shell.Agents;
+using Buoy.Shell.Help;
 using Buoy.Shell.Language;
 using Buoy.Shell.Terminal;
 

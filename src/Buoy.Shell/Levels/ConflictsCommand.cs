@@ -1,6 +1,5 @@
 using Buoy.Control;
 using Buoy.Service.Verdicts;
-using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;
 

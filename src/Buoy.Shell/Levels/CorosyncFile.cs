@@ -1,7 +1,7 @@
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Tools;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Levels;
 

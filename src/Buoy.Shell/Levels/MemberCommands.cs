@@ -1,10 +1,9 @@
 using System.Globalization;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Service;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Status;
-using Buoy.Shell.Tools;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Levels;
 

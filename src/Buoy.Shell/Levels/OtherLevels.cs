@@ -5,6 +5,7 @@ using Buoy.Linux;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Help;
 using Buoy.Shell.Tools;
 
 namespace Buoy.Shell.Levels;

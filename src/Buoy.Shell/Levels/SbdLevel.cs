@@ -2,8 +2,6 @@ using System.Globalization;
 using Buoy.Cib;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Language;
-using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;
 

@@ -1,7 +1,7 @@
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Status;
+using Buoy.Shell.Tools.Resources;
 
 namespace Buoy.Shell.Levels;
 
@@ -45,7 +45,7 @@ internal sealed class MaintenanceLevel(Crm crm) : Level(crm)
         }
 
         string option = action == "monitor" ? "--force-check" : "--force-" + action;
-        return new Tools.CrmResource(Crm.Services).Run(["-r", rsc, option], Crm.Input, Crm.Output,
+        return new CrmResource(Crm.Services).Run(["-r", rsc, option], Crm.Input, Crm.Output,
             Crm.Messages.ErrorOutput) == 0;
     }
 }

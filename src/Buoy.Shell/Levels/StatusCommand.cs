@@ -1,7 +1,6 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service;
-using Buoy.Service.Verdicts;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;

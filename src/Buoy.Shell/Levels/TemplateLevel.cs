@@ -1,5 +1,5 @@
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Configure;
 using Buoy.Shell.Recipes;
 

@@ -3,7 +3,6 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;
 

@@ -1,5 +1,4 @@
 using Buoy.Cib;
-using Buoy.Control;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;

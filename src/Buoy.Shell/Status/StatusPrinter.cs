@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Output;
 using Buoy.Service;
 
 namespace Buoy.Shell.Status;

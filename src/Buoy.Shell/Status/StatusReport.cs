@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Output;
 using Buoy.Service;
 using Buoy.Shell.Cluster;
 

@@ -5,6 +5,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

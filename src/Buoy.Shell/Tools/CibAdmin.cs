@@ -3,9 +3,10 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Joining;
 using Buoy.Control;
-using Buoy.Linux;
-using Buoy.Scheduler;
+using Buoy.Linux.Files;
+using Buoy.Scheduler.Model;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

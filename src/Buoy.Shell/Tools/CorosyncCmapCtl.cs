@@ -3,8 +3,10 @@ using System.Text;
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

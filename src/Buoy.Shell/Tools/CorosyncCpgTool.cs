@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Buoy.Control;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

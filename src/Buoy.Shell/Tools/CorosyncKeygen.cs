@@ -1,5 +1,6 @@
 using System.Globalization;
-using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

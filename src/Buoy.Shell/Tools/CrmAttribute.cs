@@ -3,8 +3,8 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Language;
 using Buoy.Shell.Status;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

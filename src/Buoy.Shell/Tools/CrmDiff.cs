@@ -1,7 +1,8 @@
 using System.Xml;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Xml.Linq;
-using static Buoy.Scheduler.PacemakerTexts;
+using Buoy.Shell.Tools.Frame;
+using static Buoy.Scheduler.Model.PacemakerTexts;
 
 namespace Buoy.Shell.Tools;
 

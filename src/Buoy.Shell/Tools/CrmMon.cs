@@ -2,9 +2,8 @@ using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Service;
-using Buoy.Service.Verdicts;
-using Buoy.Shell.Language;
 using Buoy.Shell.Status;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

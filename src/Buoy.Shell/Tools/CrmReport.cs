@@ -6,8 +6,8 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using Buoy.Cib;
 using Buoy.Linux;
-using Buoy.Shell.Language;
 using Buoy.Shell.Terminal;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

@@ -2,7 +2,7 @@ using System.Xml;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Scheduler;
-using Buoy.Shell.Language;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

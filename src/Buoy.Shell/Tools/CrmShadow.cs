@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Control;
-using Buoy.Linux;
-using Buoy.Scheduler;
+using Buoy.Linux.Processes;
+using Buoy.Scheduler.Model;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Shell.Agents;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Buoy.Cib;
 using Buoy.Shell.Language;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

@@ -4,7 +4,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Status;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

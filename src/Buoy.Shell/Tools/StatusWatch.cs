@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Service;
 using Buoy.Shell.Status;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

@@ -7,6 +7,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
+using Buoy.Shell.Tools.Frame;
 
 namespace Buoy.Shell.Tools;
 

@@ -1,3 +1,6 @@
+using Buoy.Shell.Tools.Frame;
+using Buoy.Shell.Tools.Resources;
+
 namespace Buoy.Shell.Tools;
 
 /// <summary>The command-line tools, by the program names under which they are invoked.</summary>

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using Buoy.Linux;
-using static Buoy.Linux.OpenSslQuic;
+using static Buoy.Linux.Crypto.OpenSslQuic;
 
-namespace Buoy.Tls;
+namespace Buoy.Tls.Quic;
 
 /// <summary>OpenSSL's contexts for one direction of one encryption level.</summary>
 public unsafe struct PacketKeys

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
-using Buoy.Linux;
+using Buoy.Linux.Crypto;
 using static Buoy.Linux.Ngtcp2;
-using static Buoy.Linux.OpenSslQuic;
-using static Buoy.Tls.PacketCipher;
+using static Buoy.Linux.Crypto.OpenSslQuic;
+using static Buoy.Tls.Quic.PacketCipher;
 
-namespace Buoy.Tls;
+namespace Buoy.Tls.Quic;
 
 /// <summary>
 /// Implements RFC 9001 on an OpenSSL without QUIC support, by running an ordinary TLS 1.3 handshake. The key log

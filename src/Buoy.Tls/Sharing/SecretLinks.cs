@@ -1,5 +1,6 @@
 using System.Text;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Tls.Sharing;
 

@@ -1,13 +1,22 @@
-using Buoy.Invocation;
-using Buoy.Cluster.Witness;
 using System.CommandLine;
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Agents;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
+using Buoy.Cluster.Logging;
 using Buoy.Control;
+using Buoy.Features.Backups;
+using Buoy.Features.Check;
+using Buoy.Features.Draining;
+using Buoy.Features.Invocation;
+using Buoy.Features.Setup;
+using Buoy.Features.Status;
+using Buoy.Features.Web;
+using Buoy.Features.Witness;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Host;
 using Buoy.Membership.Services;
@@ -64,7 +73,7 @@ internal static class ClusterCommand
     /// <summary>Runs the daemon on the files that a pod has written.</summary>
     /// <param name="ready">Called on the daemon's thread, once it accepts commands.</param>
     public static int StartInPod(Action ready) =>
-        Start(Setup.NodeFiles.Corosync, null, test: false, onCorosync: false, ready);
+        Start(NodeFiles.Corosync, null, test: false, onCorosync: false, ready);
 
     private static int Start(string path, string? authkey, bool test, bool onCorosync, Action? ready = null)
     {
@@ -110,7 +119,7 @@ internal static class ClusterCommand
             return Fail(missing);
         }
 
-        if (Check.OutdatedProcess.RefusalOfLeftovers() is { } outdated)
+        if (OutdatedProcess.RefusalOfLeftovers() is { } outdated)
         {
             return Fail(outdated);
         }
@@ -129,8 +138,8 @@ internal static class ClusterCommand
             Writable: [Path.GetFullPath(path), .. ApplyDirectories.Split(':').Where(Path.IsPathRooted)],
             InspectMachine: ControlPaths.IsPod
                 ? static () => null
-                : new Status.MachineInspector(BuiltInRingConfigPath(), authkey).Inspect);
-        Web.OverviewPublisher? overview = null;
+                : new MachineInspector(BuiltInRingConfigPath(), authkey).Inspect);
+        OverviewPublisher? overview = null;
         try
         {
             int code = ClusterDaemon.Run(
@@ -143,7 +152,7 @@ internal static class ClusterCommand
                     Starting = loop =>
                     {
                         CountRepeats(loop, logger);
-                        overview = new Web.OverviewPublisher(loop, text => RingLog.Overview(logger, text));
+                        overview = new OverviewPublisher(loop, text => RingLog.Overview(logger, text));
                         overview.Open();
                     },
                     Addresses = addresses,
@@ -166,8 +175,8 @@ internal static class ClusterCommand
                     Config = config,
                     AuthkeyPath = authkey,
                     StateDirectory = ThisProgram.OwnStateDirectory ?? "/var/lib/corosync",
-                    Device = (ring, device) => new Witness.QdeviceHost(loop, ring, device, LogRing),
-                    Describe = () => Encoding.UTF8.GetBytes(Backups.NodeDescription.OfThisNode(path)),
+                    Device = (ring, device) => new QdeviceHost(loop, ring, device, LogRing),
+                    Describe = () => Encoding.UTF8.GetBytes(NodeDescription.OfThisNode(path)),
                     HeartbeatCommand = [CurrentProgram.Path, "heartbeat"],
                     Log = LogRing,
                     Fatal = why =>
@@ -225,7 +234,7 @@ internal static class ClusterCommand
             }
             else
             {
-                key = InputFile.ReadBytes(authkey ?? config.KeyFile ?? Setup.NodeFiles.Key);
+                key = InputFile.ReadBytes(authkey ?? config.KeyFile ?? NodeFiles.Key);
             }
 
             return Convert.ToHexString(HKDF.DeriveKey(HashAlgorithmName.SHA256, key, 32, info: [.. "buoy quic"u8]));

@@ -1,10 +1,24 @@
-using Buoy.Invocation;
 using System.CommandLine;
 using Buoy.Control;
+using Buoy.Features.Alerts;
+using Buoy.Features.Apply;
+using Buoy.Features.Backups;
+using Buoy.Features.Check;
+using Buoy.Features.Daily;
+using Buoy.Features.Demo;
+using Buoy.Features.Draining;
+using Buoy.Features.Drill;
+using Buoy.Features.Invocation;
+using Buoy.Features.Kubernetes;
+using Buoy.Features.Migrate;
+using Buoy.Features.Probes;
+using Buoy.Features.Protection;
+using Buoy.Features.Scale;
+using Buoy.Features.Setup;
+using Buoy.Features.Status;
+using Buoy.Features.Web;
 using Buoy.Install;
 using Buoy.Service.Verdicts;
-using Buoy.Setup;
-using Buoy.Shell.Language;
 
 namespace Buoy.Composition;
 
@@ -29,42 +43,42 @@ internal static class CommandTree
     public static IReadOnlyList<CommandEntry> All { get; } =
     [
         new("status [--wait] [--json]", "say whether clients are served, and whether a failover would work",
-            Status.StatusCommand.Create, (int)ServiceState.Unknown)
+            Features.Status.StatusCommand.Create, (int)ServiceState.Unknown)
         {
             Heading = "Every day",
         },
         new("apply [--undo]", "validate and load this node's haproxy.cfg and its files on all nodes",
-            Apply.ApplyCommand.Apply),
+            ApplyCommand.Apply),
         new("diff", "show how the other nodes' haproxy.cfg and its files differ",
-            Apply.ApplyCommand.Diff, Apply.ApplyCommand.DiffFailed),
-        new("revisions", "list the sets of those files that have served clients", Apply.RevisionsCommand.Create),
+            ApplyCommand.Diff, ApplyCommand.DiffFailed),
+        new("revisions", "list the sets of those files that have served clients", RevisionsCommand.Create),
         new("reload", "load a changed haproxy.cfg without failing a request", ReloadCommand.Create),
         new("server drain | ready | ...", "list servers, or take one out for a deployment and back",
-            Daily.ServerCommand.Create),
+            ServerCommand.Create),
         new("node standby | online | ...", "list nodes, take one out of service and back, or remove it",
-            Daily.NodeCommand.Create),
-        new("move [NODE]", "move the floating IP to another node", Daily.MoveCommand.Create),
-        new("address add | remove | list", "change the floating IPs", Daily.AddressCommand.Create),
+            NodeCommand.Create),
+        new("move [NODE]", "move the floating IP to another node", MoveCommand.Create),
+        new("address add | remove | list", "change the floating IPs", AddressCommand.Create),
         new("probe add | remove | list", "name the requests that prove that clients are served",
-            Probes.ProbeCommand.Create),
+            ProbeCommand.Create),
         new("alert add | test | ...", "name who gets a message when the status is not OK",
-            Alerts.AlertCommand.Create),
-        new("backup [FILE]", "write one archive from which all nodes can be restored", Backups.BackupCommand.Create),
+            AlertCommand.Create),
+        new("backup [FILE]", "write one archive from which all nodes can be restored", BackupCommand.Create),
 
         new("top", "watch nodes, floating IPs, resources and servers", ViewCommands.Top)
         {
             Heading = "Look closer",
         },
-        new("console", "serve the cluster's state as a web page", Web.ConsoleCommand.Create),
+        new("console", "serve the cluster's state as a web page", ConsoleCommand.Create),
         new("history", "list failovers, step by step", ViewCommands.History),
         new("explain URL | RESOURCE", "explain the way of a request, or where a resource runs",
             ViewCommands.Explain, ControlStatus.Usage),
         new("check [--files DIR]", "predict the outage of each failure, and warn of risky settings",
-            Check.CheckCommand.Create),
+            CheckCommand.Create),
         new("drill [RESOURCE]", "move the floating IP there and back, and report what a client noticed",
-            Drill.DrillCommand.Create, Drill.DrillCommand.NotStarted),
+            DrillCommand.Create, DrillCommand.NotStarted),
         new("metrics", "print the cluster's metrics for Prometheus", MetricsCommand.Create),
-        new("report [NAME]", "collect status, logs and masked files for a bug report", Status.ReportCommand.Create),
+        new("report [NAME]", "collect status, logs and masked files for a bug report", ReportCommand.Create),
 
         new("drain [--now]", "list or close connections that drain after a planned move", DrainCommand.Create)
         {
@@ -80,12 +94,12 @@ internal static class CommandTree
         },
         new("invite", "print a one-time code for one more node", InviteCommand.Create),
         new("join HOST CODE", "make this machine a node of an existing cluster", JoinCommand.Create),
-        new("restore FILE", "make a new machine a node again, from a backup", Backups.RestoreCommand.Create),
-        new("scale out [IP ...] | in", "make all nodes active, or only one again", Scale.ScaleCommand.Create),
+        new("restore FILE", "make a new machine a node again, from a backup", RestoreCommand.Create),
+        new("scale out [IP ...] | in", "make all nodes active, or only one again", ScaleCommand.Create),
         new("migrate FILE [--apply]", "convert a configuration of keepalived or kube-vip, or apply its changes",
-            Migrate.MigrateCommand.Create),
+            MigrateCommand.Create),
         new("kubernetes manifest", "print a static pod or DaemonSet for the control-plane nodes",
-            static () => Kubernetes.KubernetesCommand.Create(ClusterCommand.StartInPod)),
+            static () => KubernetesCommand.Create(ClusterCommand.StartInPod)),
         new("cloud-init NODE", "print user-data that makes a fresh machine a node", CloudInitCommand.Create),
         new("install --prefix DIR", "install the program, its services, and links such as haproxy and crm",
             InstallCommand.Create),
@@ -96,8 +110,8 @@ internal static class CommandTree
             Heading = "Services and more",
         },
         new("cluster", "run the cluster daemon", ClusterCommand.Create),
-        new("witness", "run a witness on a third machine, to prevent split brain", Witness.WitnessCommand.Create),
-        new("demo [--keep] [--json]", "run a two-node failover demo on this machine", Demo.DemoCommand.Create),
+        new("witness", "run a witness on a third machine, to prevent split brain", Features.Witness.WitnessCommand.Create),
+        new("demo [--keep] [--json]", "run a two-node failover demo on this machine", DemoCommand.Create),
         new("help [COMMAND]", "list the commands, or describe one", HelpCommand.Create, ControlStatus.Usage),
     ];
 

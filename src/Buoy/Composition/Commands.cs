@@ -1,12 +1,16 @@
-using Buoy.Invocation;
 using Buoy.Balancer.Host;
+using Buoy.Features.Apply.Trials;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Draining;
+using Buoy.Features.Drill;
+using Buoy.Features.Invocation;
+using Buoy.Features.Machine;
+using Buoy.Features.Web;
+using Buoy.Features.Witness;
 using Buoy.Install;
-using Buoy.Lab;
-using Buoy.Linux;
-using Buoy.Scheduler;
-using Buoy.Shell;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Language;
-using Buoy.Shell.Tools;
 
 namespace Buoy.Composition;
 
@@ -85,23 +89,23 @@ internal static class Commands
             case Agents.Balancer.BalancerUnit.Command:
                 return BalancerHandle.Run(args);
             case "corosync-qnetd-tool":
-                return Witness.QnetdTools.Server(args);
+                return QnetdTools.Server(args);
             case "corosync-qdevice-tool":
-                return Witness.QnetdTools.Device(args);
+                return QnetdTools.Device(args);
             case "heartbeat":
                 return Membership.Heartbeat.HeartbeatProcess.Run(args);
-            case Web.OverviewPublisher.Subcommand:
-                return Web.OverviewPublisher.Write();
+            case OverviewPublisher.Subcommand:
+                return OverviewPublisher.Write();
             case DrainCommand.KeeperSubcommand:
                 return Agents.DrainKeeper.Run(args);
             case DrainScope.Subcommand:
                 return DrainScope.Run();
-            case Drill.DrillConstraint.CleanerSubcommand:
-                return Drill.DrillConstraint.Clean();
+            case DrillConstraint.CleanerSubcommand:
+                return DrillConstraint.Clean();
             case CandidateProgram.Subcommand:
                 return CandidateProgram.Run(args);
-            case Trials.TrialProcess.Subcommand when Console.IsInputRedirected:
-                return Trials.TrialProcess.Serve();
+            case TrialProcess.Subcommand when Console.IsInputRedirected:
+                return TrialProcess.Serve();
             case "complete":
                 return CompleteCommand.Run(args);
             case "lab":

@@ -1,4 +1,6 @@
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Membership.Configuration;
 using Microsoft.Extensions.Logging;
 

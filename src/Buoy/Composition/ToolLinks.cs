@@ -1,4 +1,3 @@
-using Buoy.Cluster;
 using Buoy.Control;
 using Microsoft.Extensions.Logging;
 

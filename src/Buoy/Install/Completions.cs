@@ -1,3 +1,5 @@
+using Buoy.Features.Machine;
+
 namespace Buoy.Install;
 
 /// <summary>

@@ -1,6 +1,10 @@
 using System.CommandLine;
 using System.Text;
+using Buoy.Features.Check;
+using Buoy.Features.Machine;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Install;
 
@@ -70,7 +74,7 @@ internal static class InstallCommand
         bool unitsChanged = false;
         string present = Path.Join(prefix, "bin", "buoy");
         if (staging is null && machine && File.Exists(present) && !Same(Environment.ProcessPath!, present)
-            && Check.UpgradeCheck.Run(Console.Error) != 0)
+            && UpgradeCheck.Run(Console.Error) != 0)
         {
             Console.Error.WriteLine(
                 "buoy install: nothing was changed. Correct the files or stop the service, then install again");

@@ -1,6 +1,7 @@
-using Buoy.Demo;
 using Buoy.Composition;
-using Buoy.Lab;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Machine;
 
 namespace Buoy.Install;
 

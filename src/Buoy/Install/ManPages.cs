@@ -1,7 +1,8 @@
-using Buoy.Invocation;
 using System.CommandLine;
 using System.Text;
 using Buoy.Composition;
+using Buoy.Features.Invocation;
+using Buoy.Features.Machine;
 
 namespace Buoy.Install;
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Buoy.Control;
+using Buoy.Features.Machine;
 
 namespace Buoy.Install;
 

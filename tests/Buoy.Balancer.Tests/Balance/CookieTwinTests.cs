@@ -1,7 +1,5 @@
-using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using Buoy.Balancer.Logging;
 using Buoy.Http;
 
 namespace Buoy.Balancer.Tests.Balance;

@@ -1,4 +1,4 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Http.Http2;
 using static Buoy.Linux.DataSyscalls;
 

@@ -1,5 +1,3 @@
-using Buoy.Tests;
-
 namespace Buoy.Balancer.Tests.Configuration;
 
 /// <summary>

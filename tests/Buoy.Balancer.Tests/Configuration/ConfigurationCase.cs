@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Buoy.Balancer.Loading;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Configuration;
 

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Buoy.Balancer.Expressions.Conditions;
 
 namespace Buoy.Balancer.Tests.Configuration;
 

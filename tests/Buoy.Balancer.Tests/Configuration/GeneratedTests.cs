@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Loading;
 using CsCheck;
 

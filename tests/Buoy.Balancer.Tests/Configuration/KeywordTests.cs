@@ -4,7 +4,6 @@ using System.Text;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.RuleParsers;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Configuration;
 

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Control;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Tests.Control;

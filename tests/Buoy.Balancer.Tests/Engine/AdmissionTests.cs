@@ -1,6 +1,9 @@
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Tests.Engine;

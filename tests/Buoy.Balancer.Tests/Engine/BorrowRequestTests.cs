@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Servers;
 
 namespace Buoy.Balancer.Tests.Engine;
 

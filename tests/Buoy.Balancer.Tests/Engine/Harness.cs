@@ -4,6 +4,8 @@ using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Trials;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Tests.Engine;

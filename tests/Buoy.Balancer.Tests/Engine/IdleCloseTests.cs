@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Buoy.Balancer.Engine;
-using Buoy.Linux;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Tests.Engine;
 

@@ -1,4 +1,9 @@
 using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;
 using Stream = Buoy.Balancer.Engine.Stream;

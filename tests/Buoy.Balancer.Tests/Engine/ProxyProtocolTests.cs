@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Servers;
 using Buoy.Balancer.Links;
 using CsCheck;
 

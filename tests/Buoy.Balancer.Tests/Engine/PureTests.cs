@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine;
 using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Http;
 using CsCheck;
 

@@ -1,4 +1,4 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
 
 namespace Buoy.Balancer.Tests.Engine;
 

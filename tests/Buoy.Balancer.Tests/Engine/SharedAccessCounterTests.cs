@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 using Buoy.Balancer.Tests.Control;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net.Sockets;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 using Microsoft.Win32.SafeHandles;
 using static Buoy.Linux.DataSyscalls;
 

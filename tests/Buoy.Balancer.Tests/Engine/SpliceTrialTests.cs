@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Splicing;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.State;
 using Buoy.Linux;

@@ -1,5 +1,5 @@
 using System.Reflection;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Multiplexing;
 using Buoy.Balancer.Engine.Tls;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Tests.Control;

@@ -7,7 +7,6 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Tls;
 using Buoy.Balancer.State;
 using Buoy.Balancer.Tests.Health;
-using Buoy.Tests;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Tests.Engine;

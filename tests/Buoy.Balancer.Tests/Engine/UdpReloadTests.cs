@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Udp;
 using Buoy.Balancer.Host;
 using Buoy.Balancer.Loading;
 

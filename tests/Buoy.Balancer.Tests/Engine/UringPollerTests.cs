@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Tests.Engine;

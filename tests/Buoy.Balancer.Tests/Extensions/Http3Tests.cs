@@ -3,6 +3,7 @@ using Buoy.Balancer.Extensions.Quic;
 using Buoy.Balancer.Tests.Fuzz;
 using Buoy.Http.Http3;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using CsCheck;
 
 namespace Buoy.Balancer.Tests.Extensions;

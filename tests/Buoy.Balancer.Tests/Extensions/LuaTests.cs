@@ -2,6 +2,7 @@ using Buoy.Balancer.Extensions.Lua;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Tests.Extensions;
 

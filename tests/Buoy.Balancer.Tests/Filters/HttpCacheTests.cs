@@ -50,7 +50,7 @@ public sealed unsafe class HttpCacheTests
     [Fact]
     public void LargeHits_WhileManyWaitForTheirClients_AreMisses()
     {
-        using var pool = new Buoy.Balancer.Engine.BufferPool();
+        using var pool = new Buoy.Balancer.Engine.Io.BufferPool();
         var buffer = new CacheBuffer { Unsent = () => pool.LargeBytes };
         List<nint> waiting = [];
         while (waiting.Count < 100 && buffer.Reserve(5 << 20))

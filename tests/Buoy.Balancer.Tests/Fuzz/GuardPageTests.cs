@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Http;
-using Buoy.Linux;
+using Buoy.Linux.Memory;
 
 namespace Buoy.Balancer.Tests.Fuzz;
 

@@ -1,4 +1,4 @@
-using Buoy.Linux;
+using Buoy.Linux.Memory;
 
 namespace Buoy.Balancer.Tests.Fuzz;
 

@@ -1,4 +1,4 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
 

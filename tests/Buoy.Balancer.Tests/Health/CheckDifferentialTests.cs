@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Tests.Control;
 
 namespace Buoy.Balancer.Tests.Health;

@@ -1,5 +1,5 @@
-using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Health;
 using CsCheck;
 

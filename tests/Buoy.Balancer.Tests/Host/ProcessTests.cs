@@ -3,8 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Tests.Engine;
-using Buoy.Linux;
-using Buoy.Tests;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Tests.Host;
 

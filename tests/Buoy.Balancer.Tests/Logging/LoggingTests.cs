@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using System.Text.RegularExpressions;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Tests.Vtc;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.RealProcess;
 

@@ -4,8 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
-using Buoy.Linux;
-using Buoy.Tests;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Tests.RealProcess;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Tests.RealProcess;
 

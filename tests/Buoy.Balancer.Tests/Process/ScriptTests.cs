@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Buoy.Balancer.Tests.Vtc;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.RealProcess;
 

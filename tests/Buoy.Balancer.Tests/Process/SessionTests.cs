@@ -1,6 +1,5 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Tests.RealProcess;
 

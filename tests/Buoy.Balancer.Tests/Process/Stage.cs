@@ -7,8 +7,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Balancer.Tests.Engine;
-using Buoy.Linux;
-using Buoy.Tests;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Tests.RealProcess;
 

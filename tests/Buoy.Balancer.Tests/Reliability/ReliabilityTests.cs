@@ -1,12 +1,11 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Buoy.Balancer.Rules;
 using Buoy.Balancer.Tests.Engine;
 using Buoy.Balancer.Tests.RealProcess;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Tests.Reliability;
 

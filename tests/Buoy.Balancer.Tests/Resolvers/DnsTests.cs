@@ -4,7 +4,6 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Resolvers;
-using Buoy.Balancer.Rules;
 using Buoy.Balancer.Tests.Control;
 using CsCheck;
 

@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Balancer.Resolvers;
-using Buoy.Balancer.Rules;
 using Buoy.Balancer.Tests.Control;
 using CsCheck;
 

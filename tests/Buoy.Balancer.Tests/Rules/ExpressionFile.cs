@@ -1,5 +1,4 @@
 using System.Text;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Rules;
 

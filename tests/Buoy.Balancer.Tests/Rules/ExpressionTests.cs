@@ -97,10 +97,10 @@ internal sealed unsafe class OwnEvaluator : IDisposable
         _scope.RequestVariables = new VariableStore();
         _scope.ResponseVariables = new VariableStore();
         _scope.ProcessVariables = new ProcessVariables();
-        fixed (Buoy.Balancer.Engine.SocketAddressBytes* source = &_scope.Source, destination = &_scope.Destination)
+        fixed (Buoy.Balancer.Engine.Io.SocketAddressBytes* source = &_scope.Source, destination = &_scope.Destination)
         {
-            _ = Buoy.Balancer.Engine.Sockets.Write(IPAddress.Loopback, 40000, source);
-            _ = Buoy.Balancer.Engine.Sockets.Write(IPAddress.Loopback, 40001, destination);
+            _ = Buoy.Balancer.Engine.Io.Sockets.Write(IPAddress.Loopback, 40000, source);
+            _ = Buoy.Balancer.Engine.Io.Sockets.Write(IPAddress.Loopback, 40001, destination);
         }
     }
 

@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Balancer.Tests.Control;
 using Buoy.Balancer.Tests.Engine;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Rules;
 

@@ -1,5 +1,4 @@
 using Buoy.Balancer.Tests.Configuration;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Rules;
 

@@ -8,7 +8,6 @@ using Buoy.Balancer.Loading;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;
 using Buoy.Balancer.Tests.Engine;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Rules;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text;
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Rules;
 

@@ -73,9 +73,9 @@ public sealed unsafe class SampleTests
         {
             Assert.Equal(ParseResult.Complete, parser.ParseRequest(p, head.Length));
             scope.Request.LoadRequest(parser, p);
-            fixed (Buoy.Balancer.Engine.SocketAddressBytes* source = &scope.Source)
+            fixed (Buoy.Balancer.Engine.Io.SocketAddressBytes* source = &scope.Source)
             {
-                _ = Buoy.Balancer.Engine.Sockets.Write(System.Net.IPAddress.Parse("192.0.2.7"), 4711, source);
+                _ = Buoy.Balancer.Engine.Io.Sockets.Write(System.Net.IPAddress.Parse("192.0.2.7"), 4711, source);
             }
 
             scope.TransactionVariables = variables;

@@ -6,7 +6,6 @@ using Buoy.Balancer.Loading;
 using Buoy.Balancer.State;
 using Buoy.Balancer.Tests.Control;
 using Buoy.Balancer.Tests.Engine;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Stats;
 

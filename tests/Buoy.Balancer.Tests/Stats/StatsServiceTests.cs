@@ -1,9 +1,7 @@
 using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.State;
-using Buoy.Balancer.Stats;
 using Buoy.Balancer.Tests.Control;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Stats;
 

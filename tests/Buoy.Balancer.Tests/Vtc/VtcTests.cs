@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Vtc;
 

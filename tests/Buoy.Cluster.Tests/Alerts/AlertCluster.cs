@@ -1,8 +1,8 @@
 using Buoy.Control;
-using Buoy.Service.Alerts;
+using Buoy.Features.Alerts.Planning;
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Service.Tests.Alerts;
+namespace Buoy.Cluster.Tests.Alerts;
 
 /// <summary>Three nodes' planners and one recipient, on virtual time. Deliveries take no time.</summary>
 internal sealed class AlertCluster

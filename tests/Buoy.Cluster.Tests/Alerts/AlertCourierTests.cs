@@ -4,10 +4,10 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Buoy.Cluster.Alerts;
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Requests;
 using Buoy.Control;
-using Buoy.Service.Alerts;
+using Buoy.Features.Alerts;
+using Buoy.Features.Alerts.Planning;
 using Buoy.Service.Verdicts;
 
 namespace Buoy.Cluster.Tests.Alerts;

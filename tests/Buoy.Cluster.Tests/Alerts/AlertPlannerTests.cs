@@ -1,7 +1,7 @@
 using Buoy.Control;
-using Buoy.Service.Alerts;
+using Buoy.Features.Alerts.Planning;
 
-namespace Buoy.Service.Tests.Alerts;
+namespace Buoy.Cluster.Tests.Alerts;
 
 public sealed class AlertPlannerTests
 {

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using Buoy.Control;
-using Buoy.Service.Alerts;
+using Buoy.Features.Alerts.Planning;
 
-namespace Buoy.Service.Tests.Alerts;
+namespace Buoy.Cluster.Tests.Alerts;
 
 public sealed class AlertTextTests
 {

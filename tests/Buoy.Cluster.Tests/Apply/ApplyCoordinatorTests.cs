@@ -1,5 +1,5 @@
-using Buoy.Cluster.Apply;
 using Buoy.Control;
+using Buoy.Features.Apply;
 
 namespace Buoy.Cluster.Tests;
 

@@ -1,4 +1,4 @@
-using Buoy.Cluster.Apply;
+using Buoy.Features.Apply;
 
 namespace Buoy.Cluster.Tests;
 

@@ -1,7 +1,7 @@
 using System.Text;
-using Buoy.Cluster.Apply;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
+using Buoy.Features.Apply;
+using Buoy.Features.Apply.Sharing;
 
 namespace Buoy.Cluster.Tests;
 

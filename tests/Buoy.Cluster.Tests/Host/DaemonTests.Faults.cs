@@ -6,11 +6,14 @@ using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Validation;
 using Buoy.Cluster.Faults;
-using Buoy.Cluster.Host;
-using Buoy.Cluster.Traffic;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
+using Buoy.Cluster.Requests;
 using Buoy.Control;
+using Buoy.Features.Traffic;
 using Buoy.Linux;
 using Buoy.Scheduler;
+using Buoy.Scheduler.Unpack;
 using Buoy.Tls.Sharing;
 
 namespace Buoy.Cluster.Tests;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Buoy.Cib;
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Membership;
 using Buoy.Shell.Cluster;

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Agents;
-using Buoy.Cluster.Apply;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
-using Buoy.Linux;
+using Buoy.Features.Apply;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
 
 namespace Buoy.Cluster.Tests;
 

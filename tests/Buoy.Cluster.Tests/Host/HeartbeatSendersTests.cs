@@ -1,6 +1,6 @@
 using System.Net;
-using Buoy.Cluster.Host;
-using Buoy.Linux;
+using Buoy.Cluster.Addresses;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Cluster.Tests;
 

@@ -1,4 +1,5 @@
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Storage;
+using Buoy.Linux.Files;
 
 namespace Buoy.Cluster.Tests;
 
@@ -24,6 +25,6 @@ public sealed class ParameterFileTests : IDisposable
         files.Store("fs", []);
         Assert.Empty(files.Load());
         files.Store("fs", sets);
-        Assert.Equal((Format1, Linux.AtomicFile.OwnerOnly), (File.ReadAllText(path), File.GetUnixFileMode(path)));
+        Assert.Equal((Format1, AtomicFile.OwnerOnly), (File.ReadAllText(path), File.GetUnixFileMode(path)));
     }
 }

@@ -1,6 +1,8 @@
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
+using Buoy.Cluster.Storage;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Cluster.Tests;
 

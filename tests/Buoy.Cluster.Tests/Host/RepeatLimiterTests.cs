@@ -1,4 +1,4 @@
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Logging;
 using Microsoft.Extensions.Logging;
 
 namespace Buoy.Cluster.Tests;

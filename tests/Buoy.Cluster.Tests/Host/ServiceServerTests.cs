@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Services;
 using Buoy.Control;
 using Buoy.Linux;
-using Buoy.Tests;
 using CsCheck;
 
 namespace Buoy.Cluster.Tests;

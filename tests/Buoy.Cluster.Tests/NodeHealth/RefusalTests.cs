@@ -1,6 +1,6 @@
 using System.Net;
-using Buoy.Cluster.Traffic;
 using Buoy.Control;
+using Buoy.Features.Traffic;
 using Buoy.Network.Guard;
 using Buoy.Replication;
 

@@ -1,6 +1,6 @@
 using System.Xml.Linq;
-using Buoy.Cib;
 using Buoy.Cluster.Controller;
+using Buoy.Features.Evidence;
 using Buoy.Service;
 using Buoy.Service.Placing;
 using Buoy.Shell.Cluster;
@@ -170,7 +170,7 @@ public sealed class ServiceCheckTests
         var cib = Cib("", new Check("c", Plus, "10", "", "/root/c.sh"));
         cib.SetAttributeValue("epoch", 1);
         cib.Descendants("primitive").First().Add(Pair("instance_attributes", "early_takeover", "false"));
-        var guesses = new Evidence.CheckSurvey(_ => script).Prepare(cib, 0)();
+        var guesses = new CheckSurvey(_ => script).Prepare(cib, 0)();
         Assert.Equal(kind, new ServiceModel(cib, static _ => null) { Guesses = guesses }.Checks[0].Kind);
     }
 

@@ -5,8 +5,8 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Buoy.Cluster.Probes;
 using Buoy.Control;
+using Buoy.Features.Probes;
 
 namespace Buoy.Cluster.Tests.Probes;
 

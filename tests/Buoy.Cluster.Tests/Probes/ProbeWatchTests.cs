@@ -1,5 +1,5 @@
-using Buoy.Cluster.Probes;
 using Buoy.Control;
+using Buoy.Features.Probes;
 
 namespace Buoy.Cluster.Tests.Probes;
 

@@ -16,7 +16,7 @@ internal sealed class ConformanceNode : IDisposable
     public ConformanceNode(IEnumerable<string> command, string host)
     {
         Host = host;
-        _process = Buoy.Lab.LabProcess.Start(command, redirectInput: true);
+        _process = Buoy.Features.Demo.Lab.LabProcess.Start(command, redirectInput: true);
         Read(_process.StandardOutput, _lines);
         Read(_process.StandardError, _errors);
     }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
-using Buoy.Demo;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
 using Buoy.Lab;
 
 namespace Buoy.LabTests;

@@ -1,4 +1,4 @@
-using Buoy.Demo;
+using Buoy.Features.Demo;
 
 namespace Buoy.LabTests;
 

@@ -93,7 +93,7 @@ public sealed class CorosyncToolTests
             different.Count == 0, $"{different.Count} of {s_same.Length} differ\n" + string.Join('\n', different));
     }
 
-    private static string Text(Buoy.Lab.LabResult r) => string.Join(
+    private static string Text(Buoy.Features.Demo.Lab.LabResult r) => string.Join(
         '\n', (r.Output + "\n" + r.Errors).Split('\n').Where(l => !l.StartsWith("Date:", StringComparison.Ordinal)))
         + $"[{r.Status}]\n";
 }

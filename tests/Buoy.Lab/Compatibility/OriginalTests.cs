@@ -1,5 +1,5 @@
 using System.Xml.Linq;
-using Buoy.Demo;
+using Buoy.Features.Demo;
 
 namespace Buoy.LabTests;
 
@@ -40,7 +40,7 @@ public sealed class OriginalTests
             string file = Path.Combine(folder, "cib.xml");
             File.WriteAllText(file, c.World.Buoy(c.First, null, "cibadmin", "-Q").Output);
             c.Configure(ExampleFiles.Load().ClusterCrm);
-            var theirs = Buoy.Lab.LabProcess.Run(
+            var theirs = Buoy.Features.Demo.Lab.LabProcess.Run(
                 ["env", "CIB_file=" + file, crm, "-D", "plain", "-F", "configure"], ExampleFiles.Load().ClusterCrm);
             Assert.True(theirs.Status == 0, theirs.Output + theirs.Errors);
             string ours = Configuration(c.World.Buoy(c.First, null, "cibadmin", "-Q").Output);
@@ -58,7 +58,7 @@ public sealed class OriginalTests
         try
         {
             File.WriteAllText(file, c.World.Buoy(c.First, null, "cibadmin", "-Q").Output);
-            var r = Buoy.Lab.LabProcess.Run([simulate, "-x", file, "-S"]);
+            var r = Buoy.Features.Demo.Lab.LabProcess.Run([simulate, "-x", file, "-S"]);
             string text = r.Output;
             int from = text.IndexOf("Transition Summary:", StringComparison.Ordinal);
             Assert.True(from < 0 || Empty(text[from..]), $"{when}: crm_simulate would still do\n{text}\n{r.Errors}");

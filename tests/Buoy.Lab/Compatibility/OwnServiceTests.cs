@@ -1,7 +1,6 @@
-using Buoy.Check;
 using Buoy.Cib;
-using Buoy.Cluster.Controller;
-using Buoy.Migrate;
+using Buoy.Features.Check;
+using Buoy.Features.Migrate;
 using Buoy.Service;
 using Buoy.Service.Placing;
 

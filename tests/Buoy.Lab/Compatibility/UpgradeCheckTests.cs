@@ -1,4 +1,4 @@
-using Buoy.Lab;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.LabTests;
 

@@ -1,6 +1,6 @@
-using Buoy.Backups;
 using Buoy.Cib;
-using Buoy.Lab;
+using Buoy.Features.Backups;
+using Buoy.Features.Demo.Lab;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Daily;
-using Buoy.Migrate;
+using Buoy.Features.Daily;
+using Buoy.Features.Migrate;
 
 namespace Buoy.LabTests;
 

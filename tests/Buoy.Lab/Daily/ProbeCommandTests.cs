@@ -1,6 +1,6 @@
 using Buoy.Composition;
 using Buoy.Control;
-using Buoy.Probes;
+using Buoy.Features.Probes;
 
 namespace Buoy.LabTests;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Buoy.Balancer.Trials;
 using Buoy.Control;
-using Buoy.Trials;
+using Buoy.Features.Apply.Trials;
 
 namespace Buoy.LabTests;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.LabTests;
 
@@ -32,7 +33,7 @@ public sealed class DescriptorTests
     public void PausedDownloads_BeyondALowLimit_AllComplete()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "connection protection needs root");
-        string host = $"{Lab.LabNetwork.Seed.Client}";
+        string host = $"{LabNetwork.Seed.Client}";
         string script = Path.Combine(SharedData.Repository, "tests", "Buoy.Lab", "Limits", "paused_downloads.py");
         Process load = null!;
         using var c = new SmokeCluster($"\ndefaults\nlisten files\n bind :7001\n server s {host}:8001\n", lab =>

@@ -1,11 +1,12 @@
 using System.Xml.Linq;
-using Buoy.Check;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Scale;
+using Buoy.Features.Check;
+using Buoy.Features.Scale;
+using Buoy.Features.Setup;
+using Buoy.Features.Web;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
-using Buoy.Setup;
 using Buoy.Shell;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
@@ -114,7 +115,7 @@ public sealed class ScaleTests : IDisposable
         var summary = ServiceSummary.Of(overview, []);
         Assert.Equal((ServiceState.Warning, true, false), (summary.State, summary.Served, summary.FailoverReady));
         Assert.Equal([new(Health.Good, "a", "holds 192.0.2.9")], overview.Addresses);
-        Assert.Contains("gets no new clients while", $"{new Web.OverviewPanel(true).Cards(overview, [])}");
+        Assert.Contains("gets no new clients while", $"{new OverviewPanel(true).Cards(overview, [])}");
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Buoy.Demo;
-using Buoy.Lab;
+using Buoy.Features.Demo;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.LabTests;
 

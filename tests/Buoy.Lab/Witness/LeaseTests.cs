@@ -4,9 +4,9 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
-using Buoy.Cluster.Witness;
+using Buoy.Features.Demo.Lab;
+using Buoy.Features.Witness;
 using Buoy.Lab;
-using Buoy.Tests;
 
 namespace Buoy.LabTests;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Buoy.Features.Demo.Lab;
 using Buoy.Lab;
-using Buoy.Tests;
 
 namespace Buoy.LabTests;
 

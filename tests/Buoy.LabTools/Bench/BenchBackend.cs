@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Lab.Bench;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.Lab.Bench;
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
+using Buoy.Features.Demo.Lab;
 
 namespace Buoy.Lab.Bench;
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Xml.Linq;
+using Buoy.Scheduler.Output;
 using CsCheck;
 
 namespace Buoy.Scheduler.Tests.Generated;

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Scheduler.Output;
 
 namespace Buoy.Scheduler.Tests.Generated;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Buoy.Scheduler.Model;
 
 namespace Buoy.Scheduler.Tests.Generated;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Xml.Linq;
-using Buoy.Tests;
 
 namespace Buoy.Scheduler.Tests.Generated;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Xml.Linq;
-using Buoy.Tests;
 
 namespace Buoy.Scheduler.Tests.Generated;
 

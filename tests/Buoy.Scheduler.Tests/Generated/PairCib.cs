@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Buoy.Scheduler.Unpack;
 
 namespace Buoy.Scheduler.Tests.Generated;
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using Buoy.Scheduler.Output;
 
 namespace Buoy.Scheduler.Tests.Generated;
 

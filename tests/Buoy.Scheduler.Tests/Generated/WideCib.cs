@@ -1,5 +1,8 @@
 using System.Globalization;
 using System.Xml.Linq;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
+using Buoy.Scheduler.Unpack;
 using CsCheck;
 
 namespace Buoy.Scheduler.Tests.Generated;

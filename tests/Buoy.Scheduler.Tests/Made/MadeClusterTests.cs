@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-
 using Buoy.Scheduler.Tests.Generated;
 using Buoy.Scheduler.Tests.Rules;
 

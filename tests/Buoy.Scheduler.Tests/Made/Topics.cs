@@ -1,3 +1,5 @@
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Placement;
 using Buoy.Scheduler.Tests.Generated;
 
 namespace Buoy.Scheduler.Tests.Made;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Xml.Linq;
+using Buoy.Scheduler.Output;
 using Buoy.Scheduler.Tests.Generated;
 
 namespace Buoy.Scheduler.Tests.Rules;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Buoy.Cluster.Apply;
-using Buoy.Cluster.Sharing;
 using Buoy.Control;
+using Buoy.Features.Apply;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Replication;
 
 namespace Buoy.Simulation.Applies;

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Buoy.Network.Announcing;
-using Buoy.Service;
 
 namespace Buoy.Simulation.Cluster;
 

@@ -1,5 +1,3 @@
-using Buoy.Cib;
-using Buoy.Control;
 using Buoy.Network.NodeHealth;
 using Buoy.Service;
 

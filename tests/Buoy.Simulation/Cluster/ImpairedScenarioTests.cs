@@ -1,5 +1,3 @@
-using Buoy.Cib;
-using Buoy.Control;
 using Buoy.Service;
 
 namespace Buoy.Simulation.Cluster;

@@ -1,6 +1,4 @@
 using Buoy.Cib;
-using Buoy.Cluster.Controller;
-using Buoy.Control;
 using Buoy.Network.Announcing;
 using Buoy.Service;
 

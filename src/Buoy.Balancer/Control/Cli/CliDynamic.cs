@@ -1,5 +1,4 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Loading.CheckParsers;

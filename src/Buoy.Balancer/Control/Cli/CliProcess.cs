@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Control.Cli;
 

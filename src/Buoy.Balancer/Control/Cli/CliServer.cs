@@ -1,9 +1,9 @@
-using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control.Replication;
 using Buoy.Balancer.Links;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Control.Cli;
 

@@ -3,6 +3,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
 using Buoy.Balancer.Logging;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Control.Cli;
 

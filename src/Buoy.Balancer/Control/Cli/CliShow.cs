@@ -1,8 +1,6 @@
 using System.Globalization;
-using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 using Buoy.Balancer.Stats;

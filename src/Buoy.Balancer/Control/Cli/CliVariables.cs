@@ -1,6 +1,5 @@
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
-using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Control.Cli;

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Buoy.Balancer.State;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Control.Cli;
 

@@ -2,6 +2,7 @@ using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Replication;
 
 namespace Buoy.Balancer.Control.Replication;

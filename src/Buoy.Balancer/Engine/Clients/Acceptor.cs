@@ -1,11 +1,15 @@
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Trials;
 using Buoy.Balancer.State;
+using Buoy.Linux.Sockets;
 using Buoy.Splice;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>
 /// A listening socket of a shard, with the context that its clients share. The clients point to it as long as they
@@ -189,7 +193,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         backlog ??= new Backlog(_id, l->Entrance.Bind);
 
         // A socket that all shards share keeps its clients' order by itself.
-        int length = l->IsShared ? 1 : (int)(Linux.TcpSequenceState.Waiting(l->Link.Fd) ?? 1);
+        int length = l->IsShared ? 1 : (int)(TcpSequenceState.Waiting(l->Link.Fd) ?? 1);
         bool waits = _admissions.Wait(backlog, length, AcceptBatch, _shard.Now, out int places);
         if (waits != l->IsWaiting)
         {
@@ -251,7 +255,7 @@ internal sealed unsafe class Acceptor<TPoller>(
             SocketAddressBytes address;
             uint length = (uint)sizeof(SocketAddressBytes);
             int fd = l->IsSocketPair
-                ? Linux.PassedConnections.Accept(l->Link.Fd, &address, &length)
+                ? PassedConnections.Accept(l->Link.Fd, &address, &length)
                 : accept4(l->Link.Fd, &address, &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
             if (fd >= 0)
             {

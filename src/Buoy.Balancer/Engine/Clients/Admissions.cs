@@ -1,7 +1,7 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>The clients that wait in the backlog of one shard's listening socket.</summary>
 internal sealed class Backlog(int shard, int bind)

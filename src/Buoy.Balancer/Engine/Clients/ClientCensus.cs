@@ -1,11 +1,12 @@
 using System.Buffers.Binary;
 using System.Net;
-using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>Counts a shard's clients by the address and port that they came to, for <c>buoy status</c>.</summary>
 internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable

@@ -1,7 +1,7 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>
 /// Counts the connected clients of the process, of each frontend and of each bind. The counts change only when a

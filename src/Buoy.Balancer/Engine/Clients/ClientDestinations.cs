@@ -1,6 +1,7 @@
 using System.Net;
+using Buoy.Balancer.Engine.Io;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>
 /// Stores the destination addresses that a PROXY header or a rule has set for clients. It stays empty if none does.

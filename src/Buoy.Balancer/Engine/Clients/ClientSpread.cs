@@ -1,6 +1,7 @@
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>A client that one shard has accepted and counted, on its way to the shard that will serve it.</summary>
 internal sealed record AcceptedClient(int Fd, int Bind, SocketAddressBytes Address);

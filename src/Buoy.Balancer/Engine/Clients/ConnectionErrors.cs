@@ -1,6 +1,6 @@
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>
 /// The reason why a connection failed before its stream began. The numbers are those of fc_err (manual 7.3.3).

@@ -1,7 +1,10 @@
 using System.Net;
-using Buoy.Linux;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Multiplexing;
+using Buoy.Balancer.Engine.Streams;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>
 /// Lets HTTP/1 clients leave without a close that races with a request, by closing each connection after its next

@@ -4,8 +4,10 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>
 /// Listening sockets that an older process handed over. Each is taken by the bind line that means the same address on

@@ -1,10 +1,10 @@
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Links;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>Opens the listeners of proxies, with the settings of their sections.</summary>
 internal static unsafe class ListenerFactory

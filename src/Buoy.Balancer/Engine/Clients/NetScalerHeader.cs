@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
+using Buoy.Balancer.Engine.Io;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>
 /// Parses the header that a NetScaler sends before a connection's data (accept-netscaler-cip): a magic number, lengths,

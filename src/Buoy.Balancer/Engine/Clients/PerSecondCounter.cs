@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>How often something happened in this second of the clock; counted by all shards.</summary>
 internal sealed class PerSecondCounter

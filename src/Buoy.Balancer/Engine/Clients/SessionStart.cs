@@ -1,12 +1,17 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Streams;
+using Buoy.Balancer.Engine.Trials;
 using Buoy.Balancer.Links;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 using Buoy.Tls;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>
 /// Handles what comes before a client's first byte of data: the connection rules, a PROXY header, and the session

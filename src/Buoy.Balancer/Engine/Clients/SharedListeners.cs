@@ -1,7 +1,7 @@
 using Buoy.Balancer.Configuration;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Clients;
 
 /// <summary>
 /// Listening sockets that all shards accept from: of Unix paths, abstract names, inherited descriptors, and all others

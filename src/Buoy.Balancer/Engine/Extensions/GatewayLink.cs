@@ -1,6 +1,7 @@
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Rules;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Extensions;
 
 /// <summary>What a gateway's channel may do with its link, until it is closed.</summary>
 /// <param name="inner">The connection's TLS, if any.</param>

@@ -1,7 +1,7 @@
 using Buoy.Balancer.Filters;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Extensions;
 
 /// <summary>Finds the content in the body of an HTTP/1.1 request that the engine has checked.</summary>
 internal struct RequestBodyReader

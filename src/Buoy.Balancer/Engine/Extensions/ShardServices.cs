@@ -1,9 +1,12 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Servers;
 using Buoy.Http.Http2;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Extensions;
 
 /// <summary>An extension with work of its own on each shard.</summary>
 internal interface IShardExtension : IExtension

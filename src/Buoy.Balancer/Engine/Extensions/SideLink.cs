@@ -1,6 +1,7 @@
+using Buoy.Balancer.Engine.Io;
 using Buoy.Http.Http2;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Extensions;
 
 /// <summary>
 /// A timer, and perhaps a connection, that belongs to no client's stream. It does not keep a stopping process alive.

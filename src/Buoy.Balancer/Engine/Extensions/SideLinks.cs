@@ -1,7 +1,11 @@
 using System.Net;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Servers;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Extensions;
 
 /// <summary>Reads and writes for a shard's side links, and calls their owners' <see cref="SideLink.OnTurn"/>.</summary>
 internal sealed unsafe class SideLinks<TPoller>(

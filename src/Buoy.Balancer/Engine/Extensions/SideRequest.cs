@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Extensions;
 
 /// <summary>
 /// An extension's request for a connection slot at a server. It waits in the backend's queue like a stream.

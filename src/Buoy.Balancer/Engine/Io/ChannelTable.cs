@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Buoy.Http;
 using Buoy.Tls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
 /// The channels of a shard's links. Only the few links flagged <see cref="LinkFlags.Channeled"/> have one.

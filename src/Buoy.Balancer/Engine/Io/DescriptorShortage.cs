@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
 /// Takes descriptors back from pipes and idle connections when clients need them. The kernel hands out the lowest free

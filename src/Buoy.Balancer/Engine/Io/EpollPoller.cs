@@ -1,8 +1,7 @@
-using System.Runtime.InteropServices;
 using Buoy.Linux;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>Edge-triggered epoll: a connection is registered once for everything and never changed.</summary>
 internal unsafe struct EpollPoller : IPoller

@@ -1,6 +1,7 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
 /// A layer between a link and its socket: a TLS session, or one stream of an HTTP/2 connection. It is called only from

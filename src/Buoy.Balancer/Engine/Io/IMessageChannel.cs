@@ -1,7 +1,7 @@
 using Buoy.Balancer.Rules;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
 /// The channel of a link flagged <see cref="LinkFlags.Stream"/>: one request and its response on a multiplexed

@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>A poller's event for one registered object: its key, and the epoll bits that are set.</summary>
 internal struct Readiness

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Multiplexing;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>What a registered object is.</summary>
 internal enum LinkKind : byte

@@ -1,8 +1,7 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
-using Buoy.Linux;
+using Buoy.Linux.Memory;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
 /// Allocates connections in unmanaged blocks that never move. Freed ones are reused first. A slab stores only as much

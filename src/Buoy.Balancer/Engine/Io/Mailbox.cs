@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using Buoy.Balancer.Language;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>The commands that other threads send to a shard, and the descriptor that wakes it.</summary>
 internal sealed unsafe class Mailbox : IMailbox, IDisposable

@@ -1,7 +1,7 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Linux;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>The ways a shard can talk to the kernel.</summary>
 public enum PollerKind

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
-using Buoy.Linux;
+using Buoy.Linux.Memory;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
 /// One shard's buffers for unsent bytes and incomplete headers, in a few sizes. Only a limited number of free blocks is

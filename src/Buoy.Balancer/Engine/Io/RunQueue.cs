@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>Connections that used up their share of an event loop iteration and have more to do, in order.</summary>
 internal sealed unsafe class RunQueue

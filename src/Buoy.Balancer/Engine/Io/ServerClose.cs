@@ -1,7 +1,7 @@
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
 /// Decides how a server socket is closed. <see cref="Wire{TPoller}"/> calls it for each socket that it closes.

@@ -3,7 +3,7 @@ using System.Net;
 using System.Text;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
 /// Converts socket addresses to and from the kernel's format, and holds the socket operations that several classes

@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
 /// A hashed timer wheel of <see cref="Link"/>s, with O(1) insertion and removal. It is lazy: an entry's time is the

@@ -1,7 +1,7 @@
 using Buoy.Balancer.Configuration;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 internal enum SocketRead : byte
 {

@@ -1,7 +1,6 @@
-using System.Runtime.InteropServices;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <content>
 /// Small messages are not sent at once, but back to back at the end of the event loop iteration. The receiving process

@@ -1,6 +1,7 @@
+using Buoy.Balancer.Engine.Messages;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>What became of bytes that were to be sent.</summary>
 internal enum SendResult : byte

@@ -4,7 +4,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Messages;
 
 /// <summary>Responses of the balancer itself: errorfile's, else the texts HAProxy has built in.</summary>
 internal static class ErrorReplies

@@ -1,10 +1,15 @@
 using System.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Multiplexing;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Language;
 using Buoy.Http;
-using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Messages;
 
 /// <summary>
 /// Writes the headers of forwarded requests and responses, with the fields that the balancer adds and the case of the

@@ -1,11 +1,15 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.State;
 using Buoy.Http;
 using Buoy.Http.Http2;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Messages;
 
 /// <summary>
 /// Reads, validates and forwards message headers, whether they come from HTTP/1 or a multiplexed stream, and determines

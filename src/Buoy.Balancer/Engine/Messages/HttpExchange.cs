@@ -1,13 +1,17 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Multiplexing;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Streams;
+using Buoy.Balancer.Engine.Trials;
 using Buoy.Balancer.Loading;
-using Buoy.Balancer.Rules;
-using Buoy.Balancer.Rules.Actions;
 using Buoy.Balancer.State;
 using Buoy.Balancer.StickTables;
 using Buoy.Http;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Messages;
 
 /// <summary>
 /// The steps of an HTTP exchange: a request and its response, or the failures that replace either. Each step returns

@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Messages;
 
 /// <summary>Which requests are for the statistics page.</summary>
 internal sealed unsafe class LocalPages(ShardContext shard)

@@ -1,12 +1,15 @@
 using System.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 using Buoy.Http;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Messages;
 
 /// <summary>
 /// Handles requests that the balancer answers itself. It collects the body, has the response built outside the shard's

@@ -1,11 +1,13 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.RuleStages;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Filters;
 using Buoy.Balancer.Rules;
 using Buoy.Http;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Messages;
 
 /// <summary>
 /// The response filters (configuration manual 9): compression, storing in a cache, and responses from a cache. Proxies

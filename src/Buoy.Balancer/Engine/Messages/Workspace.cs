@@ -1,8 +1,7 @@
-using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Messages;
 
 /// <summary>
 /// The buffers in which a shard reads and writes messages, one at a time. Received bytes are in <see cref="Scratch"/>.

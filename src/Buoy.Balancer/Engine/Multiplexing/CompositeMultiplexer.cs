@@ -1,4 +1,6 @@
-namespace Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
+
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <summary>
 /// Combines the multiplexed connections on sockets with those of a transport, which have no descriptor. Shards without

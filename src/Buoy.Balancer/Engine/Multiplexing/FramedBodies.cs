@@ -1,6 +1,8 @@
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <summary>
 /// Bodies that came in HTTP/2 frames pass the engine as plain bytes. They get their framing when the receiver is known:

@@ -1,9 +1,11 @@
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Rules;
 using Buoy.Http;
 using Buoy.Http.Http2;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <summary>
 /// One stream of an HTTP/2 connection, as the channel of a link. Headers and the unframed body are read and sent as its

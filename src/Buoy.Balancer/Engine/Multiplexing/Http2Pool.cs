@@ -1,6 +1,8 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Servers;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <summary>
 /// A shard's HTTP/2 connections to servers, and whose requests each may carry (manual, "http-reuse"). Under

@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Http.Http2;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <summary>
 /// An HTTP/2 connection, and the state that its streams share. It lives until its last stream is over, even after its

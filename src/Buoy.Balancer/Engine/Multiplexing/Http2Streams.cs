@@ -1,11 +1,15 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.State;
 using Buoy.Http;
 using Buoy.Http.Http2;
-using static Buoy.Balancer.Engine.StreamCounters;
+using Buoy.Linux.Sockets;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <summary>
 /// Serves a shard's HTTP/2 connections, both from clients and to servers. Such a connection is to its streams what the
@@ -250,7 +254,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     {
         var carrier = session.MuxLink;
         long undelivered = (long)session.Connection.Output.Length + carrier->OutLength
-            + Linux.TcpSequenceState.Unacknowledged(carrier->Fd);
+            + TcpSequenceState.Unacknowledged(carrier->Fd);
         if (session.IsOver || session.HasEnded || undelivered <= MaxControlBytes)
         {
             return false;

@@ -1,4 +1,6 @@
-namespace Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
+
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <summary>A shard's connections that carry many streams, each an <see cref="IMessageChannel"/>.</summary>
 internal unsafe interface IMultiplexedConnections

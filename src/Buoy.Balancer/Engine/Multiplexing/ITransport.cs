@@ -1,7 +1,10 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.State;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <summary>
 /// An extension whose clients arrive in datagrams. Each of its connections is multiplexed, and has no descriptor of its
@@ -56,5 +59,5 @@ internal abstract unsafe class TransportHost(ShardContext shard, MultiplexedStre
     /// (<see cref="IMultiplexedConnections.Begin"/>) or its channel is closed, at once or in a later event loop
     /// iteration. Returns false, without doing anything, if a limit is reached.
     /// </summary>
-    public abstract bool Admit(BindConfig bind, in Linux.DatagramPath path, IChannel channel, long handshakeMs);
+    public abstract bool Admit(BindConfig bind, in DatagramPath path, IChannel channel, long handshakeMs);
 }

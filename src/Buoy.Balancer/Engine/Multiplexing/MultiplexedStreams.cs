@@ -1,4 +1,10 @@
-namespace Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Streams;
+
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <summary>The engine services that every protocol with many requests on one client connection needs.</summary>
 internal sealed unsafe class MultiplexedStreams(

@@ -1,8 +1,12 @@
 using System.Runtime.CompilerServices;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <inheritdoc/>
 internal sealed unsafe class TransportHost<TPoller>(

@@ -1,7 +1,7 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Rules;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.RuleStages;
 
 /// <summary>Lets the filters of a stream's frontend and backend act before the rules of each stage.</summary>
 internal sealed unsafe class FilterEvents(BalancerConfig config)

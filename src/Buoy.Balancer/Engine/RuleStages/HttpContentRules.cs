@@ -2,7 +2,7 @@ using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.RuleStages;
 
 /// <summary>
 /// A backend's <c>tcp-response content</c> rules in HTTP mode. HAProxy starts them when it has sent the request, and

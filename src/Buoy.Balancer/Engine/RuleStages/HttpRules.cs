@@ -1,13 +1,17 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 using Buoy.Balancer.StickTables;
 using Buoy.Http;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.RuleStages;
 
 /// <summary>
 /// Step 4: runs the HTTP rules between a request's headers and its backend, and between a response's headers and the

@@ -1,15 +1,18 @@
-using System.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Servers;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Filters;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
+using Buoy.Balancer.Trials;
 using Buoy.Http;
-using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.RuleStages;
 
 /// <summary>
 /// Runs the rule lists of a request (connection, session, content, the frontend's, the choice of a backend, the
@@ -392,7 +395,7 @@ internal sealed unsafe class RuleStage
 
             if (rule.Format is null)
             {
-                run.Trace?.Rule(rule.Place, Trials.RuleEffect.ChoosesBackend);
+                run.Trace?.Rule(rule.Place, RuleEffect.ChoosesBackend);
                 return rule.Backend;
             }
 
@@ -402,7 +405,7 @@ internal sealed unsafe class RuleStage
             if (_backendNames.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out int found)
                 && (_config.Proxies[found].Mode == frontend.Mode || _config.Proxies[found].Mode == ProxyMode.Http))
             {
-                run.Trace?.Rule(rule.Place, Trials.RuleEffect.ChoosesBackend);
+                run.Trace?.Rule(rule.Place, RuleEffect.ChoosesBackend);
                 return found;
             }
 

@@ -1,7 +1,10 @@
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.RuleStages;
 
 /// <summary>
 /// The state that rules keep for clients' connections, and the scope in which they are evaluated. If no section has

@@ -1,13 +1,14 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 using Buoy.Balancer.StickTables;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.RuleStages;
 
 /// <summary>
 /// Persistence by stick tables (configuration manual 4.2, stick match, stick store-request, stick store-response).

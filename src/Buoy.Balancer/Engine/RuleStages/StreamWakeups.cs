@@ -1,6 +1,7 @@
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Rules;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.RuleStages;
 
 /// <summary>Resumes streams that wait in the middle of a rule.</summary>
 internal sealed unsafe class StreamWakeups(ShardContext shard, RuleStreams streams, RunQueue runQueue) : IStreamWakeups

@@ -1,10 +1,14 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.RuleStages;
 
 /// <summary>
 /// Content rules of TCP streams, both ways (manual 4.2, "tcp-request content", "tcp-response content"), and the upgrade

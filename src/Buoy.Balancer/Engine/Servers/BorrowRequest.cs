@@ -1,6 +1,6 @@
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>
 /// A stream's request for another shard's idle server connection. It is passed from shard to shard and back, and only

@@ -1,7 +1,7 @@
 using System.Text;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>What a shared cache behind the balancer may store (configuration manual, "option checkcache").</summary>
 /// <param name="Response">Whether the response may be stored at all.</param>

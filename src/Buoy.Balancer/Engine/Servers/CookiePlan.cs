@@ -2,7 +2,7 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.State;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>A backend's persistence cookie, ready for use: names and values as bytes.</summary>
 internal sealed class CookiePlan

@@ -1,9 +1,13 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.State;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>
 /// Connects to other servers in parallel when the chosen one does not respond. A machine that has vanished sends
@@ -322,7 +326,7 @@ internal sealed unsafe class HedgedConnects<TPoller>(
     {
         if (failed)
         {
-            bool timedOut = Linux.TcpSequenceState.Option(s->Fd, SOL_SOCKET, SO_ERROR) == ETIMEDOUT;
+            bool timedOut = TcpSequenceState.Option(s->Fd, SOL_SOCKET, SO_ERROR) == ETIMEDOUT;
             _plane.State.Observer?.ConnectFailed(s->Server, timedOut);
         }
         else

@@ -1,6 +1,6 @@
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>
 /// Determines whether a request raced with the server's close of an idle connection, or the server failed while

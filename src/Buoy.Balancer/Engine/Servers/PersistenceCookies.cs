@@ -1,10 +1,11 @@
-using System.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.RuleStages;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>Cookie persistence (configuration manual 4.2 "cookie", log flags 8.5).</summary>
 internal sealed unsafe class PersistenceCookies

@@ -6,10 +6,10 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Links;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Tls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>The fields that follow the addresses in a version 2 header (<c>proxy-v2-options</c>).</summary>
 [Flags]

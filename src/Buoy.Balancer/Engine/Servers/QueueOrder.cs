@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>
 /// Decides which stream is next in a backend's queue, across all shards. Each shard keeps its own streams in order, and

@@ -1,15 +1,18 @@
 using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.RuleStages;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 using Buoy.Http;
-using static Buoy.Balancer.Engine.StreamCounters;
-using static Buoy.Linux.DataSyscalls;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>
 /// Chooses a stream's server: by persistence, as the previous request's server, or by the balance algorithm. It also

@@ -1,11 +1,20 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Multiplexing;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Splicing;
+using Buoy.Balancer.Engine.Streams;
+using Buoy.Balancer.Engine.Trials;
 using Buoy.Balancer.State;
 using Buoy.Http;
 using Buoy.Tls;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>Takes a stream to a server: enters the backend, chooses the server, connects and retries.</summary>
 internal sealed unsafe class ServerConnector<TPoller>(

@@ -1,4 +1,8 @@
-namespace Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Streams;
+
+namespace Buoy.Balancer.Engine.Servers;
 
 internal enum SocksProgress { Waiting, Granted, Failed, Gone }
 

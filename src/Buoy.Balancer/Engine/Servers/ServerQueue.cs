@@ -1,6 +1,9 @@
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.RuleStages;
 using Buoy.Balancer.State;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>
 /// The streams of this shard that wait for a free server slot (manual, server "maxconn"), in one queue per backend.

@@ -1,10 +1,14 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Splicing;
 using Buoy.Balancer.State;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>
 /// Opens sockets to servers. It handles destinations taken from the client's port or destination address (configuration

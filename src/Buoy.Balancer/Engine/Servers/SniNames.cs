@@ -1,10 +1,14 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>
 /// Tracks the names that are sent to servers in TLS (<c>sni</c>), which may come from the client's request. An idle

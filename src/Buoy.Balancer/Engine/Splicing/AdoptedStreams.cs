@@ -1,10 +1,13 @@
 using System.Net;
 using System.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Splice;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Splicing;
 
 /// <summary>
 /// Protected connections that another balancer has accepted: on another node, or before a reload or a crash. They

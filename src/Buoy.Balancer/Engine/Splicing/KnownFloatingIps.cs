@@ -1,7 +1,7 @@
 using System.Net;
 using Buoy.Splice;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Splicing;
 
 /// <summary>The daemon's latest report about the floating IPs. Shards read it without allocating.</summary>
 internal sealed class KnownFloatingIps

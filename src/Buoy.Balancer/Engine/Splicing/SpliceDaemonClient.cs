@@ -1,10 +1,13 @@
 using System.Globalization;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using Buoy.Splice;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Splicing;
 
 /// <summary>
 /// The balancer's end of the channel to the node's daemon. The daemon has the kernel forward streams, and keeps them

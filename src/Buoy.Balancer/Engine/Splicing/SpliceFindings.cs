@@ -3,7 +3,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Linux;
 using Buoy.Splice;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Splicing;
 
 /// <summary>
 /// Reports to the daemon for which sections no connection would be protected, so that <c>buoy check</c> need not

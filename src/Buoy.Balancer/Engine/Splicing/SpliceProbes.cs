@@ -1,10 +1,12 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Splicing;
 
 /// <summary>
 /// Probes, with one short connection each, which servers respond to which floating IP. A stream that connects without

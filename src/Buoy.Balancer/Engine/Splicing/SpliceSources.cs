@@ -2,12 +2,14 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Splice;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Splicing;
 
 /// <summary>
 /// Decides before a stream connects whether it could continue on another node. For that, its server must see the

@@ -1,9 +1,13 @@
 using System.Runtime.InteropServices;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Streams;
+using Buoy.Linux.Sockets;
 using Buoy.Splice;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Splicing;
 
 /// <summary>
 /// Offloads a stream to the kernel if the stream does nothing but forward bytes (<see cref="SpliceDaemonClient"/>). The
@@ -231,7 +235,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         var (client, server) = _deadlines.SettingsOf(c);
         long begun = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (_shard.Now - c->Begin);
         ulong key = AdoptedStreams<TPoller>.KeyOf(_shard.Config, _shard.Config.Servers[c->Server]);
-        var ends = Linux.TcpSequenceState.EndsOf(s->Fd);
+        var ends = TcpSequenceState.EndsOf(s->Fd);
         return new SpliceMessage(SpliceMessageKind.Offer, _adopted.TagOf(c))
         {
             ClientFd = c->Client.Fd, ServerFd = s->Fd, Ports = (ends?.Local.Port ?? 0, 0),

@@ -1,6 +1,6 @@
 using Buoy.Balancer.State;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <summary>
 /// Counts the streams of each backend for one shard's log lines (%bc). Every request changes that number, so a busy

@@ -1,7 +1,11 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Linux;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Splicing;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <summary>
 /// Computes when a stream times out. The client's entry in the timer wheel represents the whole stream. The deadline is

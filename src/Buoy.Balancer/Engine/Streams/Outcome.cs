@@ -1,6 +1,4 @@
-using Buoy.Balancer.Rules;
-
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <summary>What happens next with a stream.</summary>
 internal enum Next : byte

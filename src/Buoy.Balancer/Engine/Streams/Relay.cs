@@ -1,9 +1,15 @@
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Multiplexing;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Splicing;
 using Buoy.Balancer.Filters;
 using Buoy.Http;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <summary>The state of one direction after its bytes were forwarded.</summary>
 internal enum RelayResult : byte

@@ -1,6 +1,11 @@
 using System.Net;
 using System.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Trials;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
@@ -9,10 +14,9 @@ using Buoy.Balancer.State;
 using Buoy.Http;
 using Buoy.Linux;
 using Buoy.Tls;
-using static Buoy.Balancer.Engine.StreamCounters;
-using static Buoy.Linux.DataSyscalls;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <summary>
 /// Updates counters and times and writes the log when a session or request ends. Data that only some log formats need

@@ -1,6 +1,8 @@
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.State;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <summary>The streams of a shard as the runtime API lists and names them.</summary>
 internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines, ClientDestinations destinations)

@@ -1,8 +1,10 @@
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Filters;
 using Buoy.Balancer.State;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <summary>
 /// Updates the counters of a stream's frontend, bind, backend and server. For HTTP, the texts count but not the

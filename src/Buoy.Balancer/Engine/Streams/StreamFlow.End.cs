@@ -1,9 +1,12 @@
 using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Servers;
 using Buoy.Balancer.State;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <content>
 /// All the ways in which a stream ends. It leaves its server, whose slot goes to the queue, and its client is closed.

@@ -1,8 +1,9 @@
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.State;
 using Buoy.Http;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <content>
 /// Step 8: forwarding between two joined links until their exchange is complete. A direction is finished when its

@@ -1,9 +1,16 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.Multiplexing;
+using Buoy.Balancer.Engine.RuleStages;
+using Buoy.Balancer.Engine.Servers;
+using Buoy.Balancer.Engine.Splicing;
 using Buoy.Balancer.State;
-using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Balancer.Engine.Streams.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <summary>
 /// Drives a stream through its steps. The other parts of the engine work on a stream and return what happens next

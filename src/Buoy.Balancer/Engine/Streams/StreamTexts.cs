@@ -1,6 +1,7 @@
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Streams;
 
 /// <summary>
 /// Stores an optional text for each stream. The texts are pooled, so that an idle connection holds none.

@@ -1,4 +1,5 @@
-using System.Runtime.InteropServices;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Tls;
 using static Buoy.Linux.DataSyscalls;
 

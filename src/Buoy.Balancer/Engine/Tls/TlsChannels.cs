@@ -1,4 +1,5 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Engine.Tls;

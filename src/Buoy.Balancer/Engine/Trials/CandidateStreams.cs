@@ -3,7 +3,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Trials;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Trials;
 
 /// <summary>The places at which a candidate's stream differs from a live one.</summary>
 internal static unsafe class CandidateStreams

@@ -1,11 +1,15 @@
 using System.Runtime.CompilerServices;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
+using Buoy.Balancer.Engine.RuleStages;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.State;
 using Buoy.Http;
 using Buoy.Tls;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Trials;
 
 /// <summary>Copies a few of a shard's requests into its <see cref="SampleRing"/>, as they came.</summary>
 internal sealed unsafe class RequestSampler(

@@ -1,4 +1,6 @@
-namespace Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
+
+namespace Buoy.Balancer.Engine.Udp;
 
 /// <summary>
 /// The servers that one shard skips because they refuse datagrams or respond to none. Datagrams are not retransmitted,

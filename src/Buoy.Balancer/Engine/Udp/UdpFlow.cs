@@ -1,9 +1,11 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.State;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Udp;
 
 /// <summary>The data of a flow for counters and the log.</summary>
 internal struct FlowRecord

@@ -1,8 +1,10 @@
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Udp;
 
 /// <summary>
 /// The sockets of one shard's flows in a section. Creating and polling a socket costs more than a DNS query, so they

@@ -1,10 +1,11 @@
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Extensions;
 using Buoy.Balancer.State;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Udp;
 
 /// <summary>One socket of a <c>dgram-bind</c>. The kernel gives all datagrams of a client to the same one.</summary>
 /// <param name="owners">The result of <see cref="UdpPlane.CountOwners"/> when this process took the socket.</param>

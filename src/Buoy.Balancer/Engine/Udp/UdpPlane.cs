@@ -1,9 +1,12 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.State;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Udp;
 
 /// <summary>
 /// The state of all <c>udp-lb</c> sections that the shards share: the bound sockets and the flow counts.

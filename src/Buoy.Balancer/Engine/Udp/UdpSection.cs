@@ -1,10 +1,14 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
-namespace Buoy.Balancer.Engine;
+namespace Buoy.Balancer.Engine.Udp;
 
 /// <summary>One shard's part of a <c>udp-lb</c> section: it admits, balances and logs flows.</summary>
 internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)

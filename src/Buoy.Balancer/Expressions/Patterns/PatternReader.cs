@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Patterns;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 

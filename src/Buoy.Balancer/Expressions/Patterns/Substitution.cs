@@ -1,5 +1,3 @@
-using Buoy.Balancer.Language;
-
 namespace Buoy.Balancer.Expressions.Patterns;
 
 /// <summary>

@@ -1,6 +1,5 @@
 using System.Numerics;
-using System.Runtime.InteropServices;
-using Buoy.Linux;
+using Buoy.Linux.Memory;
 
 namespace Buoy.Balancer.Expressions.Samples;
 

@@ -1,4 +1,5 @@
-using Buoy.Balancer.Rules.Fetches;
+using Buoy.Balancer.Expressions.Samples.Converters;
+using Buoy.Balancer.Expressions.Samples.Fetches;
 
 namespace Buoy.Balancer.Expressions.Samples;
 

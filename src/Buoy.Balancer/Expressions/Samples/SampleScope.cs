@@ -1,4 +1,5 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Expressions.Samples;
@@ -83,7 +84,7 @@ internal unsafe class SampleScope : IDisposable
     public Buoy.Tls.TlsConnection? ServerTls { get; set; }
 
     /// <summary>Why the client's connection failed.</summary>
-    public Engine.ConnectionError ClientError { get; set; }
+    public ConnectionError ClientError { get; set; }
 
     /// <summary>
     /// For the log, the samples that were fetched from the server's connection before the stream was detached from it.

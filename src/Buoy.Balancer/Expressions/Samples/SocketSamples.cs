@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Expressions.Samples;

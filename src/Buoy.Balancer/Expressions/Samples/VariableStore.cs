@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Buoy.Balancer.Expressions.Samples;
 
 /// <summary>How long a variable lives (manual 7.3.2, "var").</summary>

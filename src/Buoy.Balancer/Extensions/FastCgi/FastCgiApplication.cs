@@ -1,6 +1,6 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Expressions.Samples;

@@ -1,4 +1,4 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Http;

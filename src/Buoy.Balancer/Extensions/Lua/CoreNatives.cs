@@ -2,6 +2,7 @@ using System.Net;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Extensions.Lua;
 

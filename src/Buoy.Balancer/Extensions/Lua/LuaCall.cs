@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;

@@ -1,6 +1,6 @@
 using System.Text;
 using Buoy.Balancer.Control.Cli;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Extensions.Lua;

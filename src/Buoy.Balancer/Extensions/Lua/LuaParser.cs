@@ -5,6 +5,7 @@ using Buoy.Balancer.Loading;
 using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Balancer.Rules;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Extensions.Lua;
 

@@ -1,12 +1,13 @@
 using System.Text;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.Control.Cli;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Extensions.Lua;
 

@@ -1,5 +1,7 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Messages;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Http;

@@ -1,5 +1,6 @@
 using System.Net;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
 
 namespace Buoy.Balancer.Extensions.Lua;
 

@@ -1,4 +1,4 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
 
 namespace Buoy.Balancer.Extensions.Lua;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Engine.Tls;
 using Buoy.Tls;
 

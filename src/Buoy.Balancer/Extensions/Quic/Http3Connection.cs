@@ -1,4 +1,6 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Multiplexing;
 using Buoy.Balancer.State;
 using Buoy.Http.Http2;
 using Buoy.Http.Http3;

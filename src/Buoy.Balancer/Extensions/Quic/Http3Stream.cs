@@ -1,4 +1,5 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Rules;
 using Buoy.Http;
 using Buoy.Http.Http2;

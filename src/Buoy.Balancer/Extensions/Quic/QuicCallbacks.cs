@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using Buoy.Tls;
+using Buoy.Tls.Quic;
 using static Buoy.Linux.Ngtcp2;
 
 namespace Buoy.Balancer.Extensions.Quic;

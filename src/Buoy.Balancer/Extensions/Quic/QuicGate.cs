@@ -1,10 +1,12 @@
 using System.Runtime.CompilerServices;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Extensions.Quic;
 

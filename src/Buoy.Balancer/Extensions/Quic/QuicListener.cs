@@ -1,8 +1,8 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
 using Buoy.Balancer.Links;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Extensions.Quic;

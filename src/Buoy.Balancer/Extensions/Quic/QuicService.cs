@@ -4,9 +4,11 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.Control.Cli;
 using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Multiplexing;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.State;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Metrics;
 
 namespace Buoy.Balancer.Extensions.Quic;

@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using System.Net;
-using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
+using Buoy.Balancer.Engine.Multiplexing;
 using Buoy.Balancer.State;
 using Buoy.Http.Http2;
 using Buoy.Http.Http3;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Tls;
 using Stream = Buoy.Balancer.Engine.Stream;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Extensions.Quic;
 

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Extensions.Quic;

@@ -2,6 +2,8 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Extensions.Quic;

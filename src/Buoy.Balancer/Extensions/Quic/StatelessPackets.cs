@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Buoy.Tls;
+using Buoy.Tls.Quic;
 
 namespace Buoy.Balancer.Extensions.Quic;
 

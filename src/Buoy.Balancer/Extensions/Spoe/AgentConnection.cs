@@ -1,5 +1,6 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.State;
 

@@ -1,5 +1,5 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Extensions.Spoe;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;

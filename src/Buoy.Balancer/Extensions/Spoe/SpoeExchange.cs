@@ -1,4 +1,5 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Extensions;
+using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Rules;

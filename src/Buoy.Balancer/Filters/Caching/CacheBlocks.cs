@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using static Buoy.Balancer.Filters.Caching.CacheConfig;
 
 namespace Buoy.Balancer.Filters.Caching;

@@ -4,6 +4,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
 using Buoy.Balancer.Loading;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Host.Master;
 

@@ -1,6 +1,7 @@
 using Buoy.Balancer.Control.Cli;
 using Buoy.Balancer.Language;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Host.Master;
 

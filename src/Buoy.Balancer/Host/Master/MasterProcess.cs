@@ -4,6 +4,8 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Buoy.Balancer.Language;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
+using Buoy.Linux.Sockets;
 
 namespace Buoy.Balancer.Host.Master;
 

@@ -1,5 +1,6 @@
 using Buoy.Balancer.Language;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Host.Master;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Balancer.Host.Master;
 

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Expressions.Samples.Converters;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;

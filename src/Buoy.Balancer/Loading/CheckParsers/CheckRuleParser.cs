@@ -1,5 +1,4 @@
 using System.Net;
-using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 

@@ -1,6 +1,7 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Expressions.Samples.Converters;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.Rules;

@@ -1,6 +1,6 @@
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 

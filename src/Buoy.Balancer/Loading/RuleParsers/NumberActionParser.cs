@@ -1,5 +1,4 @@
 using System.Globalization;
-using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
 

@@ -2,7 +2,7 @@ using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 

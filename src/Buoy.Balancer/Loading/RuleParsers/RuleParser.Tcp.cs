@@ -1,6 +1,5 @@
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 
 namespace Buoy.Balancer.Loading.RuleParsers;

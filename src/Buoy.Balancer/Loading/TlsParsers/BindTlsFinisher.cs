@@ -2,7 +2,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.CheckParsers;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading.TlsParsers;

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Samples.Converters;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.CheckParsers;
 using Buoy.Tls;
@@ -182,7 +183,7 @@ internal static class BindTlsParser
             list.Split(',', StringSplitOptions.RemoveEmptyEntries),
             static one =>
             {
-                var number = Expressions.Samples.VerifyErrorConverters.NumberOf(one);
+                var number = VerifyErrorConverters.NumberOf(one);
                 return number is > 0 ? $"{number}" : one;
             });
         foreach (string one in numbers)

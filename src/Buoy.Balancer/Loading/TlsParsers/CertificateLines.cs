@@ -1,7 +1,6 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
-using Buoy.Linux;
-using Buoy.Tls;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Loading.TlsParsers;
 

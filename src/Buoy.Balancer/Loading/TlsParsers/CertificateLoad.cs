@@ -1,6 +1,6 @@
 using Buoy.Balancer.Acme;
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading.TlsParsers;

@@ -1,5 +1,5 @@
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading.TlsParsers;

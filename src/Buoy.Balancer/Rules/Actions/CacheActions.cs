@@ -1,6 +1,5 @@
 using System.Text;
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Filters;
 using Buoy.Balancer.Filters.Caching;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;

@@ -1,4 +1,4 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.State;
 using static Buoy.Linux.DataSyscalls;

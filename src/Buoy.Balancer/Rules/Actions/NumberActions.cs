@@ -1,3 +1,4 @@
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.StickTables;
 
@@ -68,8 +69,8 @@ internal sealed class ResetTtlAction(int hops) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
     {
-        Engine.Sockets.LimitHops(run.Scope.ClientFd, hops);
-        Engine.Sockets.ResetAtClose(run.Scope.ClientFd);
+        Sockets.LimitHops(run.Scope.ClientFd, hops);
+        Sockets.ResetAtClose(run.Scope.ClientFd);
         return RuleResult.Reject;
     }
 }

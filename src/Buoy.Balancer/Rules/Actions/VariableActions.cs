@@ -1,4 +1,5 @@
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Expressions.Samples.Converters;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Actions;

@@ -1,8 +1,8 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
-using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Expressions.Samples.Fetches;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 

@@ -1,8 +1,5 @@
-using System.Buffers.Binary;
-using Buoy.Balancer.Engine;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.State;
-using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Rules.Fetches;
 

@@ -1,4 +1,5 @@
-using Buoy.Balancer.Engine;
+using Buoy.Balancer.Engine.Clients;
+using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Expressions.Samples;
 using static Buoy.Linux.DataSyscalls;
 

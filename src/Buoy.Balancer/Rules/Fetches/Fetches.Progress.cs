@@ -1,6 +1,5 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;
 using static Buoy.Balancer.Expressions.Samples.SampleSource;

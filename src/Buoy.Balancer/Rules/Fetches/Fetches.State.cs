@@ -1,6 +1,5 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Fetches;

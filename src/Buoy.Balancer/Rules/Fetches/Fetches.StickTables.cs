@@ -1,5 +1,4 @@
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 using Buoy.Balancer.StickTables;
 

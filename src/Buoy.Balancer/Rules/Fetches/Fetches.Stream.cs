@@ -1,6 +1,6 @@
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Expressions.Samples.Fetches;
 using Buoy.Balancer.Filters;
-using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Fetches;

@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
 
 namespace Buoy.Cluster.Controller.Alerts;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Buoy.Agents;
+using Buoy.Agents.Fencing;
 using Buoy.Cib;
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Control;

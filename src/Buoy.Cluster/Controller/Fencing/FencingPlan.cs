@@ -1,5 +1,5 @@
 using System.Xml.Linq;
-using Buoy.Agents;
+using Buoy.Agents.Fencing;
 using Buoy.Cib;
 using Buoy.Linux;
 using Buoy.Scheduler;

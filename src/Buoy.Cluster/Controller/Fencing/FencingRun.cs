@@ -1,4 +1,4 @@
-using Buoy.Agents;
+using Buoy.Agents.Fencing;
 using Buoy.Control;
 
 namespace Buoy.Cluster.Controller.Fencing;

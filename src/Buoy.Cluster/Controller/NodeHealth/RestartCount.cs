@@ -1,7 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Cib;
-using Buoy.Control;
 using Buoy.Network.Floating;
 using Buoy.Network.NodeHealth;
 using Buoy.Service;

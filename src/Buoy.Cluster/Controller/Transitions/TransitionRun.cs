@@ -1,4 +1,5 @@
 using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
 
 namespace Buoy.Cluster.Controller.Transitions;
 

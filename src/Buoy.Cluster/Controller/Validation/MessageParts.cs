@@ -1,3 +1,4 @@
+using Buoy.Cluster.Parts;
 using Buoy.Membership.Totem;
 
 namespace Buoy.Cluster.Controller.Validation;

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Service.Alerts;
+namespace Buoy.Features.Alerts.Planning;
 
 /// <summary>What all nodes store about the alerts.</summary>
 /// <param name="MutedUntil">In seconds since 1970.</param>

@@ -1,7 +1,7 @@
 using Buoy.Control;
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Service.Alerts;
+namespace Buoy.Features.Alerts.Planning;
 
 /// <param name="Ms">The monotonic clock, which times all waits.</param>
 /// <param name="Seconds">Since 1970, for what is stored or compared between nodes.</param>

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Buoy.Control;
 
-namespace Buoy.Service.Alerts;
+namespace Buoy.Features.Alerts.Planning;
 
 /// <summary>The rules for a recipient's target.</summary>
 public static partial class AlertTargets

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Buoy.Control;
 
-namespace Buoy.Service.Alerts;
+namespace Buoy.Features.Alerts.Planning;
 
 /// <summary>Something that a recipient must learn of even if the status is OK again.</summary>
 /// <param name="Key">It is the same on all nodes.</param>

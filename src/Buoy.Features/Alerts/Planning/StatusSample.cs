@@ -1,6 +1,6 @@
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Service.Alerts;
+namespace Buoy.Features.Alerts.Planning;
 
 /// <summary>One result of <c>buoy status</c>, in the forms that an alert needs.</summary>
 /// <param name="Lines">The first line, and then the problems with their "To do", as the command prints them.</param>

@@ -1,4 +1,4 @@
-namespace Buoy.Service.Alerts;
+namespace Buoy.Features.Alerts.Planning;
 
 /// <summary>Knows for how long the status, and each of its marks, has been as it is now.</summary>
 internal sealed class StatusWatch

@@ -1,7 +1,8 @@
 using Buoy.Agents;
-using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>Runs a program from a worker thread of the daemon, which reaps each of its children itself.</summary>
 public static class BlockingRun

@@ -1,8 +1,8 @@
 using System.Text.Json.Serialization.Metadata;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>
 /// The key-value state that the daemons share. Everything except the digests of files is also stored in one file, and

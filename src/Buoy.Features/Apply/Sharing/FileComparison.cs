@@ -3,7 +3,7 @@ using Buoy.Agents;
 using Buoy.Control;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>Publishes the digests of this node's files, and compares them with those of the other nodes.</summary>
 internal sealed class FileComparison

@@ -1,6 +1,6 @@
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>Where absolute paths lead on this node.</summary>
 internal static class FilePaths

@@ -1,6 +1,6 @@
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>
 /// Notices a change in a list of files without reading the state of thousands in each poll. The configuration and the

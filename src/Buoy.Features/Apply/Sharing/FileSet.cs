@@ -1,9 +1,9 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text.Json;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>What is at a path that a configuration names.</summary>
 internal enum FileKind : byte

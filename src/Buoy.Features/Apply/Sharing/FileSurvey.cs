@@ -1,8 +1,8 @@
 using Buoy.Agents;
-using Buoy.Cluster.Apply;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>
 /// Follows the files that one resource's configuration names. It asks the file system once a second: that also sees

@@ -1,9 +1,9 @@
 using Buoy.Agents;
-using Buoy.Cluster.Apply;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>Runs the balancer's check and diff(1), and waits for them. For <see cref="FileWorker"/>'s thread.</summary>
 internal sealed class FileTools(string runDirectory)

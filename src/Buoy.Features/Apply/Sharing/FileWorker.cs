@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>
 /// The thread on which files are read, hashed, checked and written, one job after the other. The daemon's loop renews

@@ -1,6 +1,4 @@
-using Buoy.Cluster.Apply;
-
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>Copies a version of the balancer's files to a machine that is not a member yet.</summary>
 /// <param name="state">The daemon's state directory.</param>

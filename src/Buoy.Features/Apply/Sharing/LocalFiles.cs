@@ -1,6 +1,6 @@
 using System.IO.Enumeration;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>The files that are each node's own. They are not compared, sent, replaced or removed.</summary>
 /// <param name="Patterns">Files and directories, with * and ?, between blanks or commas.</param>

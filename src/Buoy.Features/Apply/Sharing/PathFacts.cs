@@ -1,6 +1,6 @@
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>A file or directory on the node that packed a version, apart from its content.</summary>
 /// <param name="Real">The path without links.</param>

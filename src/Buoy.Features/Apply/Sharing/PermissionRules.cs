@@ -1,8 +1,8 @@
-using Buoy.Linux;
-using static Buoy.Cluster.Sharing.FilePaths;
-using static Buoy.Linux.FilePermissions;
+using Buoy.Linux.Files;
+using static Buoy.Features.Apply.Sharing.FilePaths;
+using static Buoy.Linux.Files.FilePermissions;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>
 /// Decides the mode and owner that a version's files and directories get on this node. A user who cannot read a file on

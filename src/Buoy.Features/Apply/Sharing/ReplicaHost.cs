@@ -1,8 +1,9 @@
+using Buoy.Cluster.Parts;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Host;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>Carries the chunks of a <see cref="ReplicaHub"/> through the ring, one at a time.</summary>
 internal sealed class ReplicaHost : IDaemonPart

@@ -1,7 +1,7 @@
 using Buoy.Control;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>
 /// Describes the differences in the balancers' runtime state that repairs did not remove, in one line for each node.

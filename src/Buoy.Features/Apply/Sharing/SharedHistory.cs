@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Buoy.Control;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>
 /// One history of failovers for all nodes. Each node records each failover with its own clock, so only one node's

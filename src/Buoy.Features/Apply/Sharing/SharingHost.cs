@@ -2,15 +2,15 @@ using System.Text.Json;
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
 using Buoy.Cib;
-using Buoy.Cluster.Apply;
 using Buoy.Cluster.Controller;
-using Buoy.Cluster.Host;
+using Buoy.Cluster.Logging;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>
 /// The daemon's part in making the nodes one load balancer (design/pair.md): it compares their files, routes the

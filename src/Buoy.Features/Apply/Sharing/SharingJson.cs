@@ -1,11 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Buoy.Cluster.Apply;
 using Buoy.Control;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Sharing;
+namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>JSON of the entries in the cluster's journal, and of a version's layout.</summary>
 [JsonSerializable(typeof(AppliedFiles))]

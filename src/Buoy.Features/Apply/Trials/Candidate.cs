@@ -4,9 +4,11 @@ using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Host;
 using Buoy.Linux;
+using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Microsoft.Win32.SafeHandles;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>
 /// A candidate's process, and the one thread that shares its network namespace. Only that thread has a
@@ -24,7 +26,7 @@ internal sealed class Candidate : IDisposable
     private readonly Thread _thread;
     private CandidateClient? _client;
     private PidFd? _process;
-    private Linux.ProcessExitStatus? _end;
+    private ChildExit? _end;
     private volatile string? _problem;
 
     /// <param name="tree">Its files stand in for those on the disk.</param>

@@ -3,13 +3,13 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Trials;
-using Buoy.Cluster.Probes;
 using Buoy.Control;
+using Buoy.Features.Probes;
 using Buoy.Linux;
 using Buoy.Replication;
 using Buoy.Tls;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>Sends requests to a candidate, one at a time, and joins what it gets with the candidate's trace.</summary>
 internal sealed class CandidateClient : IDisposable

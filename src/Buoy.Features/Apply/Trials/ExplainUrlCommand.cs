@@ -5,10 +5,10 @@ using Buoy.Agents;
 using Buoy.Catalog;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Daily;
+using Buoy.Features.Daily;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>The part of <c>buoy explain</c> that takes a URL.</summary>
 internal sealed class ExplainUrlCommand

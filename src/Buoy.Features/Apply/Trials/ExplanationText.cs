@@ -1,7 +1,7 @@
 using Buoy.Balancer.Trials;
 using Buoy.Control;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>What <c>buoy explain URL</c> prints for people.</summary>
 internal static class ExplanationText

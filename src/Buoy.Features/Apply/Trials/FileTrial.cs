@@ -4,7 +4,7 @@ using Buoy.Balancer.Trials;
 using Buoy.Control;
 using Buoy.Shell.Top;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>
 /// Compares the served files with new ones, before any client meets those (trial.md).

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>Clients choose hosts and paths, so nothing in them may act on the operator's terminal.</summary>
 internal static class PrintableText

@@ -3,9 +3,10 @@ using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Trials;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Tls;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>One connection to a candidate. Its methods block, and throw <see cref="SocketException"/>.</summary>
 internal sealed class ReplayConnection : IDisposable

@@ -2,7 +2,7 @@ using System.Net;
 using Buoy.Balancer.Trials;
 using Buoy.Control;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>A request that both candidates get.</summary>
 /// <param name="Count">How many entries of the sample it stands for.</param>

@@ -1,7 +1,7 @@
 using Buoy.Balancer.Trials;
 using Buoy.Control;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 internal enum ReplayEnd
 {

@@ -1,7 +1,7 @@
 using Buoy.Balancer.Trials;
 using Buoy.Control;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <param name="Effect">See <see cref="RequestDifference"/>, also for the cause.</param>
 internal sealed record Difference(DifferenceKind Kind, string Effect, string Cause);

@@ -4,7 +4,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Trials;
 using Microsoft.Win32.SafeHandles;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>A rule that has acted, with the text of its line.</summary>
 internal sealed record ActedRule(string File, int Line, string Text, RuleEffect Effect);

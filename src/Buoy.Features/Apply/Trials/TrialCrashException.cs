@@ -1,4 +1,4 @@
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>A signal that Buoy has not sent has ended a candidate, or the process that drives it.</summary>
 internal sealed class TrialCrashException(string message) : IOException(message);

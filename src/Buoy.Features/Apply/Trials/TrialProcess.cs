@@ -2,8 +2,9 @@ using System.Text;
 using System.Text.Json;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>
 /// The process that drives candidates. It reads a <see cref="CandidateJob"/>, and writes a

@@ -6,7 +6,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Trials;
 using Buoy.Control;
 
-namespace Buoy.Trials;
+namespace Buoy.Features.Apply.Trials;
 
 /// <summary>Sends the request of <c>buoy explain URL</c> to a candidate.</summary>
 internal static class UrlTrial

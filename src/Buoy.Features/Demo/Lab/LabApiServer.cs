@@ -7,7 +7,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>
 /// A stand-in for kube-apiserver: TLS, <c>GET /readyz</c>, and <c>GET /api/v1/watch</c>, a chunked stream with an event

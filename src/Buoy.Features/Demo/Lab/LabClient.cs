@@ -7,9 +7,9 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>What the client measured in the interval between two "mark" commands.</summary>
 /// <param name="Mark">The interval's name, from the "mark" command that ended it.</param>

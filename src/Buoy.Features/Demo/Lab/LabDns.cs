@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>
 /// The lab's DNS server: A records of a fixed table over UDP, NXDOMAIN for everything else (RFC 1035).

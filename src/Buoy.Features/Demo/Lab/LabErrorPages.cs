@@ -1,4 +1,4 @@
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>
 /// The seven pages that the example's errorfile lines name, for machines where no package provides them.

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>
 /// The addresses of the lab's network segment: those in the example files, and the others that the lab needs.

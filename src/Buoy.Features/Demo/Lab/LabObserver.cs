@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>
 /// Starts the lab's client process, and reads its reports: whether the service is up, and the figures of each interval.

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>The exit status and the output of a command.</summary>
 internal sealed record LabResult(int Status, string Output, string Errors)

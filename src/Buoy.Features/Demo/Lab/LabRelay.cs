@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>
 /// Relays connections between a Unix socket and a TCP address. Two relays bring the lab's stats page out of its

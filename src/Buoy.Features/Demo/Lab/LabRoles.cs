@@ -1,4 +1,4 @@
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>The servers and clients that <c>buoy demo</c> starts inside its hosts: <c>buoy lab ROLE …</c>.</summary>
 internal static class LabRoles

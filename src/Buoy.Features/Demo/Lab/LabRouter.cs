@@ -1,7 +1,7 @@
 using System.Net;
-using Buoy.Setup;
+using Buoy.Features.Setup;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>
 /// Gives each node of a <see cref="LabWorld"/> a network of its own behind a router, with BIRD at both ends. The DNS

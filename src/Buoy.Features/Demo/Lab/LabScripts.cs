@@ -1,4 +1,4 @@
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>
 /// The shell scripts that make the lab's hosts. They are scripts because they are what an operator would type:

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>Sends one line to a Unix socket and prints what comes back: the runtime API without socat.</summary>
 internal static class LabSocketQuery

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>A node's syslog: datagrams of a Unix socket, one line each, into a file.</summary>
 internal static class LabSyslog

@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Security.Cryptography;
-using Buoy.Linux;
+using Buoy.Linux.Processes;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>The text of the three configuration files that a lab runs.</summary>
 /// <param name="HaproxyCfg">haproxy.cfg, unchanged.</param>

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Buoy.Lab;
+namespace Buoy.Features.Demo.Lab;
 
 /// <summary>
 /// Measures how busy this machine's CPUs are, from /proc/stat. On an overloaded machine, the client's figures do not

@@ -1,6 +1,6 @@
-using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Frame;
 
 /// <summary>The exit statuses of Pacemaker's tools, with their names and descriptions (crm_error(8)).</summary>
 internal static class ExitCode

@@ -1,4 +1,4 @@
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Frame;
 
 /// <summary>
 /// Parses options as getopt_long(3) does: -abc, -oVALUE, -o VALUE, --name=VALUE, --name VALUE, and unambiguous prefixes

@@ -1,4 +1,4 @@
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Frame;
 
 /// <summary>
 /// A tool's option table, parsed from the text that its --help prints. Each line such as <c>-g, --get-parameter=NAME

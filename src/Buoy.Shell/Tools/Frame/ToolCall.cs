@@ -1,11 +1,9 @@
 using Buoy.Cib;
-using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Service;
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Status;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Frame;
 
 /// <summary>
 /// One run of a tool: its options, its input and output, and the cluster or CIB file that it works on.

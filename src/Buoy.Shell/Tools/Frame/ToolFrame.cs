@@ -1,10 +1,10 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Frame;
 
 /// <summary>
 /// Runs a tool, and reports connection failures and refused requests in the wording of Pacemaker's tools.

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Frame;
 
 /// <summary>
 /// A tool's output: either lines of text, or one <c>pacemaker-result</c> document (--output-as=xml) whose last element

@@ -1,10 +1,10 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Shell.Agents;
-using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
+using Buoy.Shell.Tools.Frame;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Resources;
 
 /// <summary>The commands that query or run this machine's resource agents directly, bypassing the cluster.</summary>
 internal sealed partial class CrmResource

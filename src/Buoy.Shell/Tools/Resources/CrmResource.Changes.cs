@@ -3,8 +3,9 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Tools.Frame;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Resources;
 
 /// <summary>The commands that change resources.</summary>
 internal sealed partial class CrmResource

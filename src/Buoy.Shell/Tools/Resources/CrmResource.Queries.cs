@@ -1,12 +1,13 @@
-using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Scheduler;
+using Buoy.Scheduler.Model;
+using Buoy.Scheduler.Output;
 using Buoy.Service;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
+using Buoy.Shell.Tools.Frame;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Resources;
 
 /// <summary>The commands that query resources.</summary>
 internal sealed partial class CrmResource

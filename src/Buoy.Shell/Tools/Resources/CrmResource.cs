@@ -1,9 +1,9 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Control;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Tools.Frame;
 
-namespace Buoy.Shell.Tools;
+namespace Buoy.Shell.Tools.Resources;
 
 /// <summary>crm_resource(8).</summary>
 internal sealed partial class CrmResource(ShellServices services)

@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>The simplest converters (manual 7.3.1). The others are in files of their own.</summary>
 internal static unsafe class BasicConverters

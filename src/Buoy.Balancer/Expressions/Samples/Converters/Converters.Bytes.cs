@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary><c>bytes</c>, <c>base2</c>, <c>has_ctl</c> and <c>param</c> (manual of 3.2, 7.3.1).</summary>
 internal static unsafe class ByteConverters

@@ -1,9 +1,8 @@
 using System.Security.Cryptography;
-using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Language;
-using Buoy.Linux;
+using Buoy.Linux.Files;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary><c>jwt_verify</c> and <c>aes_gcm_dec</c> (manual 7.3.1).</summary>
 internal static unsafe class CryptoConverters

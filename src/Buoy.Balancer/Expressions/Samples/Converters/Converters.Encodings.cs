@@ -1,7 +1,6 @@
 using System.Buffers.Text;
-using System.Text;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>Base64, hexadecimal, URL and JSON encodings (manual 7.3.1).</summary>
 internal static unsafe class EncodingConverters

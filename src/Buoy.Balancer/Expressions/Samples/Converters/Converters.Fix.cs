@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>
 /// <c>fix_is_valid</c> and <c>fix_tag_value</c> (manual 7.3.1), which read the first message of the Financial

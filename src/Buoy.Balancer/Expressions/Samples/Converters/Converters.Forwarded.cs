@@ -1,6 +1,6 @@
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>The converters <c>rfc7239_…</c> (manual of 3.2, 7.3.1).</summary>
 internal static class ForwardedConverters

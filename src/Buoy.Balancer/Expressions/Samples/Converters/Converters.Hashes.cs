@@ -5,7 +5,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
 using Buoy.Tls;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>Hashes, digests and comparisons (manual 7.3.1).</summary>
 internal static class HashConverters

@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary><c>json_query</c>, <c>jwt_header_query</c> and <c>jwt_payload_query</c> (manual 7.3.1).</summary>
 internal static unsafe class JsonConverters

@@ -1,6 +1,6 @@
 using Buoy.Balancer.Expressions.Patterns;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>
 /// <c>map</c>, <c>map_METHOD</c> and <c>map_METHOD_OUTPUT</c> (manual 7.3.1), which look the sample up in a map file.

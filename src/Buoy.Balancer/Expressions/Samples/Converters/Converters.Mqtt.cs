@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>
 /// <c>mqtt_is_valid</c> and <c>mqtt_field_value</c> (manual 7.3.1) on the first packets of both sides: CONNECT and

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>Arithmetic and bitwise converters (manual 7.3.1). Sums and products saturate on overflow.</summary>
 internal static class NumberConverters

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>
 /// <c>protobuf</c> and <c>ungrpc</c> (manual 7.3.1): a field of a protocol buffers message, by its number.

@@ -1,7 +1,7 @@
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>Converters that split, join and replace text (manual 7.3.1).</summary>
 internal static unsafe class TextConverters

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary>Dates as text (manual 7.3.1): <c>http_date</c>, <c>ltime</c>, <c>utime</c>.</summary>
 internal static class TimeConverters

@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary><c>set-var</c> and <c>unset-var</c> (manual 7.3.1).</summary>
 internal static class VariableConverters

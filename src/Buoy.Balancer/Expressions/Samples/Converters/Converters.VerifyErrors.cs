@@ -1,6 +1,6 @@
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Converters;
 
 /// <summary><c>x509_v_err_str</c>, which returns OpenSSL's name for a certificate verification error code.</summary>
 internal static class VerifyErrorConverters

@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>The body of a message as far as it was received (manual 7.3.6).</summary>
 internal static unsafe class BodyFetches

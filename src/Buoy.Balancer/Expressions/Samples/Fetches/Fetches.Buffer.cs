@@ -1,8 +1,7 @@
-using System.Buffers.Binary;
 using Buoy.Http;
 using Buoy.Http.Http2;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>
 /// Fetches on the bytes that were received from one side and not yet forwarded (manual 7.3.5), as TCP content rules see

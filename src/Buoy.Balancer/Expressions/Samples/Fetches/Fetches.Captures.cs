@@ -1,6 +1,6 @@
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>
 /// Fetches on data that is kept from a request and its response, such as captured headers (manual 7.3.6).

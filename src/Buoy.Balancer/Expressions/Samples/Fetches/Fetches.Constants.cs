@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>Constants and variables (manual 7.3.2).</summary>
 internal static unsafe class ConstantFetches

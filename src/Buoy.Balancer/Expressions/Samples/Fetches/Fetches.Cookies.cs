@@ -1,4 +1,4 @@
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>Cookies of requests and responses (manual 7.3.6).</summary>
 internal static unsafe class CookieFetches

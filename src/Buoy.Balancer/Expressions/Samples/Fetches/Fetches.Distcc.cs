@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using Buoy.Balancer.Language;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>
 /// Fetches on distcc's messages (manual 7.3.5). They consist of tokens of four letters and a number in eight

@@ -1,7 +1,7 @@
 using System.Buffers;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>Request line, status line, header fields and query parameters (manual 7.3.6).</summary>
 internal static unsafe class HttpFetches

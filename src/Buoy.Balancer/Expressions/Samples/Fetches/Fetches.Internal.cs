@@ -1,5 +1,8 @@
+using Buoy.Balancer.Engine.Io;
 using Buoy.Linux;
-namespace Buoy.Balancer.Expressions.Samples;
+using Buoy.Linux.Files;
+
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>Fetches on the process, the clock and random numbers (manual 7.3.2).</summary>
 internal static class InternalFetches
@@ -61,7 +64,7 @@ internal static class InternalFetches
     private static string? CheckEnvironment(SampleArguments arguments, SampleContext context)
     {
         string name = arguments[0]?.Text ?? "";
-        string? value = Linux.ReferencedFiles.Variable(name, Environment.GetEnvironmentVariable(name));
+        string? value = ReferencedFiles.Variable(name, Environment.GetEnvironmentVariable(name));
         if (value is null)
         {
             return null;
@@ -113,7 +116,7 @@ internal static class InternalFetches
     {
         var source = scope.Source;
         var hash = new System.IO.Hashing.XxHash32();
-        hash.Append(Engine.Sockets.Bytes(&source));
+        hash.Append(Sockets.Bytes(&source));
         hash.Append(scope.Request.Present ? scope.Request.UriBytes : default);
         return hash.GetCurrentHashAsUInt32();
     }

@@ -1,7 +1,8 @@
 using System.Text;
+using Buoy.Balancer.Engine.Clients;
 using Buoy.Tls;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>
 /// Fetches on TLS connections (manual 7.3.4). On a connection without TLS, those that test for TLS return false, and
@@ -68,7 +69,7 @@ internal static class TlsFetches
             Entry("c_verify", "", SampleType.Sint, Source, static (t, c, _, ref s) =>
             {
                 s.SetInteger(t.VerifyResult);
-                return c.ClientError == Engine.ConnectionError.None;
+                return c.ClientError == ConnectionError.None;
             }),
             Number("c_err", Source, static t => t.CertificateError),
             Number("c_ca_err", Source, static t => t.AuthorityError),

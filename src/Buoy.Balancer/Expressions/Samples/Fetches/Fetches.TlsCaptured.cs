@@ -3,7 +3,7 @@ using System.IO.Hashing;
 using System.Text;
 using Buoy.Tls;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>
 /// Fetches on handshake data that is kept only if the configuration asks for it (manual 7.3.4): the ClientHello

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>
 /// Fetches on the TLS hello in the buffer of a connection that is forwarded without decryption (manual 7.3.5).

@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
 using Buoy.Balancer.Engine.Balance;
-using Buoy.Balancer.Rules.Fetches;
 using Buoy.Http;
 
-namespace Buoy.Balancer.Expressions.Samples;
+namespace Buoy.Balancer.Expressions.Samples.Fetches;
 
 /// <summary>
 /// Fetches on parts and hashes of the request target, and on header names and header blocks (manual 7.3.6).
