@@ -34,19 +34,21 @@ public sealed partial class BalancerFloorTests
     /// <summary>Small types whose file stands on the wrong floor. The list may only shrink.</summary>
     private static readonly string[] Misplaced =
     [
-        "Engine.Balance.Hashes", "Engine.ConnectionError", "Engine.ConnectionErrors", "Engine.ProxyHeaderOptions",
-        "Engine.SocketAddressBytes", "Engine.Sockets",
+        "Engine.Balance.Hashes", "Engine.Clients.ConnectionError", "Engine.Clients.ConnectionErrors",
+        "Engine.Servers.ProxyHeaderOptions", "Engine.Io.SocketAddressBytes", "Engine.Io.Sockets",
     ];
 
     [Fact]
     public void Folders_OfTheBalancer_UseOnlyWhatStandsBelow()
     {
-        var floor = Floors.SelectMany((names, i) => names.Select(n => (Name: $"{Root}.{n}", Floor: i)))
-            .ToDictionary(x => x.Name, x => x.Floor);
+        var listed = Floors.SelectMany((names, i) => names.Select(n => (Name: $"{Root}.{n}.", Floor: i))).ToList();
         var assembly = Assembly.Load(Root);
         var types = assembly.GetTypes()
             .Where(t => t.Namespace?.StartsWith(Root, StringComparison.Ordinal) == true).ToList();
-        Assert.DoesNotContain(types.Select(t => t.Namespace!), n => !floor.ContainsKey(n));
+
+        // A directory that is not listed has the floor of the nearest one around it.
+        var floor = types.Select(t => t.Namespace!).Distinct().ToDictionary(n => n, n => listed
+            .Where(x => $"{n}.".StartsWith(x.Name, StringComparison.Ordinal)).MaxBy(x => x.Name.Length).Floor);
         var excused = new HashSet<string>();
         var found = new SortedSet<string>(StringComparer.Ordinal);
         foreach (var type in types)

@@ -79,7 +79,7 @@ public sealed partial class CitationTests
     {
         string root = RoomTests.Root();
         string[] rows = [.. File.ReadLines(Path.Combine(root, "ARCHITECTURE.md"))
-            .Where(l => l.Contains("| `Buoy.", StringComparison.Ordinal))];
+            .Where(l => Regex.IsMatch(l, @"^\| \d \| `Buoy\."))];
         string[] rooms = [.. Directory.GetDirectories(Path.Combine(root, "src")).Select(d => Path.GetFileName(d)!)
             .Where(r => r != "Buoy").Order(StringComparer.Ordinal)];
         Assert.Equal(rooms, rows.Select(r => r.Split('`')[1]).Order(StringComparer.Ordinal));

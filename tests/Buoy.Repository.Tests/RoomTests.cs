@@ -28,7 +28,7 @@ public sealed class RoomTests
              "Buoy.Service"],
         ["Buoy.Cluster"] =
             ["Buoy.Membership", "Buoy.Cib", "Buoy.Control", "Buoy.Scheduler", "Buoy.Agents", "Buoy.Network",
-             "Buoy.Tls", "Buoy.Splice", "Buoy.Replication", "Buoy.Linux", "Buoy.Service"],
+             "Buoy.Linux", "Buoy.Service"],
         ["Buoy"] = ["Buoy.Features"],
         ["Buoy.Features"] =
             ["Buoy.Shell", "Buoy.Cluster", "Buoy.Balancer", "Buoy.Membership", "Buoy.Cib", "Buoy.Control",
@@ -48,6 +48,19 @@ public sealed class RoomTests
                 .Select(r => Path.GetFileNameWithoutExtension((string)r.Attribute("Include")!)).Order();
             Assert.True(found.SequenceEqual(Allowed[room].Order()), $"{room} refers to {string.Join(", ", found)}");
         }
+    }
+
+    [Theory]
+    [InlineData("Buoy.Features", "Features", 2)]
+    [InlineData("Buoy.Cluster", "The daemon", 1)]
+    public void Map_OfArchitecture_NamesEachDirectoryOnce(string project, string chapter, int column)
+    {
+        var rows = File.ReadLines(Path.Combine(Root(), "ARCHITECTURE.md")).SkipWhile(line => line != $"## {chapter}")
+            .SkipWhile(static line => !line.StartsWith("| ---")).Skip(1).TakeWhile(static line => line != "");
+        var named = rows.SelectMany(row => row.Split('|')[column].Split(','))
+            .Select(static cell => cell.Trim(' ', '`'));
+        var found = RepositoryFiles.Below(Path.Combine(Root(), "src", project)).Where(static f => f.Contains('/'));
+        Assert.Equal(found.Select(static f => f.Split('/')[0]).Distinct().Order(), named.Order());
     }
 
     [Fact]

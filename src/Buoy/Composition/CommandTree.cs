@@ -17,6 +17,7 @@ using Buoy.Features.Scale;
 using Buoy.Features.Setup;
 using Buoy.Features.Status;
 using Buoy.Features.Web;
+using Buoy.Features.Witness;
 using Buoy.Install;
 using Buoy.Service.Verdicts;
 
@@ -110,7 +111,7 @@ internal static class CommandTree
             Heading = "Services and more",
         },
         new("cluster", "run the cluster daemon", ClusterCommand.Create),
-        new("witness", "run a witness on a third machine, to prevent split brain", Features.Witness.WitnessCommand.Create),
+        new("witness", "run a witness on a third machine, to prevent split brain", WitnessCommand.Create),
         new("demo [--keep] [--json]", "run a two-node failover demo on this machine", DemoCommand.Create),
         new("help [COMMAND]", "list the commands, or describe one", HelpCommand.Create, ControlStatus.Usage),
     ];

@@ -71,7 +71,8 @@ internal static class Commands
     /// <summary>
     /// The names of the programs that Buoy can act as, for the links that <c>buoy install</c> creates.
     /// </summary>
-    public static IReadOnlyList<string> Names { get; } = ["haproxy", .. ToolSet.All().Keys.Order(StringComparer.Ordinal)];
+    public static IReadOnlyList<string> Names { get; } =
+        ["haproxy", .. ToolSet.All().Keys.Order(StringComparer.Ordinal)];
 
     /// <summary>Runs a subcommand or a tool with its arguments.</summary>
     /// <param name="prefix">The arguments that selected it, for a program that starts itself again.</param>
