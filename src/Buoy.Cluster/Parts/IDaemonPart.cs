@@ -13,8 +13,8 @@ public interface IDaemonPart
     RingMessageKind? Kind => null;
 
     /// <summary>
-    /// The name under which the status shows an exception from <see cref="OnView"/>, <see cref="Listen"/> or a report.
-    /// Null means that the part does not survive one.
+    /// The name under which the status shows an exception from <see cref="OnView"/>, <see cref="Listen"/> or
+    /// <see cref="Report(MembershipReport)"/>. Null means that such an exception is not contained.
     /// </summary>
     string? FaultName => null;
 
@@ -66,6 +66,6 @@ public interface IDaemonPart
     /// <summary>Adds what this part knows to the report that the status is made from.</summary>
     MembershipReport Report(MembershipReport report) => report;
 
-    /// <summary>Adds what lies outside that report to the snapshot.</summary>
+    /// <summary>Adds what lies outside that report to the snapshot. An exception fails only this request.</summary>
     FactsReport Report(FactsReport facts) => facts;
 }

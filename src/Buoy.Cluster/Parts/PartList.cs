@@ -69,11 +69,7 @@ internal sealed class PartList(EventLoop loop) : IDisposable
         return report;
     }
 
-    public FactsReport Report(FactsReport facts)
-    {
-        _parts.ForEach(part => Contain(part, () => facts = part.Report(facts)));
-        return facts;
-    }
+    public FactsReport Report(FactsReport facts) => _parts.Aggregate(facts, static (known, part) => part.Report(known));
 
     public void Dispose()
     {
