@@ -36,6 +36,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     private readonly FileSteps _steps;
     private readonly FileRollout _rollout;
     private readonly StoreKeeper _keeper;
+    private readonly HeldServers _held;
     private readonly HashSet<string> _dropped = [];
     private readonly FailureOnsets _failures = new();
     private readonly Dictionary<string, ApplyHost> _applies = [];
@@ -77,6 +78,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             IsRingEncrypted = () => _engine.IsEncrypted,
         };
         _keeper = new StoreKeeper(_services, name => HostOf(name).Revisions);
+        _held = new HeldServers(_services, () => Setups);
         _rollout = new FileRollout(_services, daemon.Executor)
         {
             Open = (request, setup) => _steps!.Open(request, setup),
@@ -144,7 +146,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
                 return true;
             case ControlCommand.HoldServers when request.Body is [_, ..] servers
                 && request.Arguments.GetValueOrDefault("state") is { } state && state is "ready" or "drain" or "maint":
-                HoldServers(servers.Split('\n'), state, () => Reply(new(ControlStatus.Ok)));
+                _held.Hold(servers.Split('\n'), state, () => Reply(new(ControlStatus.Ok)));
                 return true;
             default:
                 return Handle(request, Reply);
@@ -175,20 +177,9 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             })],
             [.. compared.SelectMany(c => Problems(c.Name, c.Files?.Differences.Count > 0))])
         {
-            HeldServers = ServerStateOverride.OutIn(_hub).ToDictionary(static s => s.Name, static s => s.State),
+            HeldServers = _held.States,
             Revisions = compared.ConvertAll(c => RevisionsOf(c.Name)),
         };
-    }
-
-    /// <summary>Calls back when the other nodes have it.</summary>
-    private void HoldServers(string[] servers, string state, Action done)
-    {
-        foreach (string server in servers)
-        {
-            _journal.Put(System.Text.Encoding.UTF8.GetBytes(state), ServerStateOverride.KeyPart, server);
-        }
-
-        _hub.Confirm(done);
     }
 
     /// <summary>False: it is no request about files.</summary>
@@ -196,7 +187,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     {
         if (r.Command == ControlCommand.ReloadResource)
         {
-            _worker.Contain(EndOverruledHolds);
+            _worker.Contain(_held.Follow);
         }
 
         if (r.Command is not (FileCommand.Pack or FileCommand.Compare or FileCommand.Stage or FileCommand.Copy
@@ -205,7 +196,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             return false;
         }
 
-        EndOverruledHolds();
+        _held.Follow();
         var body = new Frame(FrameKind.Event, Body: System.Text.Encoding.UTF8.GetBytes(r.Body ?? ""));
         string? refusal = r.Command == FileCommand.Apply
             ? Apply(SharingJson.Read(body, FileJson.Default.ApplyRequest), Reply)
@@ -427,7 +418,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     private void Poll()
     {
         _loop.ScheduleAligned(PollMs, () => _worker.Contain(Poll));
-        EndOverruledHolds();
+        _held.Follow();
         NoteFailures();
         var setups = Setups;
         DropCopiesOfDeleted(setups.ConvertAll(static s => s.Name));
@@ -443,18 +434,6 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         foreach (var host in _applies.Values.ToList())
         {
             host.Poll();
-        }
-    }
-
-    /// <summary>A server that the socket or the console has made ready must not lose its clients at the next reload.
-    /// </summary>
-    private void EndOverruledHolds()
-    {
-        var ended = ServerStateOverride.OutIn(_hub).Where(held => Setups.Exists(s => held.IsReadyIn(_hub[s.Name])))
-            .Select(static held => held.Name).ToArray();
-        if (ended.Length > 0)
-        {
-            HoldServers(ended, ServerStateOverride.Ready, static () => { });
         }
     }
 
