@@ -504,7 +504,8 @@ internal sealed class SimulatedNode
                 Left = !Lingers;
                 break;
             case LogRecord l:
-                _cluster.Log.Add($"{_cluster.Now} {Name} {l.Topic}: {l.Text}");
+                var (topic, text) = LogSentences.Of(l.Event);
+                _cluster.Log.Add($"{_cluster.Now} {Name} {topic}: {text}");
                 break;
             default:
                 Assert.Fail($"unknown effect {effect}");

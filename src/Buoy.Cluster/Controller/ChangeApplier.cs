@@ -61,7 +61,7 @@ internal sealed class ChangeApplier(
         {
             // Every member applies this message, so an unhandled exception from one edit would crash all daemons at
             // once.
-            context.Fault("change", e, $"internal error while applying the change by {a.User} ({a.Client})");
+            context.Log(new LogEvent.ChangeFailed(a.User, a.Client, e));
             Refuse(ControlStatus.Error, $"not applied because of an internal error: {e.Message}");
             return;
         }
@@ -113,8 +113,7 @@ internal sealed class ChangeApplier(
 
         EndedMonitors.Forget(context.Cib.Status);
         context.Cib.BumpEpoch(a.At, context.NameOf(a.Origin), a.Client, a.User, repeated: repeated);
-        context.Log(LogTopic.Configuration,
-            $"CIB {context.Cib.Version}: changed by {a.User} with {a.Client} on {context.NameOf(a.Origin)}");
+        context.Log(new LogEvent.CibChanged(context.Cib.Version, a.User, a.Client, context.NameOf(a.Origin)));
         persistence.Persist(mine ? a.RequestId : null);
         string change = a.Client switch
         {

@@ -119,7 +119,7 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
 
             if (isRelated && history.Digest != before)
             {
-                context.Log(LogTopic.Configuration, $"merged CIB {States[id].Version} from {States[id].Name}");
+                context.Log(new LogEvent.CibMerged(States[id].Version, States[id].Name));
                 history.CopyTo(cib);
             }
         }
@@ -130,13 +130,12 @@ internal sealed class CibExchange(ControllerContext context, ClusterView view)
         context.Cib.History = history;
         if (States[context.NodeId].Digest != best.Digest)
         {
-            context.Log(LogTopic.Configuration, $"adopted CIB {context.Cib.Version} from {best.Name}");
+            context.Log(new LogEvent.CibAdopted(context.Cib.Version, best.Name));
         }
 
         foreach (var lost in history.Conflicts.Except(own.Conflicts))
         {
-            context.Log(LogTopic.Problem, $"conflict {lost.Id}: the change of {lost.Subject} on {lost.Change.Node} is "
-                + "not in effect; see crm cluster conflicts");
+            context.Log(new LogEvent.ChangeLost(lost.Id, lost.Subject, lost.Change.Node));
         }
     }
 

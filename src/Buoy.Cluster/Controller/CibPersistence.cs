@@ -74,7 +74,7 @@ internal sealed class CibPersistence(ControllerContext context, ViewState state)
 
         if (p.Error is not null)
         {
-            context.Log(LogTopic.Problem, $"the CIB could not be written: {p.Error}");
+            context.Log(new LogEvent.CibNotWritten(p.Error));
             _unwritten.FindAll(r => r.Sequence <= p.Sequence)
                 .ForEach(r => Respond(r, ControlStatus.Error, $"applied, but not written to disk: {p.Error}"));
         }

@@ -52,7 +52,7 @@ internal sealed class CibTransfer(ControllerContext context)
         }
         catch (XmlException e)
         {
-            context.Drop($"the whole CIB of another node cannot be read: {e.Message}");
+            context.Log(new LogEvent.CibUnreadable(e.Message));
         }
 
         return true;

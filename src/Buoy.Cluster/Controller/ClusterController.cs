@@ -257,7 +257,7 @@ public sealed class ClusterController
         var m = ClusterJson.Decode(payload, out string? reason);
         if (m is null)
         {
-            _context.Drop($"message of node {sender}, {payload.Length} bytes, dropped: {reason}");
+            _context.Log(new LogEvent.MessageUnreadable(sender, payload.Length, reason));
             return;
         }
 
@@ -289,7 +289,7 @@ public sealed class ClusterController
                 {
                     // Dropping a message makes this replica differ from the others. The next view's CIB exchange
                     // repairs it.
-                    _context.Drop($"message of node {sender} dropped: {MaxQueued} wait already");
+                    _context.Log(new LogEvent.QueueFull(sender, MaxQueued));
                 }
 
                 break;

@@ -28,7 +28,7 @@ internal sealed class ControlRequests(
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // It is safe to continue, because a request changes the replica only through the messages that it sends.
-            context.Fault("request", e);
+            context.Log(new LogEvent.InternalError("request", e));
             context.Refuse(id, ControlStatus.Error, $"a fault of this program: {e.Message}");
         }
     }

@@ -45,14 +45,7 @@ internal sealed class ControllerContext(ControllerOptions options)
     /// <summary>Multicasts a message to every member, in total order.</summary>
     public void Send(ClusterMessage m) => Effects.Add(new Multicast(ClusterJson.Encode(m)));
 
-    public void Log(LogTopic topic, string text) => Effects.Add(new LogRecord(topic, text));
-
-    /// <summary>Logs and counts an unexpected exception.</summary>
-    public void Fault(string part, Exception e, string? what = null) => Effects.Add(
-        new LogRecord(LogTopic.Problem, $"{what ?? $"internal error in a {part}"}: {e}") { Fault = (part, e.Message) });
-
-    /// <summary>Logs a message that cannot be used.</summary>
-    public void Drop(string why) => Log(LogTopic.MessageDropped, why);
+    public void Log(LogEvent e) => Effects.Add(new LogRecord(e));
 
     public void SetDeadline(string name, long dueMs) => Deadlines[name] = dueMs;
 

@@ -132,12 +132,8 @@ public sealed record ExitFenced(int Status, bool Panic) : ControllerEffect;
 /// <summary>Run an alert agent, and ignore its result. <paramref name="At"/> is the time of the event.</summary>
 public sealed record RunAlert(AlertCall Call, DateTimeOffset At) : ControllerEffect;
 
-/// <summary>A line for the log: an id of the host's catalogue and its text.</summary>
-public sealed record LogRecord(LogTopic Topic, string Text) : ControllerEffect
-{
-    /// <summary>The exception that the line reports, for counting.</summary>
-    public (string Part, string Message)? Fault { get; init; }
-}
+/// <summary>Log an event. <see cref="LogSentences"/> has its words.</summary>
+internal sealed record LogRecord(LogEvent Event) : ControllerEffect;
 
 /// <summary>What a log line of the controller is about; the host's catalogue gives each its stable id and
 /// level.</summary>

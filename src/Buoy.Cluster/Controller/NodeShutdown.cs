@@ -26,11 +26,11 @@ internal sealed class NodeShutdown(
         }
 
         _shuttingDown = true;
-        context.Log(LogTopic.Shutdown, "stopping: resources are stopped or moved first");
+        context.Log(new LogEvent.ShutdownBegun());
         if (!state.Established)
         {
             // Nothing was ever started here.
-            Leave("not yet part of a cluster that schedules");
+            Leave(LeaveCause.NotEstablished);
             return;
         }
 
@@ -65,13 +65,13 @@ internal sealed class NodeShutdown(
 
     public void OnDeadline()
     {
-        context.Log(LogTopic.Problem, "graceful shutdown timed out; exiting with resources still active");
-        Leave("shutdown escalation");
+        context.Log(new LogEvent.ShutdownTimedOut());
+        Leave(LeaveCause.Escalation);
     }
 
-    public void Leave(string why)
+    public void Leave(LeaveCause cause)
     {
-        context.Log(LogTopic.Shutdown, $"leaving the cluster: {why}");
+        context.Log(new LogEvent.Leaving(cause));
         if (_shutdownRequest is { } request)
         {
             context.Respond(request);

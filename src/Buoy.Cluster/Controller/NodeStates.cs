@@ -47,7 +47,7 @@ internal sealed class NodeStates(ControllerContext context, ShutdownLocks locks)
         }
         catch (XmlException e)
         {
-            context.Drop($"the history of another node cannot be read: {e.Message}");
+            context.Log(new LogEvent.HistoryUnreadable(e.Message));
             return null;
         }
     }

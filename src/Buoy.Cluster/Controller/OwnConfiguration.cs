@@ -43,7 +43,7 @@ internal sealed class OwnConfiguration(ControllerContext context)
 
         if (DuplicateNodeNames.RemoveAbsent(nodes, context.Names, inherits: true))
         {
-            context.Log(LogTopic.Membership, "a member with a new id has replaced the absent node of its name");
+            context.Log(new LogEvent.NodeReplaced());
             changed = true;
         }
 

@@ -35,7 +35,7 @@ internal sealed class QuorumReport(
         if (nodeStates.SetQuorum(q.Quorate))
         {
             context.Cib.BumpUpdates();
-            context.Log(LogTopic.Membership, q.Quorate ? "quorum acquired" : "quorum lost");
+            context.Log(new LogEvent.QuorumChanged(q.Quorate));
             planner.Changed();
         }
     }

@@ -30,8 +30,8 @@ internal static class ReleaseGate
         ControllerContext context, ClusterView view, IReadOnlyDictionary<uint, StateMessage> states)
     {
         var old = states.Where(static member => IsTooOld(member.Value)).ToList();
-        string found = string.Join(", ",
-            old.Select(static member => $"{member.Value.Name} runs Buoy {member.Value.DcVersion.Split('-')[0]}"));
+        List<MemberRelease> found =
+            [.. old.Select(static m => new MemberRelease(m.Value.Name, m.Value.DcVersion.Split('-')[0]))];
 
         // Members that this node has just met do not count, because they may have worked with the old ones until now.
         var ownSide = states.Except(old).Where(m => m.Key == context.NodeId || !view.Came.Contains(m.Key));
@@ -43,13 +43,12 @@ internal static class ReleaseGate
         bool outvotesIdleNodes = isIdle && states.Count > 2 * old.Count;
         if (servesMore || outvotesIdleNodes)
         {
-            context.Log(LogTopic.Problem, $"{found}, which is too old for this cluster, so its daemon is told to exit. "
-                + "Stop it there, upgrade that node, and start it again");
+            context.Log(new LogEvent.OldMembersExpelled(found));
             context.Effects.AddRange(old.Select(static member => new ExpelMember(member.Key)));
             return;
         }
 
-        context.Log(LogTopic.Problem, $"this node cannot take part: {found}. {SupportedReleases.Cure}");
+        context.Log(new LogEvent.ClusterTooOld(found));
         context.Effects.Add(new LeaveAndExit(WatchdogRules.FencedStatus));
     }
 

@@ -37,8 +37,7 @@ internal sealed class ReplicaCheck(
         if (i.Version != context.Cib.Version || i.Digest != context.Cib.Digest())
         {
             Divergences++;
-            context.Log(
-                LogTopic.Divergence, $"CIB {context.Cib.Version} is not the DC's {i.Version}: asking for the DC's");
+            context.Log(new LogEvent.ReplicaDiffers(context.Cib.Version, i.Version));
             context.Send(new ResyncMessage());
             return false;
         }

@@ -46,8 +46,7 @@ internal sealed class StallRecovery(
                 // The stop cancels a monitor, so its first result would be awaited in vain.
                 actions.VoidRecurring(stop.Node, stop.Action.Resource!.Id, null);
                 inFlight.Add(stop);
-                context.Log(LogTopic.Membership, $"{stop.Node} was stalled and {stop.Action.Resource!.Id} failed over: "
-                    + $"stopping it on {stop.Node}");
+                context.Log(new LogEvent.StalledNodeStops(stop.Node, stop.Action.Resource!.Id));
                 if (id == context.NodeId)
                 {
                     string[] key = stop.TransitionKey.Split(':', 4);

@@ -54,8 +54,7 @@ internal sealed class StartupWindow(
 
         state.Established = true;
         context.Deadlines.Remove(Deadline);
-        context.Log(
-            LogTopic.Membership, $"start-up window over: going on with {string.Join(' ', context.Names.Values)}");
+        context.Log(new LogEvent.StartupWindowOver([.. context.Names.Values]));
         if (WriteBootstrapOptions(at))
         {
             persistence.Persist();

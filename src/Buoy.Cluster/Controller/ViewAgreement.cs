@@ -159,9 +159,7 @@ internal sealed class ViewAgreement(
         var clones = DuplicateNodeNames.Clones(state.View!, x.States);
         foreach (uint id in clones)
         {
-            context.Log(
-                LogTopic.Problem, $"node {id} is called {x.States[id].Name}, like a member that was here first, "
-                + "so its daemon exits. Give that machine another host name, and start the daemon again");
+            context.Log(new LogEvent.NameTaken(id, x.States[id].Name));
         }
 
         if (clones.Contains(context.NodeId))
@@ -186,19 +184,18 @@ internal sealed class ViewAgreement(
         bool configurationChanged = x.HasChanged | x.RaiseEpoch(dcState.At, context.NameOf(state.Dc));
         parts.Stalls.CarryOutYields(x.States);
         configurationChanged |= parts.Startup.OnAgreed(dcState);
-        string waiting = "";
+        var startup = StartupProgress.Over;
         if (!state.Established)
         {
-            waiting = ", waiting for others";
+            startup = StartupProgress.Waiting;
         }
         else if (!wasEstablished)
         {
-            waiting = ", all known nodes are here";
+            startup = StartupProgress.AllArrived;
         }
 
-        context.Log(LogTopic.Membership, $"view {state.View!.RingId}: {string.Join(' ', context.Names.Values)}, "
-            + $"DC {context.NameOf(state.Dc)}, {(dcState.Quorate ? "quorum" : "no quorum")}, "
-            + $"CIB {context.Cib.Version}{waiting}");
+        context.Log(new LogEvent.ViewAgreed(state.View!.RingId, [.. context.Names.Values], context.NameOf(state.Dc),
+            dcState.Quorate, context.Cib.Version, startup));
         EndExchange();
         parts.Persistence.OnAgreed(configurationChanged);
         parts.Dispatcher.Resume();
@@ -270,7 +267,7 @@ internal sealed class ViewAgreement(
             return false;
         }
 
-        context.Log(LogTopic.Problem, $"this node cannot take part: {why}");
+        context.Log(new LogEvent.WatchdogUnfit(why));
         if (wasEstablished)
         {
             parts.Shutdown.Begin(null);

@@ -116,7 +116,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _faults.Core = _core;
         _controller = _core.Controller;
         _writer = new CibWriter(store, loop, (sequence, error) => Feed(new CibPersisted(sequence, error)),
-            () => Log.Controller(_log, LogTopic.Configuration, "the disk has room again: the CIB is written"));
+            () => Log.Controller(_log, new LogEvent.CibWrittenAgain()));
         _control = new ControlServer(loop, Path.Combine(options.RunDirectory, Path.GetFileName(ControlPaths.Socket)),
             OnRequest,
             id => Feed(new ControlClientGone(id)), text => Log.Control(_log, text));
@@ -312,7 +312,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
     private void OnFileProblem(string text)
     {
-        Log.Controller(_log, LogTopic.Problem, text);
+        Log.Problem(_log, text);
         _faults.Count(FaultReport.StoredFile, text);
     }
 
@@ -374,11 +374,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 _parameters.Store(p.ResourceId, p.Sets);
                 break;
             case LogRecord l:
-                Log.Controller(_log, l.Topic, l.Text);
-                if (l.Fault is { } fault)
+                Log.Controller(_log, l.Event);
+                if (l.Event is LogEvent.Fault fault)
                 {
-                    var (part, message) = fault;
-                    _faults.Count(part, message);
+                    _faults.Count(fault.Part, fault.Error.Message);
                 }
 
                 break;

@@ -6,8 +6,9 @@ namespace Buoy.Cluster.Logging;
 /// <summary>The daemon's log catalogue. Ids are stable: 100-199 the controller's, 200-299 the parts'.</summary>
 internal static partial class Log
 {
-    public static void Controller(ILogger log, LogTopic topic, string text)
+    public static void Controller(ILogger log, LogEvent e)
     {
+        var (topic, text) = LogSentences.Of(e);
         switch (topic)
         {
             case LogTopic.Membership:
@@ -71,7 +72,7 @@ internal static partial class Log
     private static partial void Loop(ILogger log, string text);
 
     [LoggerMessage(108, LogLevel.Error, "{Text}")]
-    private static partial void Problem(ILogger log, string text);
+    public static partial void Problem(ILogger log, string text);
 
     [LoggerMessage(109, LogLevel.Information, "{Text}")]
     private static partial void Shutdown(ILogger log, string text);

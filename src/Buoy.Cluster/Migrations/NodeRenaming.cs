@@ -66,14 +66,12 @@ internal sealed class NodeRenaming(ControllerContext context)
             var inDoubt = new List<string>();
             if (Replace(configuration, former, name, inDoubt))
             {
-                context.Log(LogTopic.Membership, $"node {former} is called {name}: the configuration follows");
+                context.Log(new LogEvent.NodeRenamed(former, name));
             }
 
             if (inDoubt.Count > 0)
             {
-                context.Log(LogTopic.Membership,
-                    $"{string.Join(", ", inDoubt)}: names node {former}, which is called {name}; expected "
-                    + $"{name}, or pcmk_host_map={name}:{former} where the device knows the node as {former}");
+                context.Log(new LogEvent.FormerNameInDoubt(former, name, [.. inDoubt]));
             }
         }
     }

@@ -179,7 +179,8 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
                 _writer.Write(p);
                 break;
             case LogRecord l:
-                Tell($"{l.Topic}: {l.Text}");
+                var (topic, sentence) = LogSentences.Of(l.Event);
+                Tell($"{topic}: {sentence}");
                 break;
             case RespondToControl a:
                 World.Operator.OnAnswer(a.RequestId, a.Response);

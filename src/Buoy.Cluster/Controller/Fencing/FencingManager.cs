@@ -169,8 +169,8 @@ internal sealed class FencingManager(
         var other = _fencings.Values.FirstOrDefault(o => o.Wish.Target == f.Target && o.Wish.Action == f.Action);
         var pending = new PendingFencing(f, other?.Coordinator ?? Coordinator(f), RunOf(f.Target));
         _fencings[f.Id] = pending;
-        context.Log(LogTopic.Fencing, $"{f.Client} on {context.NameOf(f.Origin)} wants {f.Target} fenced ({f.Action})"
-            + (other is null ? "" : ", which is under way"));
+        context.Log(new LogEvent.FencingRequested(
+            f.Target, f.Action, f.Client, context.NameOf(f.Origin), IsUnderWay: other is not null));
         cluster.OpenRecord($"{f.Target} is to be {(f.Action == "on" ? "let in" : "fenced")}");
         if (other is null && pending.Coordinator == context.Options.NodeId)
         {
@@ -207,7 +207,7 @@ internal sealed class FencingManager(
             ?? PlanFor(f.Target);
         foreach (string missing in plan.Missing)
         {
-            context.Log(LogTopic.Problem, $"fencing {f.Target}: {missing}");
+            context.Log(new LogEvent.FencingPlanIncomplete(f.Target, missing));
         }
 
         var run = new FencingRun(plan, f.Target, f.Action, f.TimeoutMs, f.DelayMs);
@@ -274,7 +274,7 @@ internal sealed class FencingManager(
         };
         long call = cluster.NextCall();
         _fenceCalls[call] = (o.Id, o.Step);
-        context.Log(LogTopic.Fencing, $"{o.Task} of {o.Target} with {o.Device} ({o.Agent})");
+        context.Log(new LogEvent.FenceAgentCalled(o.Target, o.Task, o.Device, o.Agent));
         context.Effects.Add(new ExecuteOperation(call, new AgentRequest(
             new AgentName("stonith", null, o.Agent), $"{o.Device} for {o.Target}", o.Task, 0, o.TimeoutMs, 0,
                 attributes)));
@@ -396,8 +396,9 @@ internal sealed class FencingManager(
         string? reason = d.Ok ? null : StatusWriter.XmlText(d.Reason);
         Remember(new FencingReport(
             d.Id, d.Target, d.Action, context.NameOf(d.Origin), d.Client, d.Delegate, outcome, d.At, d.Device, reason));
-        string how = d.Ok ? $"by {d.Delegate} with {d.Device}" : $"failed: {d.Reason}";
-        context.Log(d.Ok ? LogTopic.Fencing : LogTopic.Problem, $"{d.Action} of {d.Target} for {d.Client} {how}");
+        context.Log(d.Ok
+            ? new LogEvent.FencingSucceeded(d.Target, d.Action, d.Client, d.Delegate, d.Device)
+            : new LogEvent.FencingFailed(d.Target, d.Action, d.Client, d.Reason));
         cluster.Step(d.Ok ? $"{d.Target} fenced" : $"fencing of {d.Target} failed");
         alerts.Fencing(d);
         if (d.Ok)
@@ -422,9 +423,7 @@ internal sealed class FencingManager(
             _fenceFailures[attempts] = (count, count >= max);
             if (count >= max)
             {
-                context.Log(
-                    LogTopic.Problem, $"fencing {d.Target} failed {count} times; next attempt after a membership "
-                    + "or configuration change");
+                context.Log(new LogEvent.FencingGivenUp(d.Target, count));
             }
         }
 
@@ -518,7 +517,7 @@ internal sealed class FencingManager(
     /// </summary>
     public void EndAsFenced(string by)
     {
-        context.Log(LogTopic.Problem, $"this node was fenced by {by}, but still runs: the daemon exits at once");
+        context.Log(new LogEvent.FencedButRunning(by));
         string reaction = context.Cib.Option("fencing-reaction") ?? "stop";
         context.Effects.Add(new ExitFenced(WatchdogRules.FencedStatus, reaction == "panic"));
     }

@@ -116,12 +116,12 @@ internal sealed class ActionReceiver(
                 Bump(StatusWriter.ExpectDown(context.Cib.Status, a.Node ?? ""));
                 if (here)
                 {
-                    shutdown.Leave("the DC has ordered the shutdown");
+                    shutdown.Leave(LeaveCause.Ordered);
                 }
 
                 return true;
             default:
-                context.Log(LogTopic.Problem, $"{a.Key} on {a.Node}: this program has no {a.Task}");
+                context.Log(new LogEvent.ActionUnsupported(a.Key, a.Node, a.Task));
                 return false;
         }
 

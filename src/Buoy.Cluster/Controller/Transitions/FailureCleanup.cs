@@ -97,8 +97,7 @@ internal sealed class FailureCleanup(
             return;
         }
 
-        context.Log(LogTopic.Operation,
-            $"{m.Resource} may be tried on {m.Node} again: the reason of its failure there is gone");
+        context.Log(new LogEvent.RetryAllowed(m.Resource, m.Node));
         if (!StatusWriter.IsKnownSinceFailure(node, m.Resource))
         {
             OnCleanup(new CleanupMessage(0, 0, m.Resource, m.Node));

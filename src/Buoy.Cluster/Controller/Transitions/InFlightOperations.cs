@@ -92,7 +92,7 @@ internal sealed class InFlightOperations(ControllerContext context, ViewState st
         }
 
         var a = f.Action;
-        context.Log(LogTopic.Problem, $"{a.Key} on {f.Node}: no result in time");
+        context.Log(new LogEvent.ActionTimedOut(a.Key, f.Node));
         context.Send(new ResultMessage
         {
             Node = f.Node,

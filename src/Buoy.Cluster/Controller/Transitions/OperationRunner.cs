@@ -34,7 +34,7 @@ internal sealed class OperationRunner(ControllerContext context, InFlightOperati
         var r = a.Resource;
         if (r is null)
         {
-            context.Log(LogTopic.Problem, $"{a.Key}: an operation without a resource");
+            context.Log(new LogEvent.ActionWithoutResource(a.Key));
             return;
         }
 

@@ -44,11 +44,8 @@ internal sealed class ResultRecorder(
         }
 
         context.Cib.BumpUpdates();
-        string text = $"{r.Resource.Id} {r.Task} on {r.Node}: {r.Outcome()}"
-            + $" ({r.ExecMs} ms{(r.ExitReason.Length > 0 ? ", " + r.ExitReason : "")})";
-        context.Log(
-            (failed && !probe) || (r.Task == "notify" && r.Rc != 0) ? LogTopic.OperationFailed : LogTopic.Operation,
-            text);
+        bool isFailure = (failed && !probe) || (r.Task == "notify" && r.Rc != 0);
+        context.Log(new LogEvent.OperationEnded(r, isFailure));
         if (failed && !probe)
         {
             failovers.OpenTentative($"{r.Resource.Id} {r.Task} on {r.Node}: {r.Outcome()}");

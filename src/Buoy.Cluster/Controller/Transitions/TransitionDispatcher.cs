@@ -27,8 +27,7 @@ internal sealed class TransitionDispatcher(
     {
         int forAddresses = context.Cib.Option("node-action-limit") is null or "0" ? 12 : 0;
         _run = new TransitionRun(NextNumber(), t, new RunLimits(ActionLimit, t.MigrationLimit, forAddresses));
-        context.Log(LogTopic.Decision, $"transition {_run.Number}: {t.Synapses.Count} actions"
-            + string.Concat(t.Summary.Select(s => $"; {s.Trim()}")));
+        context.Log(new LogEvent.TransitionStarted(_run.Number, t.Synapses.Count, t.Summary));
         Fire();
     }
 
@@ -49,7 +48,7 @@ internal sealed class TransitionDispatcher(
         _run = null;
         if (done.Aborted is null && done.Left > 0 && !done.Held)
         {
-            context.Log(LogTopic.Problem, $"transition {done.Number}: {done.Left} actions could never be fired");
+            context.Log(new LogEvent.TransitionStuck(done.Number, done.Left));
         }
 
         return !done.Held || done.Aborted is not null;
@@ -61,7 +60,7 @@ internal sealed class TransitionDispatcher(
         if (_run is { Aborted: null } run)
         {
             run.Abort(why);
-            context.Log(LogTopic.Decision, $"transition {run.Number} aborted: {why}");
+            context.Log(new LogEvent.TransitionAborted(run.Number, why));
             foreach (int id in run.Waiting.Where(w => w.Value.Task == "stonith").Select(w => w.Key).ToList())
             {
                 // A fencing continues on its own. If the next transition requests the same fencing, it joins this one.
@@ -182,7 +181,7 @@ internal sealed class TransitionDispatcher(
                 _run.Drop(action.Id);
                 _run.Abort($"{action.Key}: {node} is not here");
                 context.RequestTurn();
-                context.Log(LogTopic.Problem, $"{action.Key} cannot be carried out: {node} is no member");
+                context.Log(new LogEvent.ActionForAbsentNode(action.Key, node));
                 continue;
             }
 

@@ -133,7 +133,7 @@ internal sealed class TransitionPlanner(
         {
             // A bug in the scheduler must not take down the node's running resources. The decision stays pending, so
             // the cluster is not reported as idle.
-            context.Fault(Control.FaultReport.Scheduler, e, "the scheduler failed");
+            context.Log(new LogEvent.SchedulerFailed(e));
             Failure = e.Message;
             _dirty = true;
             ProbeOrWait();
@@ -142,7 +142,7 @@ internal sealed class TransitionPlanner(
 
         foreach (string problem in t.Problems)
         {
-            context.Log(LogTopic.Problem, problem);
+            context.Log(new LogEvent.SchedulerProblem(problem));
         }
 
         long recheck = context.Duration("cluster-recheck-interval", RecheckIntervalMs);
@@ -240,7 +240,7 @@ internal sealed class TransitionPlanner(
             return false;
         }
 
-        context.Log(LogTopic.Loop, $"the same transition {_repeats + 1} times on end: waiting {wait} ms ({signature})");
+        context.Log(new LogEvent.TransitionRepeats(_repeats + 1, wait, signature));
         _dirty = true;
         context.SetDeadline(Deadline, _holdUntilMs);
         return true;

@@ -107,7 +107,7 @@ internal sealed class ChangeDryRun(ControllerContext context)
             return null;
         }
 
-        context.Fault("change", error);
+        context.Log(new LogEvent.InternalError("change", error));
         return $"{PlacesOf(next, present)}: refused, because the scheduler fails on it: {error.Message}";
     }
 
