@@ -22,6 +22,9 @@ public delegate ControlResponse DaemonCall(ControlRequest request, TimeSpan pati
 /// <param name="Error">A message for the user, of one or more lines. With status 0 it is a warning.</param>
 public sealed record ControlResponse(int Status, string Output = "", string? Error = null)
 {
+    /// <summary>Why a requested fencing has failed, if its coordinator has sent a code.</summary>
+    public FenceFailure? FenceFailure { get; init; }
+
     /// <summary>
     /// Appends warnings. The first line gets no "WARNING:" label here, because the tool prints that one.
     /// </summary>

@@ -1,7 +1,7 @@
 namespace Buoy.Control;
 
-/// <summary>Why a fencing has failed.</summary>
-public enum FenceFailure { NoDevice, Timeout, Other }
+/// <summary>Why a fencing has failed. The ring and the control protocol carry these numbers.</summary>
+public enum FenceFailure { NoDevice = 0, Timeout = 1, Other = 2 }
 
 /// <summary>What a <see cref="FailoverStep"/> records.</summary>
 public enum FailoverStepKind { ViewInstalled, Scheduled, Idle, Other }
@@ -39,8 +39,14 @@ public static class PeerTexts
         _ => TakeoverObstacle.Other,
     };
 
-    public static FenceFailure FenceFailureOf(string reason)
+    /// <param name="sent">The code that came beside the text. A daemon of 0.9.0 sends none.</param>
+    public static FenceFailure FenceFailureOf(string reason, FenceFailure? sent)
     {
+        if (sent is { } code)
+        {
+            return code;
+        }
+
         if (reason.Contains(NoFenceDevice, StringComparison.Ordinal))
         {
             return FenceFailure.NoDevice;

@@ -1,6 +1,8 @@
 using System.Xml.Linq;
 using Buoy.Agents.Fencing;
+using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Fencing;
+using Buoy.Control;
 
 namespace Buoy.Cluster.Tests;
 
@@ -137,6 +139,33 @@ public sealed class FencingRunTests
         Assert.Equal("d reboot a=1; d reboot b=1; watchdog reboot =0; ok c watchdog", Play(Cib(Device("d")), o =>
             o[0] == 'd' ? 1 : 0, watchdog: 10_000));
         Assert.Equal("failed", Play(Cib(""), _ => 0, action: "on", watchdog: 10_000));
+    }
+
+    [Theory]
+    [InlineData("c", true, FenceFailure.Timeout)]
+    [InlineData("c", false, FenceFailure.Other)]
+    [InlineData("b", false, FenceFailure.NoDevice)]
+    public void Failure_HasItsCode_WhateverTheAgentSays(string target, bool timesOutFirst, FenceFailure code)
+    {
+        var plan = FencingPlan.For(Cib(Device("d") + Device("e")), Now, target, ["a"], null);
+        var run = new FencingRun(plan, target, "off", 1000, 0);
+        run.Start(0);
+        while (run.Current is { } order)
+        {
+            run.OnResult(order.Step, 1, "no response in time", 0, timesOutFirst && order.Device == "d");
+        }
+
+        Assert.Equal(code, run.Verdict!.Failure);
+    }
+
+    [Fact]
+    public void Step_OnTheRing_HasItsCodeInAFieldThatMayBeMissing()
+    {
+        var released = new FenceStepMessage("1", 1, 1, "slow");
+        var step = released with { Failure = FenceFailure.Timeout };
+        Assert.Equal(step, ClusterJson.Decode(ClusterJson.Encode(step), out _));
+        Assert.Equal([.. ClusterJson.Encode(released)[..^1], .. ",\"Failure\":1}"u8], ClusterJson.Encode(step));
+        Assert.Equal(released, ClusterJson.Decode(ClusterJson.Encode(released), out _));
     }
 
     [Fact]

@@ -20,7 +20,11 @@ public sealed class PeerTextsTests
     [InlineData("no response in time", FenceFailure.Timeout)]
     [InlineData("the node was lost", FenceFailure.Other)]
     public void FenceFailure_OfAPeer_HasItsKind(string text, FenceFailure kind) =>
-        Assert.Equal(kind, PeerTexts.FenceFailureOf(text));
+        Assert.Equal(kind, PeerTexts.FenceFailureOf(text, null));
+
+    [Fact]
+    public void FenceFailure_WithACode_IsNotReadFromItsWords() =>
+        Assert.Equal(FenceFailure.Other, PeerTexts.FenceFailureOf("no response in time", FenceFailure.Other));
 
     [Theory]
     [InlineData("lb1 was lost", true)]

@@ -18,6 +18,19 @@ public sealed class FencingToolTests
         new("1", "node1", "on", "nodea", "stonith_admin.33", "nodea", "success", 1_797_514_692, "d"),
     ];
 
+    [Theory]
+    [InlineData("the switch is slow", FenceFailure.Timeout, ControlStatus.Timeout)]
+    [InlineData("no response in time", FenceFailure.Other, 1)]
+    [InlineData("no response in time", null, ControlStatus.Timeout)]
+    public void Failure_GivesTheStatusOfItsCode_OrElseOfItsWords(string reason, FenceFailure? code, int status)
+    {
+        using var daemon = new FakeDaemon(CibDocument.Empty().ToXml());
+        daemon.Answers = r => r.Command == FencingCommand.Fence
+            ? new(ControlStatus.Error, "", reason) { FenceFailure = code }
+            : null;
+        Assert.Equal(status, daemon.Run("stonith_admin", "--reboot", "lb2").Status);
+    }
+
     private static string Stamp(long seconds)
     {
         var t = DateTimeOffset.FromUnixTimeSeconds(seconds).ToLocalTime();

@@ -37,9 +37,21 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
     /// </summary>
     public string Call(string command, string? body = null, params (string Name, string Value)[] arguments)
     {
+        var response = Request(command, body, arguments);
+        if (response.Status != ControlStatus.Ok)
+        {
+            throw new CibException(response.Status, response.Error!);
+        }
+
+        return response.Output;
+    }
+
+    /// <summary>Calls a command and returns the whole response. After a failure it has an error to show.</summary>
+    public ControlResponse Request(string command, string? body = null, params (string Name, string Value)[] arguments)
+    {
         if (!IsUp)
         {
-            throw new CibException(ControlStatus.NotConnected, "Transport endpoint is not connected");
+            return new(ControlStatus.NotConnected, "", "Transport endpoint is not connected");
         }
 
         var request = new ControlRequest(command, arguments.ToDictionary(), body);
@@ -53,10 +65,10 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
 
         if (r.Status != ControlStatus.Ok)
         {
-            throw new CibException(r.Status, Terminal.TerminalSecrets.ForErrors(r.Error ?? $"{command} failed"));
+            return r with { Error = Terminal.TerminalSecrets.ForErrors(r.Error ?? $"{command} failed") };
         }
 
-        return r.Output;
+        return r;
     }
 
     /// <summary>

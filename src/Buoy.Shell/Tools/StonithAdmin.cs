@@ -144,17 +144,8 @@ internal sealed class StonithAdmin(ShellServices services)
     private int Cluster(OptionReader o, StonithOutput reply)
     {
         using ControlConnection connection = services.Connect();
-        ControlResponse Ask(string command, params (string Name, string Value)[] arguments)
-        {
-            try
-            {
-                return new ControlResponse(ControlStatus.Ok, connection.Call(command, null, arguments));
-            }
-            catch (CibException e)
-            {
-                return new ControlResponse(e.Status, "", e.Message);
-            }
-        }
+        ControlResponse Ask(string command, params (string Name, string Value)[] arguments) =>
+            connection.Request(command, null, arguments);
 
         try
         {
@@ -278,21 +269,21 @@ internal sealed class StonithAdmin(ShellServices services)
         }
 
         string why = r.Error ?? "";
-        var (status, text) = ClassifyFailure(r.Status, why);
+        var (status, text) = ClassifyFailure(r);
         reply.Error($"{Name}: Couldn't {verb} {node}: {text}"
             + (why.Length > 0 && r.Status != ControlStatus.NotConnected ? $" ({why})" : ""));
         return status;
     }
 
     /// <summary>Returns the exit status and the error text for a failed fencing request.</summary>
-    private static (int Status, string Text) ClassifyFailure(int status, string why)
+    private static (int Status, string Text) ClassifyFailure(ControlResponse response)
     {
-        if (status == ControlStatus.NotConnected)
+        if (response.Status == ControlStatus.NotConnected)
         {
-            return (status, "Transport endpoint is not connected");
+            return (response.Status, "Transport endpoint is not connected");
         }
 
-        return PeerTexts.FenceFailureOf(why) switch
+        return PeerTexts.FenceFailureOf(response.Error ?? "", response.FenceFailure) switch
         {
             FenceFailure.NoDevice => (ControlStatus.NoSuchObject, "No such device"),
             FenceFailure.Timeout => (ControlStatus.Timeout, "Timer expired"),

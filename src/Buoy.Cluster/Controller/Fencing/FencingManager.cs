@@ -226,8 +226,7 @@ internal sealed class FencingManager(
         {
             // The run is kept until its result is delivered, so that a view in between does not start a second one.
             context.Send(new FenceDoneMessage(f.Id, f.Target, f.Action, v.Ok, v.Delegate, v.Device, v.Reason, f.Origin,
-                f.Client,
-                f.RequestId, context.WallSeconds, pending.Run));
+                f.Client, f.RequestId, context.WallSeconds, pending.Run) { Failure = v.Failure });
             return;
         }
 
@@ -260,7 +259,7 @@ internal sealed class FencingManager(
             .FirstOrDefault(d => d.Id == o.Device);
         if (device is null)
         {
-            context.Send(new FenceStepMessage(o.Id, o.Step, 1, "the device is not configured any more"));
+            context.Send(FailedStep(o, "the device is not configured any more"));
             return;
         }
 
@@ -280,6 +279,9 @@ internal sealed class FencingManager(
                 attributes)));
     }
 
+    private static FenceStepMessage FailedStep(FenceOrderMessage o, string reason) =>
+        new(o.Id, o.Step, 1, reason) { Failure = FenceFailure.Other };
+
     private void OnWatchdogOrder(FenceOrderMessage o, PendingFencing pending)
     {
         if (o.Target == context.NodeName)
@@ -289,7 +291,7 @@ internal sealed class FencingManager(
             Watchdogs.IsTarget |= isMeant;
             var step = isMeant
                 ? new FenceStepMessage(o.Id, o.Step, 0, "")
-                : new FenceStepMessage(o.Id, o.Step, 1, "the node has joined again");
+                : FailedStep(o, "the node has joined again");
             context.Send(step);
         }
 
@@ -330,7 +332,11 @@ internal sealed class FencingManager(
             rc = 1;
         }
 
-        context.Send(new FenceStepMessage(call.Id, call.Step, rc, StatusWriter.XmlText(e.Result.ExitReason)));
+        var failure = e.Result.Status == OperationStatus.Timeout ? FenceFailure.Timeout : FenceFailure.Other;
+        context.Send(new FenceStepMessage(call.Id, call.Step, rc, StatusWriter.XmlText(e.Result.ExitReason))
+        {
+            Failure = rc == 0 ? null : failure,
+        });
         return true;
     }
 
@@ -343,7 +349,8 @@ internal sealed class FencingManager(
 
         if (s.Rc != 0 || run.Current.Node != FencingPlan.NoNode)
         {
-            run.OnResult(s.Step, s.Rc, s.Reason, context.Now.Ms);
+            bool hasTimedOut = PeerTexts.FenceFailureOf(s.Reason, s.Failure) == FenceFailure.Timeout;
+            run.OnResult(s.Step, s.Rc, s.Reason, context.Now.Ms, hasTimedOut);
             Continue(_fencings[s.Id], run);
         }
         else if (run.Wait is { } wait)
@@ -384,7 +391,7 @@ internal sealed class FencingManager(
             _fencings.Remove(f.Id);
             _fencingRuns.Remove(f.Id);
             context.Deadlines.Remove(Deadline + f.Id);
-            Respond(f.Origin, f.RequestId, d.Ok, d.Reason);
+            Respond(f.Origin, f.RequestId, d.Ok, d.Reason, d.Failure);
         }
 
         if (confirmed)
@@ -522,12 +529,12 @@ internal sealed class FencingManager(
         context.Effects.Add(new ExitFenced(WatchdogRules.FencedStatus, reaction == "panic"));
     }
 
-    private void Respond(uint origin, long request, bool ok, string reason)
+    private void Respond(uint origin, long request, bool ok, string reason, FenceFailure? failure = null)
     {
         if (request != 0 && origin == context.Options.NodeId)
         {
             context.Effects.Add(new RespondToControl(request, ok ? new ControlResponse(ControlStatus.Ok, reason)
-                : new ControlResponse(ControlStatus.Error, "", reason)));
+                : new ControlResponse(ControlStatus.Error, "", reason) { FenceFailure = failure }));
         }
     }
 

@@ -26,12 +26,20 @@ public sealed record FenceOrderMessage(
     : ClusterMessage;
 
 /// <summary>The result of the agent's call that a <see cref="FenceOrderMessage"/> ordered.</summary>
-public sealed record FenceStepMessage(string Id, int Step, int Rc, string Reason) : ClusterMessage;
+public sealed record FenceStepMessage(string Id, int Step, int Rc, string Reason) : ClusterMessage
+{
+    /// <summary>Why the call has failed. It is null after a success, and from a node with 0.9.0.</summary>
+    public FenceFailure? Failure { get; init; }
+}
 
 /// <summary>A fencing has finished, or an operator has confirmed that a node is down.</summary>
 public sealed record FenceDoneMessage(
     string Id, string Target, string Action, bool Ok, string? Delegate, string? Device, string Reason, uint Origin,
-    string Client, long RequestId, long At, string? Run) : ClusterMessage;
+    string Client, long RequestId, long At, string? Run) : ClusterMessage
+{
+    /// <summary>Why the fencing has failed. It is null after a success, and from a coordinator with 0.9.0.</summary>
+    public FenceFailure? Failure { get; init; }
+}
 
 /// <summary>The history of fencing is cleaned.</summary>
 public sealed record FenceForgetMessage(uint Origin, long RequestId, string? Node) : ClusterMessage;

@@ -14,7 +14,10 @@ internal sealed record FencingOrder(
 
 /// <summary>How a fencing ended.</summary>
 /// <param name="Delegate">The node that executed it, or null if none did.</param>
-internal sealed record FencingVerdict(bool Ok, string? Delegate, string? Device, string Reason);
+internal sealed record FencingVerdict(bool Ok, string? Delegate, string? Device, string Reason)
+{
+    public FenceFailure? Failure { get; init; }
+}
 
 /// <summary>
 /// Fences one node. Its coordinator feeds it results and time; it says what is to be done next:
@@ -42,7 +45,7 @@ internal sealed class FencingRun
     private readonly HashSet<string> _lost = [];
     private long _delayMs;
     private int _level = -1, _device, _node, _step;
-    private bool _asked, _turningOn;
+    private bool _asked, _turningOn, _hasTimedOut;
     private string? _doer, _usedDevice;
 
     /// <summary>The node, device and error of the last failed attempt.</summary>
@@ -87,7 +90,7 @@ internal sealed class FencingRun
     /// Handles the result of a call. 0 is success. For <see cref="FenceTask.Query"/>, 7 means that the device cannot
     /// fence the target.
     /// </summary>
-    public void OnResult(int step, int rc, string reason, long nowMs)
+    public void OnResult(int step, int rc, string reason, long nowMs, bool hasTimedOut = false)
     {
         if (Current is not { } order || order.Step != step)
         {
@@ -101,6 +104,7 @@ internal sealed class FencingRun
             return;
         }
 
+        _hasTimedOut |= hasTimedOut;
         Note(order, reason.Length > 0 ? reason : $"status {rc}");
         if (order.Task == FenceTask.Query && rc == 7)
         {
@@ -135,6 +139,7 @@ internal sealed class FencingRun
         if (Current is { } order)
         {
             Current = null;
+            _hasTimedOut = true;
             Note(order, PeerTexts.NoFenceResponse);
             NextNode(nowMs);
         }
@@ -218,14 +223,16 @@ internal sealed class FencingRun
         }
         else
         {
+            var failure = _hasTimedOut ? FenceFailure.Timeout : FenceFailure.Other;
             if (_last is null)
             {
+                failure = FenceFailure.NoDevice;
                 _reasons.Add($"{PeerTexts.NoFenceDevice} {_target}");
             }
 
             // A single failure is reported as it is. Several are each prefixed with their device and node.
             string reason = _last is { } one && _reasons.Count == 1 ? one.Reason : string.Join("; ", _reasons);
-            End(new FencingVerdict(false, _last?.Node, _last?.Device, reason));
+            End(new FencingVerdict(false, _last?.Node, _last?.Device, reason) { Failure = failure });
         }
     }
 
